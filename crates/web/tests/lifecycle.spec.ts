@@ -61,6 +61,8 @@ test('the page, the list, the report and its CSV agree after each transition', a
   const revocation = page.locator('[data-decision=withdrawn]').first();
   await revocation.locator('summary').click();
   await expect(revocation.locator('.review')).toContainText('Revoked');
+  await core.go('compliance/2020-06-01');
+  await expect(page.locator('.matrix')).toContainText('a version that was adopted later');
   await core.go('list/2020-06-01');
   await expect(page.locator('.policy-list')).toContainText('a version that was adopted later');
   const pastList = await downloadFrom(core.button('Export CSV'));

@@ -54,6 +54,38 @@ fn a_past_quarter_names_late_offices_and_ignores_what_followed() {
         let row = schedule(core, options);
         assert!(!row.contains("late by") && !row.contains("Paris"), "{row}");
     }
+
+    let both = ["Core", "Tokyo"];
+    assert_eq!(overview(core, "2027-02-02", "applies_to"), both);
+    for list in ["received", "confirmed"] {
+        assert_eq!(overview(core, "2027-02-02", list), ["Core"]);
+        assert_eq!(overview(core, "2027-02-05", list), both);
+    }
+
+    // Tokyo is offline again when another policy is revoked.
+    does(core, "policy publish policy_start --policy FINES --start 2027-04-01");
+    does(core, "policy approve FINES");
+    cluster.wait_until_equal().unwrap();
+    restart_at(&mut cluster, &clock, "2027-04-10T09:00+09:00");
+    cluster.nodes[1].stop().unwrap();
+    let core = &cluster.nodes[0];
+    does(core, "policy revoke FINES");
+    await_row(core, "--policy FINES", "which 2 of 3 offices received");
+
+    restart_at(&mut cluster, &clock, "2027-04-20T09:00+09:00");
+    let core = &cluster.nodes[0];
+    await_row(core, "--policy FINES", "which 3 of 3 offices received");
+    await_row(core, "--policy FINES --to 2027-04-15", "which 2 of 3 offices received");
+    assert_eq!(overview(core, "2027-04-15", "received"), ["Core", "Paris"]);
+}
+
+/// The names in one list of offices, for the last policy in the overview of a day.
+fn overview(node: &Node, day: &str, list: &str) -> Vec<String> {
+    let page = node.api().get(&format!("/v1/report/overview?on={day}")).expect("an overview");
+    let row = page["policies"].as_array().and_then(|rows| rows.last()).expect("a row");
+    let indexes: Vec<usize> = serde_json::from_value(row[list].clone()).expect("indexes");
+    let name = |index: usize| page["offices"][index]["name"].as_str().expect("a name").to_owned();
+    indexes.into_iter().map(name).collect()
 }
 
 fn set_clock(file: &Path, time: &str) {

@@ -712,6 +712,19 @@ fn reports_of_the_past_ignore_later_subscriptions() {
 }
 
 #[test]
+fn reports_of_a_past_day_count_no_later_receipt() {
+    assert_passes(&[
+        effective_webhook(Boston),
+        Step::Isolate(Boston),
+        start(),
+        approve(),
+        Step::Wait { days: 2 },
+        Step::Reconnect,
+        READ_REPORTS,
+    ]);
+}
+
+#[test]
 fn reports_count_no_system_that_missed_an_amendment() {
     assert_passes(&[
         effective_webhook(Core),

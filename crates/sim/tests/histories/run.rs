@@ -336,7 +336,7 @@ impl Run {
                 self.send_back(*approvers, policy, titles);
             }
             Step::Wait { days } => {
-                self.audits.end_day(self.findings.steps);
+                self.audits.end_day(self.findings.steps, self.world.today());
                 self.world.skip_days(*days);
             }
             Step::Cut(one, other) => self.cut(*one, &[*other]),

@@ -3226,7 +3226,7 @@ export interface components {
             /** @description The due dates of all sign-off requests at the listed offices. */
             sign_off_days: string[];
             applies_to: number[];
-            /** @description The offices that have the adopted version, or its revocation. */
+            /** @description The offices that had the adopted version, or its revocation, by the report's day. See `adopted_later` for the exception. */
             received: number[];
             /** @description The offices whose systems took the terms or the ending of the report's day. */
             confirmed: number[];

@@ -56,6 +56,7 @@
               <th scope="row">
                 <a href={linkOf(row, viewpoint)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} />
                 <span class="quiet">{[row.policy, row.start && t.policies.days(atWall(row.start, true), ''), ...describeDue(row, offices)].filter(Boolean).join(' · ')}</span>
+                {#if viewpoint.day && row.adopted_later}<span class="quiet">{t.reading.adoptedLater(atWall(row.adopted_later, true))}</span>{/if}
                 <button type="button" class="worst" data-stage={worst.stage} onclick={() => openAllOffices(row)}>{describeWorst(worst)}</button>
               </th>
               {#each offices as column, place (column.office)}

@@ -4,7 +4,7 @@
 //! force, although no office could have followed it then.
 
 use fasti_calendar::Zone;
-use fasti_core::command::{Compliance, VersionReport};
+use fasti_core::command::{Compliance, OfficeDuties, SignatureView, VersionReport};
 use jiff::Timestamp;
 use jiff::civil::Date;
 
@@ -56,9 +56,28 @@ pub(super) fn later_adoption(section: Section<'_>, compliance: &Compliance) -> O
     (adopted > day).then_some(adopted)
 }
 
-/// Whether a version was adopted by the end of a day.
-pub(super) fn is_adopted_by(version: &VersionReport, compliance: &Compliance, day: Date) -> bool {
-    adoption_day(version, compliance).is_some_and(|adopted| adopted <= day)
+/// Whether a row omits an office, because it joined after the `last` day.
+///
+/// The days of an imported policy can precede every office's admission. Its row has them all, and says that it was adopted later.
+pub(super) fn omits(section: Section<'_>, office: &OfficeDuties, last: Option<Date>) -> bool {
+    let first_version = section.policy.versions.first();
+    let first_adoption = first_version
+        .zip(section.compliance)
+        .and_then(|(version, compliance)| adoption_day(version, compliance));
+    let was_adopted_then = first_adoption.zip(last).is_some_and(|(adopted, last)| adopted <= last);
+    office.joined_later && was_adopted_then
+}
+
+/// Whether the receipt for an act counts in a row that ends on the `last` day. Any receipt counts for an act after that day.
+pub(super) fn counts_receipt(
+    section: Section<'_>,
+    act: &SignatureView,
+    receipt_time: i64,
+    last: Option<Date>,
+) -> bool {
+    let Some((compliance, last)) = section.compliance.zip(last) else { return true };
+    let is_later = |time| day_at(time, compliance).is_some_and(|day| day > last);
+    !is_later(receipt_time) || is_later(act.time)
 }
 
 /// The day of a Unix time in milliseconds, in the network's time zone.

@@ -114,7 +114,7 @@ pub(crate) struct OverviewPolicy {
     /// The due dates of all sign-off requests at the listed offices.
     sign_off_days: BTreeSet<String>,
     applies_to: Vec<usize>,
-    /// The offices that have the adopted version, or its revocation.
+    /// The offices that had the adopted version, or its revocation, by the report's day. See `adopted_later` for the exception.
     received: Vec<usize>,
     /// The offices whose systems took the terms or the ending of the report's day.
     confirmed: Vec<usize>,
@@ -210,7 +210,7 @@ async fn read_page(
                 &viewpoint,
             )?;
             for section in sections(&batch.report, &batch.compliance) {
-                page.push(section, &words);
+                page.push(section, &words, viewpoint.on);
             }
             for draft in batch.drafts {
                 if has_words(&words, [&draft.policy, &draft.title, &draft.text]) {
@@ -234,8 +234,8 @@ impl Overview {
         self.policies.len() + self.drafts.len()
     }
 
-    /// Adds a policy's row if it has the search words.
-    fn push(&mut self, section: Section<'_>, words: &str) {
+    /// Adds a policy's row if it has the search words. `on` is the day that the request named.
+    fn push(&mut self, section: Section<'_>, words: &str, on: Option<Date>) {
         let Section { policy: report, compliance: Some(compliance) } = section else { return };
         let description = content(section, "description");
         if !has_words(words, [&report.policy.policy, &compliance.title, description]) {
@@ -246,13 +246,15 @@ impl Overview {
         // An office that has left the audience stays listed only for an unanswered request.
         let members: Vec<(usize, &OfficeDuties)> = (compliance.offices.iter())
             .filter(|office| office.standing != Standing::NotApplicable || owes(office))
+            .filter(|office| !hindsight::omits(section, office, on))
             .map(|office| (self.index_of(office), office))
             .collect();
         let indexes_where = |has: &dyn Fn(&OfficeDuties) -> bool| {
             members.iter().filter(|(_, office)| has(office)).map(|(index, _)| *index).collect()
         };
 
-        let progress = Progress::of(section, compliance.standing, None);
+        let days = on.map(|day| day..=day);
+        let progress = Progress::of(section, compliance.standing, days.as_ref());
         let has_confirmed = |office: &OfficeDuties| {
             progress.confirmation(&office.office) == ConfirmationState::Confirmed
         };

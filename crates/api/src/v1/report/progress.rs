@@ -8,7 +8,8 @@ use std::ops::RangeInclusive;
 
 use fasti_core::OfficeId;
 use fasti_core::command::{
-    Compliance, ConfirmationState, EvidenceView, OfficeDuties, PeriodConfirmation, VersionReport,
+    Compliance, ConfirmationState, EvidenceView, HolderView, OfficeDuties, PeriodConfirmation,
+    VersionReport,
 };
 use fasti_core::policy::{DutyState, Standing};
 use jiff::civil::Date;
@@ -66,31 +67,35 @@ pub(super) fn owes(office: &OfficeDuties) -> bool {
         .any(|state| has_duty(office, state))
 }
 
-/// The offices that have the latest version, or the revocation if that causes the listed standing.
-///
-/// A receipt counts only up to `last_day`, unless the version was adopted after that.
+/// The offices that had the latest version by `last_day`, or the revocation if that causes the listed standing.
 fn received(
     section: Section<'_>,
     standing: Standing,
     last_day: Option<Date>,
 ) -> BTreeSet<OfficeId> {
     if standing == Standing::Cancelled && section.revocation().is_some() {
-        // The holders of a revoked policy are the offices that should have the revocation.
-        let holders = section.policy.holders.iter().filter(|holder| holder.since.is_some());
-        return holders.map(|holder| holder.office).collect();
+        return revocation_holders(section, last_day).collect();
     }
 
     let Some(version) = section.latest() else { return BTreeSet::new() };
-    let is_too_late = |time: i64| {
-        section.compliance.zip(last_day).is_some_and(|(compliance, last_day)| {
-            let is_later = hindsight::day_at(time, compliance).is_some_and(|day| day > last_day);
-            is_later && hindsight::is_adopted_by(version, compliance, last_day)
-        })
+    let is_valid = |receipt: &EvidenceView| {
+        !receipt.cut_off && hindsight::counts_receipt(section, &version.by, receipt.time, last_day)
     };
-
-    let is_valid = |receipt: &EvidenceView| !receipt.cut_off && !is_too_late(receipt.time);
     let valid = version.offices.iter().filter(|row| row.received.as_ref().is_some_and(is_valid));
     valid.map(|row| row.office).collect()
+}
+
+/// The offices that had a policy's revocation by `last_day`.
+pub(super) fn revocation_holders(
+    section: Section<'_>,
+    last_day: Option<Date>,
+) -> impl Iterator<Item = OfficeId> {
+    let has_revocation = move |holder: &&HolderView| {
+        let times = section.revocation().zip(holder.since);
+        times.is_some_and(|(by, since)| hindsight::counts_receipt(section, by, since, last_day))
+    };
+    // The holders of a revoked policy are the offices that should have the revocation.
+    section.policy.holders.iter().filter(has_revocation).map(|holder| holder.office)
 }
 
 /// For each office that lacked a period on some of these days and then confirmed it: the day of its last such receipt.

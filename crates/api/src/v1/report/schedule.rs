@@ -20,8 +20,10 @@ use serde::{Deserialize, Serialize};
 
 use super::compliance::office_label;
 use super::live::Live;
-use super::progress::{Progress, has_signed_off, late_confirmations, signed_other_version};
-use super::wording::{Section, as_of_words, clean, day, missing, sections, signer, utc, word};
+use super::progress::{
+    Progress, has_signed_off, late_confirmations, revocation_holders, signed_other_version,
+};
+use super::wording::{Section, as_of_words, clean, day, sections, signer, utc, word};
 use super::{hindsight, periods};
 use crate::client::Client;
 use crate::http::csv;
@@ -183,7 +185,7 @@ impl Row {
             Some(days) => hindsight::notes(section, compliance, *days.end()),
             None => Vec::new(),
         };
-        all_notes.extend(notes(section, compliance));
+        all_notes.extend(notes(section, compliance, days));
         all_notes.extend(periods::unapproved_note(compliance));
         all_notes.extend(days.and_then(|days| lateness_note(compliance, days, &offices)));
         all_notes.extend(sign_off_note(version, &offices));
@@ -369,12 +371,8 @@ fn audience<'a>(
     compliance: &'a Compliance,
     days: Option<&Days>,
 ) -> Vec<AudienceOffice<'a>> {
-    // The days of an imported policy can precede every office's admission. Its row says that it was adopted later.
-    let first_version = section.policy.versions.first();
-    let was_adopted_then = days
-        .zip(first_version)
-        .is_some_and(|(days, version)| hindsight::is_adopted_by(version, compliance, *days.end()));
-    let was_member = |office: &&OfficeDuties| !(office.joined_later && was_adopted_then);
+    let last_day = days.map(|days| *days.end());
+    let was_member = |office: &&OfficeDuties| !hindsight::omits(section, office, last_day);
 
     let mut audience = Vec::new();
     for office in compliance.offices.iter().chain(&compliance.former_offices).filter(was_member) {
@@ -452,7 +450,7 @@ fn standing_in(periods: &[PeriodView], days: &Days) -> Option<Standing> {
 }
 
 /// The changes of standing that the first and last day do not show, and the open decisions.
-fn notes(section: Section<'_>, compliance: &Compliance) -> Vec<String> {
+fn notes(section: Section<'_>, compliance: &Compliance, days: Option<&Days>) -> Vec<String> {
     let policy = section.policy;
     let mut notes = Vec::new();
     let mut previous = Standing::InForce;
@@ -468,7 +466,7 @@ fn notes(section: Section<'_>, compliance: &Compliance) -> Vec<String> {
 
     if let Some(by) = section.revocation() {
         let all = policy.holders.len();
-        let received = all - missing(policy).count();
+        let received = revocation_holders(section, days.map(|days| *days.end())).count();
         notes.push(format!(
             "revoked by {} at {}, which {received} of {all} offices received",
             signer(by),

@@ -21,6 +21,10 @@ pub(crate) const UNDERCOUNT: Fault =
     Fault(Rule::ReportsAreTrue, "no confirmation of terms that all systems have");
 pub(crate) const CHANGED: Fault = Fault(Rule::ReportsAreTrue, "a report about the past changes");
 pub(crate) const UNQUALIFIED: Fault = Fault(Rule::ReportsAreTrue, "a row without its note");
+const OVERVIEW: Fault = Fault(Rule::ReportsAreTrue, "the overview of a past day");
+
+/// The number of past days whose overview each reading checks.
+const OVERVIEWS_MAX: usize = 4;
 
 /// The terms that the oracle compares.
 const TERMS: [&str; 4] = ["title", "limit", "start_date", "end_date"];
@@ -37,6 +41,8 @@ pub(crate) struct Audits {
     past: BTreeMap<String, Vec<Row>>,
     /// The number of offices that had received a policy on a past day, by query and policy.
     received: BTreeMap<[String; 2], String>,
+    /// The days that have ended, even during a partition.
+    past_days: Vec<Date>,
     /// The last reading.
     last: Option<Reading>,
     /// The readings after which nothing happened on their day.
@@ -90,11 +96,13 @@ impl Audits {
         self.check_past_times(world, &reading, findings);
         self.check_past_days(world, findings);
         self.check_range(world, findings);
+        self.check_overviews(world, findings);
         self.last = Some(reading);
     }
 
     /// Call before days pass in this step.
-    pub(crate) fn end_day(&mut self, step: usize) {
+    pub(crate) fn end_day(&mut self, step: usize, day: Date) {
+        self.past_days.push(day);
         self.ends_of_days.extend(self.last.take().filter(|last| last.step + 1 == step));
     }
 
@@ -140,6 +148,23 @@ impl Audits {
                         &row["received"],
                     );
                 }
+            }
+        }
+    }
+
+    /// The overview of a past day counts the same offices as that day's schedule.
+    fn check_overviews(&self, world: &mut World, findings: &mut Findings) {
+        for day in self.past_days.iter().rev().take(OVERVIEWS_MAX) {
+            let overview = world.get(READER.operator(), &format!("/v1/report/overview?on={day}"));
+            for row in schedule(world, &format!("&on={day}")) {
+                let mut listed = items(&overview["policies"]).iter();
+                let listed = listed.find(|listed| listed["policy"] == row["policy"]).unwrap();
+
+                let in_schedule = ["office_count", "received", "confirmed"].map(|name| &row[name]);
+                let in_overview = ["applies_to", "received", "confirmed"]
+                    .map(|list| count_in_audience(listed, list).to_string());
+                let subject = format!("The counts of {} on {day}", row["policy"]);
+                findings.compare(OVERVIEW, &subject, in_schedule, in_overview.each_ref());
             }
         }
     }
@@ -308,6 +333,13 @@ fn check_notes(world: &mut World, row: &Row, findings: &mut Findings) {
 
 fn schedule(world: &mut World, query: &str) -> Vec<Row> {
     tables::csv_rows(world, READER, &format!("&schedule=true{query}"))
+}
+
+/// The length of a list in an overview's row, without the offices that are listed only for an unanswered request.
+fn count_in_audience(row: &Value, list: &str) -> usize {
+    let offices = items(&row["applies_to"]).iter().zip(items(&row["standings"]));
+    let audience = offices.filter(|(_, standing)| *standing != "not_applicable");
+    audience.filter(|(office, _)| items(&row[list]).contains(office)).count()
 }
 
 fn confirmed(row: &Row) -> usize {
