@@ -1,6 +1,7 @@
 //! Compatibility with every release, checked against fixtures that its binary wrote.
 #![allow(clippy::unwrap_used)]
 
+mod bookings;
 mod deliveries;
 mod imports;
 mod interface;
