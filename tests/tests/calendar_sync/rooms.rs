@@ -44,7 +44,7 @@ fn two_offices_that_are_cut_off_book_one_room_in_two_systems() {
     becomes(denver, || bookings(denver), ["Budget settled"]);
     becomes(boston, || bookings(boston), ["Visit tentative"]);
     cluster.divide(&[&[0, 1]]).unwrap();
-    let mark = format!("[Room taken: free {} 10:00] Visit", day(0));
+    let mark = format!("[Room taken: free {} 10:00 Etc/UTC] Visit", day(0));
     becomes(boston, || titles(&radicale), ["Budget", &mark]);
     becomes(denver, || titles(&outlook), ["Budget", &mark]);
 

@@ -649,7 +649,7 @@ fn offices_that_are_cut_off_book_one_room_in_evolution_and_in_radicale() {
 
     cluster.divide(&[&[0, 1]]).unwrap();
     bob.wait_for_answer("visit", room, "DECLINED Room 1 (taken, next available 2036-04-01 11:00");
-    room_shows("SUMMARY:[Room taken: free 2036-04-01 11:00] Visit");
+    room_shows("SUMMARY:[Room taken: free 2036-04-01 11:00 Etc/UTC] Visit");
 
     radicale.delete("budget.ics").unwrap();
     bob.wait_for_answer("visit", room, "ACCEPTED");

@@ -11,15 +11,12 @@ use serde_json::{Value, json};
 
 const LABEL_START: &str = "[Room taken";
 
-/// Such as `[Room taken: free 2030-05-06 10:00] Budget`, on the event's clock.
+/// Such as `[Room taken: free 2030-05-06 10:00 America/Denver] Budget`, on the event's clock.
 pub(super) fn label(event: &mut Object, taken: &RoomTaken) {
     let schedule = Schedule::of(event);
     let zone =
         [schedule.time_zone(), schedule.booking_zone()].into_iter().flatten().find_map(Zone::iana);
-    let (zone, zone_suffix) = match zone {
-        Some(zone) => (zone, ""),
-        None => (Zone::utc(), " UTC"),
-    };
+    let zone = zone.unwrap_or_else(Zone::utc);
     let local = |at: i64| zone.to_local(Timestamp::from_second(at).unwrap_or_default());
 
     let day = local(taken.start).date();
@@ -28,8 +25,9 @@ pub(super) fn label(event: &mut Object, taken: &RoomTaken) {
         1 => format!(" on {day}"),
         count => format!(" {count} times from {day}"),
     };
-    let free =
-        taken.next_free.map(|at| format!(": free {}{zone_suffix}", local(at).strftime("%F %H:%M")));
+    let free = taken
+        .next_free
+        .map(|at| format!(": free {} {}", local(at).strftime("%F %H:%M"), zone.name()));
 
     let mut plain = event.clone();
     remove_room_labels(&mut plain);

@@ -115,6 +115,9 @@ impl AuditLog {
 }
 
 /// Sends a record in the format that local syslog daemons accept. The daemon adds the host name.
+///
+/// The header has the machine's local time and no zone (RFC 3164, section 4.1.2), so the office's zone would be misread. The
+/// local sockets of journald and rsyslog do not parse the header of RFC 5424. The record has its own time, in UTC.
 #[cfg(unix)]
 fn send_to_syslog(socket: &Path, record: &Record, line: &str) -> io::Result<()> {
     let priority = if record.refused.is_some() { WARNING } else { NOTICE };
