@@ -245,6 +245,70 @@ fn a_successor_names_the_deadlines_and_rooms_that_end_with_its_predecessor() {
 }
 
 #[test]
+fn a_successor_whose_meeting_has_no_room_names_its_predecessors() {
+    let approve_with = |room: Option<&str>| {
+        let node = TestNode::start();
+        let operator = User::office(&node);
+        let kim = operator.add("kim", "approver");
+        for name in ["Hall", "Lab"] {
+            operator.ok("POST /v1/resources", json!({ "name": name }));
+        }
+        for (id, first_day, room) in
+            [("OLD", "2089-01-01", Some("Hall")), ("NEW", "2090-01-01", room)]
+        {
+            let mut meeting = daily_meeting("09:00");
+            if let Some(room) = room {
+                meeting["room"] = json!(room);
+            }
+            let terms = json!({ "start_date": first_day, "fasti:meeting": meeting });
+            publish(&operator, "policy_start", id, terms);
+        }
+        decide(&kim, "approve", "OLD");
+        warnings(&kim, "/v1/policies/NEW/approve", &json!({ "supersedes": ["OLD"] }))
+    };
+
+    let released = approve_with(None);
+    assert_says(&released, "this releases the room \"Hall\"");
+    assert_says(&released, "from 2090-01-01");
+    assert_eq!(approve_with(Some("Hall")), "");
+    assert_eq!(approve_with(Some("Lab")), "");
+}
+
+#[test]
+fn a_start_that_the_clocks_skip_is_named_on_every_route() {
+    // In the United States, clocks go from 02:00 to 03:00 on the second Sunday of March.
+    const SKIPPED: &str = "2090-03-12T02:30:00";
+    const SAYS: &str = "clocks in America/Denver skip 2090-03-12 02:30, so it starts at 03:30";
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    operator.ok("POST /v1/resources", json!({ "name": "Hall" }));
+    let at =
+        |start: &str| json!({ "start": start, "duration": "PT1H", "timeZone": "America/Denver" });
+
+    assert_says(&warnings(&operator, "/v1/events", &at(SKIPPED)), SAYS);
+    let booking = json!({ "resource": "Hall", "event": at(SKIPPED) });
+    assert_says(&warnings(&operator, "/v1/bookings", &booking), SAYS);
+    assert_eq!(warnings(&operator, "/v1/events", &at("2090-03-12T03:00:00")), "");
+
+    let mut series = at("2090-03-10T09:00:00");
+    series["recurrenceRules"] = json!([{ "@type": "RecurrenceRule", "frequency": "daily" }]);
+    operator.ok("PUT /v1/events/talk", series);
+    let predicted =
+        |patch: Value| operator.ok("PATCH /v1/events/talk?dry_run=true", patch)["warnings"].take();
+    let moved = json!({ "start": SKIPPED });
+    assert_eq!(predicted(moved.clone()), json!([SAYS]));
+    assert_eq!(
+        predicted(json!({ "recurrenceOverrides": { "2090-03-12T09:00:00": moved } })),
+        json!([SAYS])
+    );
+
+    let split = json!({ "recurrence_id": "2090-03-12T09:00:00", "uid": "later", "patch": moved });
+    assert_eq!(operator.ok("POST /v1/events/talk/split", split)["warnings"], json!([SAYS]));
+    let renamed = operator.ok("PATCH /v1/events/later", json!({ "title": "Walk" }));
+    assert_eq!(renamed["warnings"], Value::Null);
+}
+
+#[test]
 fn a_new_meeting_names_the_options_that_it_drops() {
     let with_options = |time: &str| {
         let mut meeting = daily_meeting(time);

@@ -38,6 +38,8 @@ mod people;
 mod plans;
 mod policy_meetings;
 mod reasons;
+mod refusals;
+mod removed_guests;
 mod report;
 mod retries;
 mod roles;

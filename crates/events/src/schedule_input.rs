@@ -1,10 +1,15 @@
 //! Normalizes an edit's nonstandard zone names and rules if their meaning is clear, and warns about the others.
 
 use fasti_base::error::{CommandError, Object};
-use fasti_calendar::NORMALIZED;
+use fasti_calendar::{NORMALIZED, Zone};
+use jiff::civil::DateTime;
+use serde_json::{Value, json};
 
 use super::event::{self, FieldEdits, Flat};
+use super::overrides;
 use super::place::says_when;
+use super::schedule::is_all_day;
+use super::time_fields::{self, START, TIME_ZONE};
 
 /// Rewrites the edited zone and rules in standard form. Values that the edit does not touch stay.
 pub fn normalize(before: &Flat, edits: &mut FieldEdits) -> Result<(), CommandError> {
@@ -38,11 +43,44 @@ pub fn normalize(before: &Flat, edits: &mut FieldEdits) -> Result<(), CommandErr
     Ok(())
 }
 
-/// The schedule's values that have no effect, if the edit changes the schedule.
+/// The schedule's values that have no effect or another one than they say, if the edit changes the schedule.
 pub fn warnings(after: &Object, edits: &FieldEdits) -> Vec<String> {
     // Canceling an event does not need a warning about its time.
     if !edits.keys().any(|path| path != "status" && says_when(path)) {
         return Vec::new();
     }
-    fasti_calendar::diagnose(after).iter().map(ToString::to_string).collect()
+    let diagnostics = fasti_calendar::diagnose(after);
+    diagnostics.iter().map(ToString::to_string).chain(skipped_starts(after, edits)).collect()
+}
+
+/// Names each start that the edit puts into the time that daylight saving skips. Such a start is later by that much
+/// (RFC 8984, section 1.4.5).
+fn skipped_starts(after: &Object, edits: &FieldEdits) -> Vec<String> {
+    let is_edited = |id: &str| {
+        [START, TIME_ZONE].iter().any(|name| edits.contains_key(&time_fields::path(id, name)))
+    };
+
+    // The empty ID stands for the series, whose own members need no patch.
+    let no_patch = json!({});
+    let patches = overrides::all(after).map(|(id, patch)| (id.as_str(), patch));
+    let edited = patches.chain([("", &no_patch)]).filter(|(id, _)| is_edited(id));
+    let warning = |(id, patch): (&str, &Value)| {
+        let zone = Zone::iana(patch.get(TIME_ZONE).or(after.get(TIME_ZONE))?.as_str()?)?;
+        let start = if id.is_empty() {
+            after.get(START)?.as_str()?
+        } else {
+            patch[START].as_str().unwrap_or(id)
+        };
+        let written: DateTime = start.parse().ok()?;
+        let actual = zone.to_local(zone.to_timestamp(written)?);
+        (actual != written).then(|| {
+            format!(
+                "clocks in {} skip {}, so it starts at {}",
+                zone.name(),
+                written.strftime("%F %R"),
+                actual.strftime("%R")
+            )
+        })
+    };
+    if is_all_day(after) { Vec::new() } else { edited.filter_map(warning).collect() }
 }

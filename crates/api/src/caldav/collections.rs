@@ -11,7 +11,7 @@ use axum::response::{IntoResponse, Response};
 use fasti_calendar::Kind;
 use fasti_core::collection::COMPONENTS;
 use fasti_core::collection::{DEFAULT_CALENDAR, is_name};
-use fasti_core::command::{CheckCalendarHold, Condition, Discard, EditCalendar, Object};
+use fasti_core::command::{CheckCalendarHold, Condition, Discard, DryRun, EditCalendar, Object};
 use fasti_core::policy::POLICIES;
 use fasti_core::query::Reader;
 use fasti_core::reader::ItemHead;
@@ -414,6 +414,7 @@ pub(crate) async fn remove_calendar(
         Err(CommandError::NotAllowed(_)) => return refuse("this calendar is under a legal hold"),
         result => result?,
     }
+    check_deletion(context, id).await?;
 
     while let Some(last_name) = events.last().map(|event| event.name.clone()) {
         for ItemHead { uid, .. } in events {
@@ -426,6 +427,28 @@ pub(crate) async fn remove_calendar(
     }
     context.handle.ask(EditCalendar { calendar: id.to_owned(), patch: None }).await?;
     Ok(StatusCode::NO_CONTENT.into_response())
+}
+
+/// Tries all the writes that delete a calendar, so that a refusal of one leaves every event in place.
+async fn check_deletion(context: &Context, id: &str) -> Result<(), Refusal> {
+    let mut events = events_after(context, id, String::new()).await?;
+    while let Some(last_name) = events.last().map(|event| event.name.clone()) {
+        let discard = |ItemHead { uid, .. }| Discard { uid, condition: Condition::Always };
+        let discards: Vec<Discard> = events.into_iter().map(discard).collect();
+        for result in context.handle.ask(DryRun(discards)).await? {
+            match result {
+                Ok(_) | Err(CommandError::UnknownEvent(_)) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        events = events_after(context, id, last_name).await?;
+    }
+
+    let deletion = EditCalendar { calendar: id.to_owned(), patch: None };
+    for result in context.handle.ask(DryRun(vec![deletion])).await? {
+        result?;
+    }
+    Ok(())
 }
 
 /// The page of a calendar's events whose names follow `after`, as the office sees them rather than the caller.

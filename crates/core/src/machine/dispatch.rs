@@ -17,6 +17,7 @@ mod events;
 mod files;
 mod network;
 mod policies;
+mod removed_guests;
 mod reports;
 mod systems;
 mod users;
@@ -69,27 +70,30 @@ pub(crate) struct Dispatcher<'a> {
 }
 
 impl Dispatcher<'_> {
-    /// Runs a command, and adds warnings about the collisions of the events that it wrote.
+    /// Runs a command, and adds warnings about the guests that it removed and the collisions of the events that it wrote.
     pub(super) fn execute(&mut self, actor: &Actor, command: Command) -> Reply {
         // While this is set, transactions record in it the events that they write.
         self.notes.written = command.reports_collisions().then(BTreeMap::new);
+        let is_from_app = matches!(command, Command::PutObject(_) | Command::Save(_));
         let reply = self.dispatch(actor, command);
         // A wrapper finds none, because its inner command has taken them.
         let written = self.notes.written.take().unwrap_or_default();
+        let removals = std::mem::take(&mut self.notes.removed_guests);
 
         if matches!(reply, Err(CommandError::FeatureInactive { .. })) {
             self.check_admission()?;
         }
         let mut answer = reply?;
+        let about_guests = self.report_removed_guests(actor, removals, is_from_app);
 
         // Other responses have no list of warnings. They get one only inside `WithEffects`, which sets `watch`.
         let warnings = match &mut answer {
             Answer::Written(answer) => Some(&mut answer.warnings),
             _ => self.notes.watch.as_mut().map(|watch| &mut watch.warnings),
         };
-        if !written.is_empty()
-            && let Some(warnings) = warnings
-        {
+        let Some(warnings) = warnings else { return Ok(answer) };
+        warnings.extend(about_guests);
+        if !written.is_empty() {
             self.calendars.bookings_mut().refresh(self.log.graph());
             let found =
                 collisions::warnings::of_write(self.log, self.calendars, &written, self.now.wall);
@@ -98,13 +102,24 @@ impl Dispatcher<'_> {
         Ok(answer)
     }
 
+    /// A command that fails has changed nothing. An entry cannot be taken back, so a handler checks before it writes, or else
+    /// its command is tried on a copy first.
     fn dispatch(&mut self, actor: &Actor, command: Command) -> Reply {
         if command.writes() {
             self.check_writable()?;
         } else {
             self.refresh_bookings();
         }
-        command.route(self, actor)
+        if command.can_fail_after_writing() {
+            self.on_copy(|copy| command.clone().route(copy, actor))?;
+        }
+
+        let entries = self.log.graph().len();
+        let reply = command.route(self, actor);
+        if reply.is_err() && self.log.graph().len() != entries {
+            self.notes.alarms.push("a refused request wrote to the log; please report this".into());
+        }
+        reply
     }
 
     /// Ends the catch-up after a restore, and does the work that had to wait for the whole log.

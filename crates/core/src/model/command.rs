@@ -33,6 +33,7 @@ use std::sync::Arc;
 use fasti_base::actor::Actor;
 use fasti_base::ids::{NetworkId, ResourceId};
 use fasti_base::person::{Requester, UserRole};
+use fasti_events::privacy::Privacy;
 use fasti_policy::PolicyEvent;
 use fasti_replication::statement::{Admit, Invite, Remove, Succeed};
 
@@ -439,6 +440,23 @@ impl Command {
     /// Whether it writes to the log, which requires membership.
     pub(crate) fn writes(&self) -> bool {
         self.right() != Right::Anyone
+    }
+
+    /// Whether it makes several writes, and only the result of one shows whether the next is allowed.
+    pub(crate) fn can_fail_after_writing(&self) -> bool {
+        match self {
+            // The edited policy may be too large for the proposal or the approval that follows.
+            Self::Publish(publication) => fasti_policy::dating::is_proposal(publication),
+            Self::Reinstate(_) | Self::ApproveSide(_) => true,
+            // The actor may not be allowed to write one of several events.
+            Self::Resolve(_) | Self::Split(_) => true,
+            Self::EditCalendar(edit) => {
+                edit.patch.as_ref().is_some_and(|patch| patch.contains_key(Privacy::FIELD))
+            }
+            // Only the log's verdict shows that an office has too many.
+            Self::AddResource(_) => true,
+            _ => false,
+        }
     }
 
     /// Whether its response warns that the events it writes collide with a taken room or a required meeting. The listed

@@ -105,6 +105,13 @@ pub(crate) fn mails_invitations(outbox: &Outbox, cx: StepContext<'_>, upload: &P
     })
 }
 
+/// Whether a subscription of any office mails the attendees of a stored event.
+pub(crate) fn mails_attendees(outbox: &Outbox, cx: StepContext<'_>, uid: &str) -> bool {
+    let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Settled);
+    let Mailers(all) = mailers(outbox, cx.log, cx.gossip);
+    all.iter().any(|candidate| candidate.is_eligible(&current))
+}
+
 /// Collects the local candidates, and those in other offices' notices.
 pub(super) fn mailers(outbox: &Outbox, log: &Replica, gossip: &Gossip) -> Mailers {
     let local = outbox.queues.values().map(|queue| &queue.subscription);

@@ -33,6 +33,7 @@ pub(crate) mod permissions;
 pub(crate) mod policies;
 pub(crate) mod privacy;
 pub(crate) mod record;
+pub(crate) mod removed_guests;
 pub(crate) mod room_status;
 pub(crate) mod room_zones;
 pub(crate) mod side_approval;

@@ -45,6 +45,7 @@ use crate::state::retention::Keep;
 use crate::state::retention::cleanup::Cleanup;
 use crate::state::rules::collisions::warnings::Written;
 use crate::state::rules::record::PolicyRecord;
+use crate::state::rules::removed_guests::RemovedGuests;
 use crate::write::authorship::AuthorTime;
 use crate::write::interpret::{Change, EditTarget, Input, Interpretation, interpret};
 use crate::write::open_conflicts::{EndedConflict, Resolution};
@@ -86,6 +87,8 @@ pub(crate) struct Notes {
     pub(crate) reason: Option<PendingReason>,
     /// Present during a command that reports collisions: the events to check, by UID.
     pub(crate) written: Option<BTreeMap<String, Written>>,
+    /// The guests that such a command has removed, by their event's UID.
+    pub(crate) removed_guests: BTreeMap<String, RemovedGuests>,
 }
 
 /// Any statement except an edit of an event, which must come from [`interpret`].

@@ -4,11 +4,13 @@
 //! Once a successor has begun, it displaces its predecessor even if it is canceled or revoked. Only another approval of
 //! the predecessor ends that, and for all days.
 
+use std::collections::BTreeSet;
+
 use fasti_base::ids::{OfficeId, OfficeIdentity, ResourceId};
 use jiff::civil::Date;
 
 use super::{Days, Facts, office_list};
-use crate::meeting::{Meeting, meeting_on};
+use crate::meeting::{Meeting, Room, meeting_on};
 use crate::parts;
 use crate::timeline::{Standing, Timeline};
 
@@ -59,28 +61,71 @@ pub fn on_released_room(
     room: &OwnRoom,
     today: Date,
 ) -> Option<String> {
-    let old_meetings = Meeting::by_period(&before.content, before.timeline.first);
-    let new_meetings = Meeting::by_period(&successor.content, successor.timeline.first);
-    let is_released_on = |day: &Date| {
-        let standing = |policy: &Facts| policy.timeline.standing(&room.office, *day);
-        let Some(next) = meeting_on(&new_meetings, *day) else { return false };
-        let keeps_room = next.meeting.room.as_ref().is_some_and(|named| named.id == room.id);
-        standing(before) == Standing::InForce
-            && standing(after) == Standing::Superseded
-            && standing(successor) == Standing::InForce
-            && meeting_on(&old_meetings, *day).is_some()
-            && !keeps_room
-    };
-
-    let mut turning_days = before.timeline.standing_days();
-    turning_days.extend(after.timeline.standing_days());
-    turning_days.extend(old_meetings.keys().chain(new_meetings.keys()).copied());
-    turning_days.extend([today]);
-    let from = turning_days.into_iter().filter(|day| *day >= today).filter(is_released_on).min()?;
+    let released = BothMeet::all(before, after, successor, today).into_iter().find(|days| {
+        let keeps_room = days.new_room.as_ref().is_some_and(|named| named.id == room.id);
+        is_handed_over([before, after, successor], &room.office, days.first) && !keeps_room
+    })?;
     Some(format!(
-        "this releases the room {:?}, which was booked for the meeting of {:?}: {}, from {from}; to keep it, that office must book it for {:?}",
-        room.name, after.id, room.office_name, successor.id
+        "this releases the room {:?}, which was booked for the meeting of {:?}: {}, from {}; to keep it, that office must book it for {:?}",
+        room.name, after.id, room.office_name, released.first, successor.id
     ))
+}
+
+/// Warns if the room that a predecessor's meeting names is released, and its successor's meeting names none.
+pub fn on_dropped_room(
+    before: &Facts,
+    after: &Facts,
+    successor: &Facts,
+    today: Date,
+) -> Option<String> {
+    let policies = [before, after, successor];
+    BothMeet::all(before, after, successor, today).into_iter().find_map(|days| {
+        let (Some(room), None) = (days.old_room, days.new_room) else { return None };
+        let offices = offices_where(&policies, |office| is_handed_over(policies, office, days.first))?;
+        Some(format!(
+            "this releases the room {:?}, which the meeting of {:?} names: {offices}, from {}; to keep it, name it in the meeting of {:?}",
+            room.name, after.id, days.first, successor.id
+        ))
+    })
+}
+
+/// Days on which a predecessor and its successor both call a meeting, and neither changes.
+struct BothMeet {
+    first: Date,
+    old_room: Option<Room>,
+    new_room: Option<Room>,
+}
+
+impl BothMeet {
+    /// All of them from today on, in order.
+    fn all(before: &Facts, after: &Facts, successor: &Facts, today: Date) -> Vec<Self> {
+        let old_meetings = Meeting::by_period(&before.content, before.timeline.first);
+        let new_meetings = Meeting::by_period(&successor.content, successor.timeline.first);
+
+        let mut turning_days = BTreeSet::from([today]);
+        turning_days.extend(before.timeline.standing_days());
+        turning_days.extend(after.timeline.standing_days());
+        turning_days.extend(old_meetings.keys().chain(new_meetings.keys()));
+
+        let from = |first: &Date| {
+            let old_room = meeting_on(&old_meetings, *first)?.meeting.room.clone();
+            let new_room = meeting_on(&new_meetings, *first)?.meeting.room.clone();
+            Some(Self { first: *first, old_room, new_room })
+        };
+        turning_days.range(today..).filter_map(from).collect()
+    }
+}
+
+/// Whether an act puts a successor in force in the place of its predecessor, at an office on a day.
+fn is_handed_over(
+    [before, after, successor]: [&Facts; 3],
+    office: &OfficeIdentity,
+    day: Date,
+) -> bool {
+    let standing = |policy: &Facts| policy.timeline.standing(office, day);
+    standing(before) == Standing::InForce
+        && standing(after) == Standing::Superseded
+        && standing(successor) == Standing::InForce
 }
 
 /// Warns if canceling or revoking a running successor, from `before` to `after`, does not bring its predecessor back.

@@ -289,6 +289,9 @@ impl Network {
                 Effect::Deliver(_) | Effect::Subscriptions(_) => {
                     self.deferred.push((office, effect));
                 }
+                Effect::Alarm(text) if text.starts_with("a refused request wrote") => {
+                    panic!("{office:?}: {text}");
+                }
                 // No user reads the node's log, so a warning there tells no writer anything.
                 Effect::Alarm(_)
                 | Effect::Audit(_)

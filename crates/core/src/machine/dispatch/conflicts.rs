@@ -18,10 +18,6 @@ impl Handler<Resolve> for Dispatcher<'_> {
 impl Handler<ApproveSide> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: ApproveSide) -> Handled<ApproveSide> {
         let gossip = self.gossip;
-        // A refused approval must not leave its choice written.
-        self.on_copy(|copy| {
-            side_approval::approve(&mut copy.transaction(actor), gossip, &request)
-        })?;
         side_approval::approve(&mut self.transaction(actor), gossip, &request)
     }
 }

@@ -121,7 +121,9 @@ fn write_event(
             event.extend(zone_patch);
         }
         resolve_calendar(tx, &mut event)?;
-        write(tx, uid, Change::Replace(event), &Condition::Always)?;
+        for warning in write(tx, uid, Change::Replace(event), &Condition::Always)?.warnings {
+            tx.warn(warning);
+        }
     } else if room_zones::has_floating_time(&tx.event(uid)?.event) && !zone_patch.is_empty() {
         write(tx, uid, Change::Patch(zone_patch), &Condition::Always)?;
     }

@@ -20,7 +20,7 @@ use serde_json::Value;
 
 pub(crate) use self::publishing::publish;
 pub(super) use self::publishing::{publish_as, still_pending};
-pub(crate) use self::uploads::save;
+pub(crate) use self::uploads::{save, warn_app};
 pub(super) use self::uploads::{show_note, upload};
 use super::adoption::{carry, submission};
 use super::rooms::claims;

@@ -53,6 +53,12 @@ impl Transaction<'_> {
             self.check_collisions(&uid, Written::Edited(Box::new(effect.after.clone())));
         }
 
+        if !effect.is_own_part
+            && let Some(before) = &effect.before
+        {
+            self.note_removed_guests(&uid, before, &effect.after);
+        }
+
         let old_address = effect.before.as_ref().and_then(|before| address_of(&uid, before));
         let new_address = address_of(&uid, &effect.after);
         if old_address != new_address {

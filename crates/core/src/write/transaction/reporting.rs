@@ -4,11 +4,13 @@
 
 use std::collections::BTreeSet;
 
+use fasti_events::parsed::Event;
 use fasti_policy::effects::Named;
 use fasti_policy::outcomes::{self, FieldOutcome, OutcomeKind};
 
 use super::Transaction;
 use crate::state::rules::collisions::warnings::Written;
+use crate::state::rules::removed_guests;
 
 impl Transaction<'_> {
     /// Adds outcomes to the command's answer, and their reasons to `warnings`. With `is_pending`, no change applies yet.
@@ -54,6 +56,17 @@ impl Transaction<'_> {
             for uid in self.calendars.approvals().all_predecessors(&policy).union(&policy) {
                 self.calendars.required_mut().invalidate(uid);
             }
+        }
+    }
+
+    /// Has the command report, when it ends, which of the guests that an event has lost are not told.
+    pub(crate) fn note_removed_guests(&mut self, uid: &str, before: &Event, after: &Event) {
+        if self.notes.written.is_none() {
+            return;
+        }
+        let removed = removed_guests::between(self.calendars, before, after, self.time);
+        if !removed.is_empty() {
+            self.notes.removed_guests.entry(uid.to_owned()).or_default().extend(removed);
         }
     }
 

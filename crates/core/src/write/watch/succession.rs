@@ -77,7 +77,7 @@ impl Act<'_> {
         former.filter(|id| !is_kept(id)).filter_map(warning).collect()
     }
 
-    /// Names the deadlines and the offices' own rooms that end where a successor takes over.
+    /// Names the deadlines and the rooms that end where a successor takes over.
     fn on_takeover(&self) -> Vec<String> {
         let before = &self.before.adopted;
         let after = &self.after.adopted;
@@ -87,6 +87,7 @@ impl Act<'_> {
 
         let mut warnings = succession::on_lost_deadlines(before, after, &successors, today);
         for successor in &successors {
+            warnings.extend(succession::on_dropped_room(before, after, successor, today));
             for room in self.rooms_not_chosen_for(&policy::uid(&successor.id)) {
                 warnings
                     .extend(succession::on_released_room(before, after, successor, &room, today));

@@ -13,6 +13,7 @@ use fasti_policy::OutcomeKind;
 
 use super::apply;
 use crate::model::command::Save;
+use crate::state::calendars::copies;
 use crate::state::rules::{effective, meetings};
 use crate::write::handlers::ended_conflicts;
 use crate::write::handlers::rooms::claims;
@@ -115,6 +116,24 @@ fn note_replacement(tx: &mut Transaction<'_>, written: &Written, text: Option<&s
     let own = changes.filter(|change| edit.is_some_and(|at| change.edits.contains(&at)));
     let keys = Vec::from_iter(own.map(|change| change.key.clone()));
     tx.await_changes(uid, keys.into_iter());
+    show_note(tx, uid);
+}
+
+/// Puts a warning about the user's save into their copy, after any note that the same save has left.
+pub(crate) fn warn_app(tx: &mut Transaction<'_>, uid: &str, warning: &str) {
+    let Some(event) = effective::scheduled(tx.log(), tx.calendars(), uid) else { return };
+    let stored = copies::note(tx.calendars().people().pages(), tx.editor(), uid);
+
+    let note = if let Some(mut first) = stored.filter(|first| first.time == tx.time()) {
+        first.text = format!("{}. Also, {warning}", first.text);
+        first
+    } else {
+        let text = format!("was saved with a warning: {warning}");
+        let mut note = EditNote::new(uid, event.object(), text, tx.time());
+        note.is_undone = false;
+        note
+    };
+    tx.set_note(uid, Some(&note));
     show_note(tx, uid);
 }
 

@@ -30,8 +30,9 @@ use crate::state::rules::meetings::{self, Role};
 use crate::state::rules::policies;
 use crate::write::handlers::meetings::{app_splits, meeting_edits};
 use crate::write::handlers::rooms::booker_note::BookerNote;
+use crate::write::handlers::rooms::claims;
 use crate::write::handlers::{ended_conflicts, events};
-use crate::write::interpret::Change;
+use crate::write::interpret::{Change, EditImpact, Interpretation};
 use crate::write::transaction::Transaction;
 
 /// Creates or replaces the event at a place. `mails_invitations` says whether a subscription of this node invites attendees by mail.
@@ -268,7 +269,13 @@ fn complete_move(tx: &mut Transaction<'_>, uid: &str) -> Result<Option<Written>,
     let condition = Condition::Always;
     let merges_responses = true;
     let upload = Change::Upload { event: event.clone(), place: place.clone(), merges_responses };
-    let may_move = tx.interpret(uid, upload, &condition).is_ok();
+    let may_move = match tx.interpret(uid, upload, &condition) {
+        Ok(Interpretation::Edit(edit)) => {
+            let EditImpact { before, after, .. } = edit.effect();
+            claims::check_invitations(tx, uid, before.as_ref(), after).is_ok()
+        }
+        other => other.is_ok(),
+    };
     let Ok(removal) = tx.interpret(&copy.uid, Change::Remove, &condition) else { return Ok(None) };
     if !may_move {
         return Ok(None);

@@ -260,6 +260,7 @@ fn link(tx: &mut Transaction<'_>, first: &str, next: &str) -> Result<(), Command
     resources.retain(|resource| claims::check_caught_up(tx, resource).is_ok());
     remove_booked_room(tx, first, next)?;
     claims::continue_series(tx, first, next, &resources)?;
+    tx.note_removed_guests(next, &tx.event(first)?.event, &tx.event(next)?.event);
 
     // Private details have no concurrent edits.
     if [first, next].iter().any(|uid| tx.calendars().private().contains(uid)) {

@@ -36,7 +36,7 @@ use crate::write::transaction::Transaction;
 /// Room for the UID and for the fields that writing an event adds.
 const ENTRY_OVERHEAD_BYTES: usize = 1024;
 
-/// Returns the shortened series and its continuation. Checks both before it writes either.
+/// Returns the shortened series and its continuation.
 pub(crate) fn split(
     tx: &mut Transaction<'_>,
     request: Split,
@@ -63,9 +63,10 @@ pub(crate) fn split(
         return Ok(series);
     }
 
-    // Build and check the continuation. Entries cannot be rolled back, so all refusals should come first.
+    // Build and check the continuation.
     check_conflicts(tx, &uid, &first_id)?;
     let fields = patched(tx, &following, patch)?;
+    let unpatched = Event::new(following);
     let mut following = check_new(tx, &new_uid, &fields)?;
     // If the patch changed a text, a formatted copy of the old text must go.
     ical::formatted::drop_outdated_twins(&original, &mut following);
@@ -82,15 +83,15 @@ pub(crate) fn split(
 
     // Write both series, and then their bookings.
     replace(tx, &uid, preceding, &Condition::Always)?;
-    if let Err(error) = replace(tx, &new_uid, following.clone(), &Condition::Absent) {
-        // Restore the whole series within the same transaction.
-        replace(tx, &uid, original, &Condition::Always)?;
-        return Err(error);
+    for warning in replace(tx, &new_uid, following.clone(), &Condition::Absent)? {
+        tx.warn(warning);
     }
     tx.continue_series(&uid, &new_uid);
+    let following = Event::new(following);
+    tx.note_removed_guests(&new_uid, &unpatched, &following);
 
     pass_bookings(tx, &uid, &new_uid, rooms)?;
-    claims::follow_edit(tx, &new_uid, Some(&Event::new(original)), &Event::new(following))?;
+    claims::follow_edit(tx, &new_uid, Some(&Event::new(original)), &following)?;
 
     let view = |uid: &str| views::event(tx.log(), tx.calendars(), tx.actor(), uid);
     Ok([view(&uid)?, view(&new_uid)?])
@@ -121,7 +122,7 @@ fn patched(
     Ok(event::edited(fields, &edits))
 }
 
-/// Writes one of the two series, but not its bookings: those of both change together afterward.
+/// Writes one of the two series, but not its bookings: those of both change together afterward. Returns its warnings.
 ///
 /// Both keep the defaults for personal data, and each user keeps their own.
 fn replace(
@@ -129,13 +130,13 @@ fn replace(
     uid: &str,
     mut event: Object,
     condition: &Condition,
-) -> Result<(), CommandError> {
+) -> Result<Vec<String>, CommandError> {
     remove_derived(&mut event);
     let target = EditTarget::load(tx.log(), tx.calendars(), uid);
     let edits = event::replace(target.fields(), &event::flatten(&event)?);
     match tx.interpret(uid, Change::Fields(edits), condition)? {
-        Interpretation::Edit(edit) => tx.commit(*edit).map(drop),
-        Interpretation::Unchanged(_) | Interpretation::Outdated(_) => Ok(()),
+        Interpretation::Edit(edit) => tx.commit(*edit).map(|(_, effect)| effect.warnings),
+        Interpretation::Unchanged(_) | Interpretation::Outdated(_) => Ok(Vec::new()),
     }
 }
 
