@@ -73,6 +73,8 @@ test('people at any office are invited, respond, and are asked again after a mov
   await ann.enter('Start time', '14:00');
   await expect(attendees(bob)).toHaveText([/Organizer/, /No response/, /No response/]);
   await expect(invitation).toContainText('2:00');
+  await expect(ann.page.getByText('These removed guests get no mail, so tell them yourself: eve@example.org')).toBeVisible();
+  await look(ann.page, 'removed-guest');
 });
 
 test('one occurrence of a series is declined, and a response is undone', async () => {

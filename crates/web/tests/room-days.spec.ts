@@ -29,3 +29,25 @@ test('an all-day event checks and books the room’s own day', async ({ browser 
   await look(office.page, 'room-zones');
   await office.close();
 });
+
+test('a time that the clocks skip, or that no room can hold, adds no event', async ({ browser }) => {
+  const office = await Office.open(browser, nodes()[0]!);
+  const lab = await office.post('/v1/resources', { name: 'Lab' });
+  await office.logIn();
+  // In Denver, clocks go from 02:00 to 03:00 on the second Sunday of March.
+  await office.calendar('Day', '2090-03-12');
+  await office.page.getByLabel('Add an event').fill('Night shift 2090-03-12 9-10');
+  await office.button('More options').click();
+  await office.panel.getByLabel('Start time').fill('02:30');
+  await office.button('Save').click();
+  await expect(office.panel.getByRole('alert')).toContainText('The clocks change that day');
+  await look(office.page, 'skipped-time');
+
+  await office.panel.getByLabel('Start time').fill('09:00');
+  await office.panel.getByLabel('Room', { exact: true }).selectOption(lab.id);
+  await office.panel.getByLabel('End time').fill('09:00');
+  await office.button('Save').click();
+  await expect(office.page.getByText('it has no duration')).toBeVisible();
+  expect((await office.get('/v1/events?from=2090-03-01')).events).toEqual([]);
+  await office.close();
+});

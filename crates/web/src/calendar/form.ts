@@ -4,7 +4,7 @@ import { DEFAULT_CALENDAR } from '../lib/directory.svelte';
 import { isWebAddress } from '../lib/links';
 import { isSame } from '../lib/patch';
 import { t } from '../lib/texts';
-import { DAY, atDay, atHour, isDay, isKnownZone, readersZone, rezoned, unwall, wall } from '../lib/time';
+import { DAY, atDay, atHour, isDay, isKnownZone, isSkipped, readersZone, rezoned, unwall, wall } from '../lib/time';
 import type { CalendarEvent, JsonObject, Occurrence } from '../lib/types';
 import { invitationPatch, inviteesOf, type Invitee } from './attendees';
 import type { Entry } from './entries';
@@ -134,6 +134,7 @@ export function wrongWith(form: Form, isOne = false): string | null {
   if (!hasTimes(form)) return t.event.wrong.times;
   const { start, end, isWholeDays } = spanOf(form);
   if (wall(end) < wall(start) || (isWholeDays && wall(end) <= wall(start))) return t.event.wrong.order;
+  if (!isWholeDays && [start, end].some(isSkipped)) return t.event.wrong.skipped;
   if (!isOne && form.repeat.until !== '' && form.repeat.until < form.startDay) return t.event.wrong.until;
   if (form.link.trim() !== '' && !isWebAddress(form.link.trim())) return t.meeting.wrongLink;
   return null;

@@ -110,8 +110,12 @@ async function takeBack(uid: string, patch: JsonObject, before: JsonObject): Pro
 
 /** Books a room at the times of an event, and gives up what it had booked at others. */
 export async function book(resource: string, uid: string): Promise<Booking[]> {
+  return (await post<{ bookings: Booking[] }>('/v1/bookings', bookingOf(resource, uid))).bookings;
+}
+
+function bookingOf(resource: string, uid: string) {
   const hasZone = directory.rooms.some((room) => room.id === resource && room.time_zone);
-  return (await post<{ bookings: Booking[] }>('/v1/bookings', { resource, uid, ...(!hasZone && { zone: readersZone }) })).bookings;
+  return { resource, uid, ...(!hasZone && { zone: readersZone }) };
 }
 
 export const release = (uid: string, resource: string) => ask('DELETE', withQuery(`/v1/bookings/${segment(uid)}`, { resource }));
@@ -130,8 +134,11 @@ export async function bookAgain(uid: string): Promise<true> {
 
 /** Gives an event another room: first the new one, so that nobody ends without any. */
 export async function changeRoom(uid: string, before: string, after: string): Promise<{ bookings: Booking[]; undo: Undo }> {
+  // A release that the node may refuse comes first, or the event would be left with both rooms.
+  const isDoubtful = before !== '' && after !== '' && !(await roomsOf(uid)).includes(before);
+  if (isDoubtful) await release(uid, before);
   const bookings = after === '' ? [] : (await book(after, uid)).filter((it) => it.resource === after);
-  if (before !== '') await release(uid, before);
+  if (before !== '' && !isDoubtful) await release(uid, before);
   const undo = async () => {
     if (after !== '' && !(await roomsOf(uid)).includes(after)) return false;
     await changeRoom(uid, after, before);
@@ -144,6 +151,8 @@ export const newUid = () => Array.from(crypto.getRandomValues(new Uint8Array(16)
 
 /** Adds an event; the same call once more adds no second one. Gives what it has booked, and what takes it back. */
 export async function create(uid: string, event: JsonObject, room: string) {
+  // A refused booking must not leave a canceled event behind.
+  if (room !== '') await post('/v1/bookings?dry_run=true', { ...bookingOf(room, uid), event });
   await ask('PUT', path(uid), event, { 'if-none-match': '*' }).catch((error: unknown) => {
     if (!(error instanceof Problem && error.isStale)) throw error;
   });

@@ -4,7 +4,7 @@ import { announceWrite, post, segment } from '../lib/api';
 import { confirm } from '../lib/confirm.svelte';
 import { undoably } from '../lib/notices.svelte';
 import { isSame } from '../lib/patch';
-import { affectsPolicy, surprisesOf } from '../lib/surprises';
+import { affectsPolicy, remindOf, surprisesOf } from '../lib/surprises';
 import { t } from '../lib/texts';
 import type { Conflict } from '../lib/types';
 import type { Choice, Offer } from './choices';
@@ -18,7 +18,8 @@ export async function resolve({ id, kind, uid = '', title }: Conflict, { offer, 
   if ((question || warnings.length > 0) && !(await confirm({ title, text: question ?? '', warnings, action: button, isDanger: kind === 'dispute' && keep === 'withdraw' }))) return false;
   return undoably(async () => {
     if (kind === 'field') await checkOffered(uid, id, offer);
-    await post(path, { keep, reason });
+    const written = await post<{ warnings?: string[] }>(path, { keep, reason });
+    if (!affectsPolicy(uid)) remindOf(written.warnings);
   }, t.today.decided);
 }
 

@@ -54,9 +54,14 @@ export async function writeChecked<T>(...request: Request): Promise<Answer<T>> {
   return ask<T>(method, path, body, headers);
 }
 
-/** Writes without a dry run, and then says what became of the conflicts that the write touched. */
+/** Says what became of the conflicts that a write touched, and which removed guests are not told. The page shows the rest. */
+export function remindOf(warnings: string[] = []) {
+  for (const text of readable(warnings)) if (/ conflict in "|^These removed guests /.test(text)) notices.show({ text, isReminder: true });
+}
+
+/** Writes without a dry run. */
 export async function writeAndWarn<T>(...[method, path, body, headers]: Request): Promise<Answer<T>> {
   const answer = await ask<T & { warnings?: string[] }>(method, path, body, headers);
-  for (const text of readable(answer.body.warnings ?? [])) if (text.includes(' conflict in "')) notices.show({ text, isReminder: true });
+  remindOf(answer.body.warnings);
   return answer;
 }

@@ -60,6 +60,9 @@ export function momentIn(zone: string, local: string): number {
 
 const fits = (zone: string, moment: number, aim: number) => (wallIn(zone, moment) === aim ? moment : undefined);
 
+/** Whether the reader's clocks skip a local date-time, as when daylight saving time begins. */
+export const isSkipped = (local: string): boolean => wallIn(readersZone, momentIn(readersZone, local)) !== wall(local);
+
 /** A local date-time of one zone as one of another. */
 export function rezoned(local: string, from: string, to: string): string {
   return from === to ? local : unwall(wallIn(to, momentIn(from, local)));

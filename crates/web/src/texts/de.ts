@@ -309,6 +309,7 @@ const de: Texts = {
       title: 'Geben Sie ihm einen Titel.',
       times: 'Sagen Sie, wann er beginnt und endet.',
       order: 'Er endet, ehe er beginnt.',
+      skipped: 'Diese Uhrzeit entfällt an diesem Tag wegen der Zeitumstellung.',
       until: 'Die Serie endet, ehe sie beginnt.',
       wholeSeries: 'Das lässt sich nur für die ganze Serie ändern.',
       gone: 'Jemand hat die Serie geändert; dieser Tag gehört nicht mehr dazu.',

@@ -316,6 +316,7 @@ const en = {
       title: 'Add a title.',
       times: 'Enter a start and end time.',
       order: 'The end time must be after the start time.',
+      skipped: 'The clocks change that day and skip this time. Choose another.',
       until: 'The series can’t end before it starts.',
       wholeSeries: 'You can change this only for all events in the series.',
       gone: 'Someone changed the series, and it no longer includes this date.',

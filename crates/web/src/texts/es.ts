@@ -309,6 +309,7 @@ const es: Texts = {
       title: 'Póngale un título.',
       times: 'Diga cuándo empieza y termina.',
       order: 'Termina antes de empezar.',
+      skipped: 'Ese día cambia la hora y esta hora no existe.',
       until: 'La serie termina antes de empezar.',
       wholeSeries: 'Eso solo se puede cambiar para toda la serie.',
       gone: 'Alguien ha cambiado la serie y esta fecha ya no forma parte de ella.',

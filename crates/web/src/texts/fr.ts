@@ -309,6 +309,7 @@ const fr: Texts = {
       title: 'Donnez-lui un titre.',
       times: 'Dites quand il commence et finit.',
       order: 'Il finit avant de commencer.',
+      skipped: 'Cette heure n’existe pas ce jour-là, à cause du changement d’heure.',
       until: 'La série finit avant de commencer.',
       wholeSeries: 'Cela ne peut être changé que pour toute la série.',
       gone: 'Quelqu’un a changé la série ; cette date n’en fait plus partie.',
