@@ -1,12 +1,13 @@
 //! One-way sync, and the preview of a first sync.
 
 use fasti_tests::mocks::CalendarServer;
-use fasti_tests::{Cluster, Service, StandIn, fasti, refuses};
+use fasti_tests::{Cluster, Node, Service, StandIn, fasti, refuses};
 use serde_json::{Value, json};
 
 use super::meetings::{meeting, organize, writes};
 use super::sides::{Edit, Side, text};
 use super::{OFTEN, becomes, day, delivers_all, hour, tmp, write};
+use crate::compatibility::upgrade::does;
 
 for_both_services! {
     a_preview_lists_the_writes_and_receiving_makes_none
@@ -127,4 +128,62 @@ fn a_filter_survives_a_change_of_direction() {
     }
     let sent = there.resources();
     assert!(sent.len() == 1 && sent[0].contains("UID:policy-both"), "{sent:?}");
+}
+
+#[test]
+fn a_calendar_that_becomes_receive_only_is_named_once_a_copy_is_outdated() {
+    let there = CalendarServer::start().unwrap();
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let [node, other] = &cluster.nodes[..] else { unreachable!() };
+    node.call(&[&["system", "add", "Town", &there.url()][..], &OFTEN].concat()).unwrap();
+    for uid in ["Edited", "Paused", "Theirs", "Unchanged"] {
+        node.add(uid, hour(0, 9), false);
+    }
+    node.api().publish("P", "2090-04-01", "Fees").unwrap();
+    becomes(node, || there.resources().len(), 5);
+    delivers_all(node);
+
+    // This change is still queued when the direction changes.
+    does(node, "system pause Town");
+    assert!(node.edit("Paused", &Edit::Title("Paused 2".into())));
+    let warns = |edit: Value| {
+        let edited = node.api().send("PATCH", "/v1/subscriptions/Town", &edit).unwrap();
+        edited["warnings"].to_string().contains("an outdated version")
+    };
+    assert!(warns(json!({"direction": "receive"})));
+    assert!(!warns(json!({"paused": false})));
+
+    there.edit("Theirs.ics", |text| Some(text.replace("SUMMARY:Theirs", "SUMMARY:Moved"))).unwrap();
+    becomes(node, || node.find("Moved").is_some(), true);
+    node.add("Later", hour(0, 9), false);
+    assert!(node.edit("Edited", &Edit::Title("Edited 2".into())));
+    does(node, "policy publish policy_update --policy P --start 2090-08-01");
+
+    let outdated = ["Edited", "Paused", "policy-P"];
+    becomes(node, || behind(node), outdated);
+    for reader in [node, other] {
+        let prints = |line: &str, words: &str| does(reader, line).contains(words);
+        becomes(node, || prints("status --policy P", "missing: Town at Denver"), true);
+        becomes(node, || prints("report --schedule", "needed for Town at Denver"), true);
+    }
+
+    // A replay writes nothing, so it must not change what is known of the copies.
+    for uid in ["Edited", "Later", "Theirs", "Unchanged", "policy-P"] {
+        does(node, &format!("system replay Town --event {uid}"));
+    }
+    delivers_all(node);
+    assert_eq!(behind(node), outdated);
+
+    assert!(!warns(json!({"direction": "both"})));
+    does(node, "system replay Town --since beginning");
+    let has = |line: &str| there.resources().iter().any(|text| text.contains(line));
+    becomes(node, || ["SUMMARY:Edited 2", "SUMMARY:Paused 2", "20900801"].map(has), [true; 3]);
+    becomes(node, || behind(node).is_empty(), true);
+}
+
+/// The UIDs of the outdated copies.
+fn behind(node: &Node) -> Vec<String> {
+    let page = node.api().get("/v1/deliveries?status=behind").unwrap();
+    let deliveries = page["deliveries"].as_array().unwrap().iter();
+    deliveries.map(|delivery| text(&delivery["uid"])).collect()
 }

@@ -53,7 +53,8 @@ impl Outbox {
             };
             if slot.is_none()
                 && let Some(is_outdated) =
-                    remarks::is_outdated(&desired, &input.known.row).or_else(has_unrecorded_copy)
+                    remarks::is_outdated(&self.pages, id, &desired, &input.known.row)
+                        .or_else(has_unrecorded_copy)
             {
                 self.set_outdated(id, current, is_outdated);
             }

@@ -63,8 +63,7 @@ fn presence(
     }
 
     if !facts.gone {
-        let is_only_read = target.is_calendar() && target.is_import_only();
-        return if is_only_read { Presence::Ignored } else { Presence::Live };
+        return if target.is_receive_only_calendar() { Presence::Ignored } else { Presence::Live };
     }
 
     // The event has no accepted edit: it was erased, or its author was removed.
@@ -150,6 +149,11 @@ impl<'a> Desired<'a> {
             is_outside_calendars: self.is_outside_calendars(),
             tracks_history: self.current.tracks_history(filter),
         }
+    }
+
+    /// Whether the system is not sent the event only because it is a receive-only calendar.
+    pub(super) fn is_left_out_by_direction(&self) -> bool {
+        self.presence == Presence::Ignored && !self.facts.gone
     }
 
     /// Whether the event is outside the filter's calendars. A tombstone has no calendar.

@@ -28,6 +28,8 @@ pub(super) enum Flag<'a> {
     WebPage(&'a str),
     /// It usually responds with web pages.
     WebPages,
+    /// It is only read, but keeps some outdated policies from the time when it was sent them.
+    FormerRecipient,
 }
 
 impl Flag<'_> {
@@ -41,6 +43,7 @@ impl Flag<'_> {
             Self::NoOtherOutdated => (1, ""),
             Self::WebPage(uid) => (2, uid),
             Self::WebPages => (3, ""),
+            Self::FormerRecipient => (4, ""),
         };
         let digest = Sha256::new().chain_update(b"fasti/system-flag/1\0").chain_update([tag]);
         EntryHash(digest.chain_update(system).chain_update([0]).chain_update(uid).finalize().into())
@@ -70,6 +73,10 @@ fn of_queue(queue: &Queue) -> Vec<EntryHash> {
         uids(Remark::WebPage).map(Flag::WebPage).take(WEB_PAGES_MAX + 1).collect();
     if flags.len() > WEB_PAGES_MAX {
         flags = vec![Flag::WebPages];
+    }
+    let is_only_read = queue.subscription.target.is_import_only();
+    if is_only_read && uids(Remark::OutdatedPolicy).next().is_some() {
+        flags.push(Flag::FormerRecipient);
     }
     flags.extend(uids(Remark::OutdatedPolicy).map(Flag::Outdated).take(FLAGS_MAX));
     if omits_policy_changes(&queue.subscription.filter) {

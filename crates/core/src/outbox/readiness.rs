@@ -7,6 +7,7 @@ use fasti_base::ids::OfficeId;
 use fasti_policy::PolicyKind;
 
 use super::concern::Concern;
+use super::flags::Flag;
 use super::reach::{self, latest_systems};
 use super::status::{gets_policies, is_mail};
 use super::{Outbox, StepContext};
@@ -23,7 +24,11 @@ pub(crate) fn of_policies(
     let mut offices = Vec::new();
     for (office, _) in cx.log.roster().members_in_use() {
         let Some(mut status) = latest_systems(cx.gossip, office) else { continue };
-        status.systems.retain(gets_policies);
+        let mut systems = std::mem::take(&mut status.systems);
+        systems.retain(|system| {
+            gets_policies(system) || Flag::FormerRecipient.is_in(&status, &system.name)
+        });
+        status.systems = systems;
         if !status.systems.is_empty() {
             offices.push((*office, status));
         }

@@ -4,22 +4,27 @@
 //! day. The filter is its user's choice, so nothing is sent. The copy gets a [`Remark`] instead, which statuses show until the
 //! next delivery of that policy. `status` announces remarks to other offices.
 //!
+//! The same holds for the copies that a synced calendar got before it became receive-only.
+//!
 //! ```text
 //! Table::Meta   "progress/" subscription (8) "b" uid  ->  Remark
 //! ```
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_base::disk::{Disk, DiskError, Table, decoded, key_text, scan};
+use fasti_base::disk::{Disk, DiskError, Pages, Table, decoded, key_text, scan};
+use fasti_base::ids::EntryHash;
 use fasti_policy::parts;
 use serde::{Deserialize, Serialize};
 
 use super::current::Current;
 use super::desired::{Desired, desired};
 use super::plan::Presence;
-use super::row::{ConfirmedCopy, Row};
+use super::queue::Flight;
+use super::row::{ConfirmedCopy, Row, key};
 use super::{Outbox, StepContext, mailed_terms, progress, rows};
-use crate::model::systems::{DeliveryState, Filter, Subscription, SubscriptionId, mailed};
+use crate::model::systems::{Agreed, DeliveryState, Filter, Subscription, SubscriptionId, mailed};
+use crate::state::rules::history;
 
 const TAG: &str = "b";
 
@@ -35,6 +40,11 @@ pub(super) enum Remark {
 }
 
 impl Remark {
+    fn outdated(uid: &str, has_versions: bool) -> Self {
+        let is_of_policy = has_versions || parts::is_part(uid);
+        if is_of_policy { Self::OutdatedPolicy } else { Self::OutdatedEvent }
+    }
+
     pub(super) fn is_outdated(self) -> bool {
         self != Self::WebPage
     }
@@ -53,10 +63,16 @@ pub(super) fn load(
     Ok(remarks)
 }
 
-/// Whether a system holds another version than it should. `None` if it never confirmed one.
-pub(super) fn is_outdated(desired: &Desired<'_>, row: &Row) -> Option<bool> {
+/// Whether a system holds another version than it should. `None` if it is sent events, and never confirmed this one.
+pub(super) fn is_outdated(
+    pages: &Pages,
+    id: SubscriptionId,
+    desired: &Desired<'_>,
+    row: &Row,
+) -> Option<bool> {
     let Desired { current, interest, .. } = desired;
-    if desired.presence != Presence::Live {
+    let is_former_recipient = desired.is_left_out_by_direction() && row.confirmed.is_some();
+    if desired.presence != Presence::Live && !is_former_recipient {
         return Some(false);
     }
     let confirmed = row.confirmed.as_ref()?;
@@ -71,6 +87,12 @@ pub(super) fn is_outdated(desired: &Desired<'_>, row: &Row) -> Option<bool> {
         _ => {}
     }
 
+    // The change may have come from that calendar.
+    if is_former_recipient && !parts::is_part(&current.uid) {
+        let heads = history::heads(current.log, current.calendars, &current.uid);
+        return Some(was_synced_at_other_heads(pages, id, &current.uid, &heads));
+    }
+
     // An ordinary event has no digest, so any later entry counts.
     if let Some(((sent, _), last)) = row.sent.history.zip(desired.last_entry()) {
         return Some(sent != last);
@@ -79,7 +101,52 @@ pub(super) fn is_outdated(desired: &Desired<'_>, row: &Row) -> Option<bool> {
     Some(current.author_time(*interest).is_some_and(|micros| micros / 1000 > confirmed.at))
 }
 
+/// The remark on a system's copy after its connector skipped a delivery with these `heads`.
+pub(super) fn after_skip(
+    outbox: &Outbox,
+    id: SubscriptionId,
+    uid: &str,
+    flight: &Flight,
+    heads: &[EntryHash],
+) -> Option<Remark> {
+    let row = Row::load(&outbox.pages, id, uid);
+    let is_receive_only = outbox.queues[&id].subscription.target.is_receive_only_calendar();
+    let skips_cancellation = flight.state == DeliveryState::Cancelled;
+    let has_canceled_copy = row.confirmed_copy() == ConfirmedCopy::Canceled;
+    let has_other_terms = (row.holding.as_ref().zip(flight.holding.as_ref()))
+        .map(|(held, skipped)| held.content != skipped.content);
+
+    let is_outdated = if is_receive_only {
+        let needs_version = row.confirmed.is_some() && !(skips_cancellation && has_canceled_copy);
+        let has_other_heads = || was_synced_at_other_heads(&outbox.pages, id, uid, heads);
+        needs_version && has_other_terms.unwrap_or_else(has_other_heads)
+    } else {
+        // Any other connector skips a cancellation only if it finds nothing to cancel.
+        !skips_cancellation && !has_canceled_copy && has_other_terms == Some(true)
+    };
+    is_outdated.then(|| Remark::outdated(uid, flight.holding.is_some()))
+}
+
+/// Whether a calendar's copy was last written or read as another version than the one with these `heads`.
+fn was_synced_at_other_heads(
+    pages: &Pages,
+    id: SubscriptionId,
+    uid: &str,
+    heads: &[EntryHash],
+) -> bool {
+    let Some(agreed) = pages.read_as::<Agreed>(Table::Agreed, &key(id, uid)) else { return false };
+    agreed.heads.iter().collect::<BTreeSet<_>>() != heads.iter().collect::<BTreeSet<_>>()
+}
+
 impl Outbox {
+    /// Records that an import found an ordinary event's current version in a calendar.
+    pub(crate) fn found_current(&mut self, id: SubscriptionId, uid: &str) {
+        let remark = self.queues.get(&id).and_then(|queue| queue.remarks.get(uid));
+        if remark == Some(&Remark::OutdatedEvent) {
+            self.set_remark(id, uid, None);
+        }
+    }
+
     pub(super) fn set_remark(&mut self, id: SubscriptionId, uid: &str, remark: Option<Remark>) {
         let Some(queue) = self.queues.get_mut(&id) else { return };
         if queue.remarks.get(uid).copied() == remark {
@@ -106,9 +173,7 @@ impl Outbox {
     ) {
         let uid = &current.uid;
         if is_outdated {
-            let is_of_policy = current.has_versions() || parts::is_part(uid);
-            let remark = if is_of_policy { Remark::OutdatedPolicy } else { Remark::OutdatedEvent };
-            self.set_remark(id, uid, Some(remark));
+            self.set_remark(id, uid, Some(Remark::outdated(uid, current.has_versions())));
         } else if self.queues[&id].has_outdated_copy(uid) {
             self.set_remark(id, uid, None);
         }
@@ -173,7 +238,7 @@ fn was_left_outdated(
     }
     let desired = desired(&queue.subscription, current);
     let row = Row::load(&outbox.pages, id, &current.uid);
-    let is_outdated = is_outdated(&desired, &row);
+    let is_outdated = is_outdated(&outbox.pages, id, &desired, &row);
 
     let target = &queue.subscription.target;
     if !target.is_mail() {

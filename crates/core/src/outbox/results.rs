@@ -14,12 +14,10 @@ use fasti_policy::{PolicyKind, parts};
 use super::Outbox;
 use super::origin::CopyOrigin;
 use super::queue::{Flight, Queue, QueuedDelivery};
-use super::remarks::Remark;
-use super::row::{ConfirmedCopy, Row};
+use super::remarks::{self, Remark};
+use super::row::Row;
 use crate::model::systems::owed::{GIVE_UP_AFTER, PROBLEM_BYTES_MAX, WEB_PAGE, heeded, pause};
-use crate::model::systems::{
-    Agreed, Confirmed, DeliveryState, Outcome, Owed, Pause, SubscriptionId, Tried,
-};
+use crate::model::systems::{Agreed, Confirmed, Outcome, Owed, Pause, SubscriptionId, Tried};
 
 impl Outbox {
     /// Records the result of an attempt, and completes or reschedules its delivery.
@@ -67,8 +65,8 @@ impl Outbox {
 
                 let is_complete = owed.version == flight.covers;
                 let end_follows = flight.end_follows;
-                if confirmed.is_none() && self.keeps_other_terms(id, &uid, &flight) {
-                    remark = Some(Remark::OutdatedPolicy);
+                if confirmed.is_none() {
+                    remark = remarks::after_skip(self, id, &uid, &flight, &heads);
                 }
                 self.record_success(id, &uid, flight, confirmed);
                 self.set_remark(id, &uid, remark);
@@ -105,17 +103,6 @@ impl Outbox {
             }
         }
         self.enqueue(id, &uid, owed, due);
-    }
-
-    /// Whether a system holds other terms of a policy than those that its connector has just skipped.
-    fn keeps_other_terms(&self, id: SubscriptionId, uid: &str, flight: &Flight) -> bool {
-        let Some(skipped) = &flight.holding else { return false };
-        let row = Row::load(&self.pages, id, uid);
-
-        // A connector skips a cancellation if it finds nothing to cancel.
-        let are_both_live = flight.state != DeliveryState::Cancelled
-            && row.confirmed_copy() != ConfirmedCopy::Canceled;
-        are_both_live && row.holding.is_some_and(|held| held.content != skipped.content)
     }
 
     /// Updates the record of a system's copy. `confirmed` is `None` if the connector skipped the event.

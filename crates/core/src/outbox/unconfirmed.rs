@@ -20,6 +20,7 @@ use crate::state::CalendarState;
 /// The maximum number of deliveries on one page.
 const PAGE_MAX: usize = 1000;
 const LEFT_OUT: &str = "this subscription left out a later change; replay the event to send it";
+const RECEIVE_ONLY: &str = "this calendar is receive-only; to send the later change, edit its direction and replay the event";
 
 /// A page of the unconfirmed deliveries, ordered by subscription and event.
 pub(crate) fn deliveries(
@@ -97,6 +98,8 @@ pub(crate) fn count(outbox: &Outbox) -> Deliveries {
 fn outdated_view(outbox: &Outbox, queue: &Queue, uid: &str) -> DeliveryView {
     let id = queue.subscription.id;
     let last = Row::load(&outbox.pages, id, uid).confirmed;
+    let is_receive_only = queue.subscription.target.is_receive_only_calendar();
+    let problem = if is_receive_only { RECEIVE_ONLY } else { LEFT_OUT };
     DeliveryView {
         subscription: id,
         system: queue.subscription.name.clone(),
@@ -110,7 +113,7 @@ fn outdated_view(outbox: &Outbox, queue: &Queue, uid: &str) -> DeliveryView {
         next: None,
         confirmed_at: last.map(|last| last.at),
         applied: None,
-        problem: Some(LEFT_OUT.to_owned()),
+        problem: Some(problem.to_owned()),
     }
 }
 

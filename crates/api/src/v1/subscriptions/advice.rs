@@ -5,6 +5,7 @@ use fasti_core::outbox::{Direction, Filter, Subscription, Target};
 use fasti_core::policy::{POLICIES, PolicyKind};
 
 const UNAPPROVED: &str = "this system gets changes to policies before they are approved; to send a change only once it is approved, set the option effective=true";
+const NO_LONGER_SENT: &str = "this system is no longer sent changes, so it can keep an outdated version; a policy's status then names it as missing, and its deliveries as behind, until you restore its direction and replay them";
 
 /// The warnings for a new subscription.
 pub(super) fn warnings(filter: &Filter, target: &Target) -> Vec<String> {
@@ -19,6 +20,12 @@ pub(super) fn edit_warnings(
     filter: &Filter,
     target: &Target,
 ) -> Vec<String> {
+    let may_have_copies = gets_copies(&before.filter, &before.target);
+    if target.direction() == Direction::Receive {
+        let keeps_copies = may_have_copies && target.url == before.target.url;
+        return keeps_copies.then(|| NO_LONGER_SENT.to_owned()).into_iter().collect();
+    }
+
     let is_newly_unapproved =
         gets_unapproved(filter, target) && !gets_unapproved(&before.filter, &before.target);
     let unapproved = is_newly_unapproved.then(|| UNAPPROVED.to_owned());
@@ -30,9 +37,7 @@ pub(super) fn edit_warnings(
     }
 
     // A filter for only events is harmless to a new system, but not to one that has policies already.
-    let may_have_copies = gets_copies(&before.filter, &before.target);
-    let is_sent_to = target.direction() != Direction::Receive;
-    if may_have_copies && is_sent_to && loses_changes(&before.filter, filter) {
+    if may_have_copies && loses_changes(&before.filter, filter) {
         omissions.push("changes that the system got until now");
     }
     unapproved.into_iter().chain(outdated_warning(&omissions)).collect()

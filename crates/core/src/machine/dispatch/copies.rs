@@ -116,6 +116,9 @@ fn import_copy(
     let can_redeliver = existed || is_forgotten_part;
 
     node.outbox.imported(edit, copy_heads);
+    if !needs_delivery {
+        node.outbox.found_current(id, uid);
+    }
     if can_redeliver && needs_delivery {
         redeliver(node, id, uid, findings.is_forgotten)?;
     }

@@ -156,6 +156,11 @@ impl Target {
         self.direction() == Direction::Receive
     }
 
+    /// Whether it is a synced calendar that is only read. It keeps any copies that it got under another direction.
+    pub(crate) fn is_receive_only_calendar(&self) -> bool {
+        self.is_calendar() && self.is_import_only()
+    }
+
     pub(crate) fn is_mail(&self) -> bool {
         TargetKind::from_scheme(&self.url) == Some(TargetKind::Mail)
     }
