@@ -73,21 +73,24 @@ impl DecodedReceipts {
 }
 
 impl PeriodEvidence<'_, '_> {
-    /// An office's periods, oldest first. With `is_brief`, only the one on the report's day.
+    /// An office's periods, oldest first. With `is_brief`, only the one on the report's day, if it has begun.
     pub(super) fn of_office(&self, office: &Office, is_brief: bool) -> Vec<PeriodConfirmation> {
-        let mut periods = self.periods(office);
+        let today = self.record.today;
+        let mut periods = self.periods(office, if is_brief { today.max(self.day) } else { today });
         if is_brief {
             periods.retain(|period| period.until.is_none_or(|until| self.day <= until));
             periods.truncate(1);
+            // No system has an amendment before its first day, and today's receipt is for other terms.
+            periods.retain(|period| period.from.is_none_or(|from| from <= today));
         }
         periods.iter().filter_map(|period| self.confirmation(office, period)).collect()
     }
 
-    /// An office that has closed keeps the periods that it had on that day.
-    fn periods(&self, office: &Office) -> Vec<Period> {
+    /// The periods that begin by the `last` day. An office that has closed keeps those that it had on that day.
+    fn periods(&self, office: &Office, last: Date) -> Vec<Period> {
         let timeline = self.record.timeline();
         let Some(closed) = timeline.closures.get(&office.origin) else {
-            return periods::up_to(timeline, &office.origin, self.record.today);
+            return periods::up_to(timeline, &office.origin, last);
         };
         let mut while_open = timeline.clone();
         while_open.closures.clear();
