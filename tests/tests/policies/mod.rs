@@ -8,6 +8,7 @@ pub(crate) mod documents;
 mod evidence;
 mod lifecycle;
 mod office_lists;
+mod overview;
 pub(crate) mod publish_subscribe;
 mod quarter;
 mod reasons;

@@ -3228,10 +3228,14 @@ export interface components {
             applies_to: number[];
             /** @description The offices that had the adopted version, or its revocation, by the report's day. See `adopted_later` for the exception. */
             received: number[];
-            /** @description The offices whose systems took the terms or the ending of the report's day. */
+            /** @description The offices whose systems took the terms or the ending of the report's day. None has those that begin after today. */
             confirmed: number[];
+            /** @description The names of the offices whose last confirmation is of unapproved values. Absent if there are none. */
+            unapproved_at?: string[];
             /** @description The offices that have signed off and owe no further sign-off. */
             signed_off: number[];
+            /** @description The names of those among them that signed off on another version. Absent if there are none. */
+            signed_other_version?: string[];
             overdue: number[];
             /** @description The offices with an unanswered request that is not yet overdue. */
             open: number[];

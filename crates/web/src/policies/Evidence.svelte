@@ -13,7 +13,7 @@
   import { describeConfirmation, hasLaterPeriod, periodName } from './confirmations';
   import { requestName } from './differences';
   import type { Row, Viewpoint } from './overview.svelte';
-  import { describeProgress, numberedOf, stagesOf, versionName } from './progress';
+  import { describeProgress, notesOf, numberedOf, stagesOf, versionName } from './progress';
 
   let { row, offices, viewpoint, close }: { row: Row; offices: OverviewOffice[]; viewpoint: Viewpoint; close: () => void } = $props();
 
@@ -27,6 +27,7 @@
 <Dialog title={row.title} {close}>
   {#if report.problem}<p class="problem" role="alert">{report.problem}</p>{/if}
   {#if version}<p class="quiet">{row.policy} · {versionName(version)} · {(version.approved ? t.evidence.approvedBy : t.evidence.publishedBy)(signer(version.by), atMoment(version.by.time))}</p>{/if}
+  {#each notesOf(row) as note (note)}<p class="quiet">{note}</p>{/each}
   {#each offices as { office, name } (office)}
     {@const evidence = version?.offices.find((other) => other.office === office)}
     {@const duties = report.value?.compliance?.offices.find((other) => other.office === office)}

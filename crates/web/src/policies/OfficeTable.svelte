@@ -8,7 +8,7 @@
   import { linkOf, type Row, type Viewpoint } from './overview.svelte';
   import Pager from './Pager.svelte';
   import PolicyState from './PolicyState.svelte';
-  import { STAGES, describeDue, describeOffices, describeProgress, isWell, stagesOf, worstOf } from './progress';
+  import { STAGES, describeDue, describeOffices, describeProgress, isWell, notesOf, stagesOf, worstOf } from './progress';
 
   let { rows, offices, viewpoint }: { rows: Row[]; offices: OverviewOffice[]; viewpoint: Viewpoint } = $props();
 
@@ -57,6 +57,7 @@
                 <a href={linkOf(row, viewpoint)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} />
                 <span class="quiet">{[row.policy, row.start && t.policies.days(atWall(row.start, true), ''), ...describeDue(row, offices)].filter(Boolean).join(' · ')}</span>
                 {#if viewpoint.day && row.adopted_later}<span class="quiet">{t.reading.adoptedLater(atWall(row.adopted_later, true))}</span>{/if}
+                {#each notesOf(row) as note (note)}<span class="quiet">{note}</span>{/each}
                 <button type="button" class="worst" data-stage={worst.stage} onclick={() => openAllOffices(row)}>{describeWorst(worst)}</button>
               </th>
               {#each offices as column, place (column.office)}

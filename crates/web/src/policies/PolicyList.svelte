@@ -9,7 +9,7 @@
   import { linkOf, type Row, type Viewpoint } from './overview.svelte';
   import Pager from './Pager.svelte';
   import PolicyState from './PolicyState.svelte';
-  import { describeOffices, matches, standingOf } from './progress';
+  import { describeOffices, matches, notesOf, standingOf } from './progress';
   import { standingWord } from './status';
 
   interface Props {
@@ -70,7 +70,8 @@
             <th scope="row">
               <a href={link}>{row.title}</a>
               {#if isFoundInText}<FoundPassage policy={row.policy} {viewpoint} {words} {link} />{/if}
-              {#if viewpoint.day && row.adopted_later}<p class="quiet adopted-later">{t.reading.adoptedLater(atWall(row.adopted_later, true))}</p>{/if}
+              {#if viewpoint.day && row.adopted_later}<p class="quiet row-note">{t.reading.adoptedLater(atWall(row.adopted_later, true))}</p>{/if}
+              {#each notesOf(row) as note (note)}<p class="quiet row-note">{note}</p>{/each}
             </th>
             <td data-column="status">
               <PolicyState policy={row} {standing} />

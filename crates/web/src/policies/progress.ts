@@ -42,6 +42,15 @@ export function describeProgress(row: Row, office: string): string[] {
   return standing && standing !== row.standing && standing !== 'not_applicable' ? [...stages, standingWord(standing, row.stage)] : stages;
 }
 
+/** The facts that qualify a row's terms, confirmations and sign-offs. */
+export function notesOf({ conflicts, unapproved_at, signed_other_version }: Row): string[] {
+  const notes = [];
+  if (conflicts > 0) notes.push(`${t.timeline.conflicts(String(conflicts))}.`);
+  if (unapproved_at) notes.push(t.confirmations.unapproved(unapproved_at.join(', ')));
+  if (signed_other_version) notes.push(t.confirmations.otherVersion(signed_other_version.join(', ')));
+  return notes;
+}
+
 /** The earliest due date among these offices, and the user's own office's if it is later. */
 export function describeDue(row: Row, offices: OverviewOffice[]): string[] {
   const dueAt = ({ office }: OverviewOffice) => row.progress[office]?.dueOn;
@@ -116,8 +125,8 @@ export function byUrgency(rows: Row[], office: string): Row[] {
 const quoted = (cell: string) => `"${cell.replace(/^(?=\s*[=+\-@])/, "'").replaceAll('"', '""')}"`;
 
 function csvOf(rows: Row[], offices: OverviewOffice[]): string {
-  // Only a past day has notes.
-  const hasNotes = rows.some((row) => row.adopted_later !== undefined);
+  const noteOf = (row: Row) => [...(row.adopted_later ? [t.reading.adoptedLater(row.adopted_later)] : []), ...notesOf(row)].join(' ');
+  const hasNotes = rows.some((row) => noteOf(row) !== '');
   const head = [t.policies.number, t.policies.name, t.systems.state, t.policies.first, t.policies.last, t.terms.due, ...offices.map(({ name }) => name)];
   if (hasNotes) head.push(t.overview.note);
 
@@ -127,7 +136,7 @@ function csvOf(rows: Row[], offices: OverviewOffice[]): string {
       return [...describeProgress(row, office), ...(signedOn ? [t.timeline.lastSignOff(signedOn)] : [])].join(', ');
     };
     const cells = [row.policy, row.title, statusWords(row, row.standing).join(', '), row.start ?? '', row.end ?? '', row.implement_by ?? '', ...offices.map(({ office }) => cell(office))];
-    if (hasNotes) cells.push(row.adopted_later ? t.reading.adoptedLater(row.adopted_later) : '');
+    if (hasNotes) cells.push(noteOf(row));
     return cells;
   };
   // Excel needs the byte order mark to read UTF-8.

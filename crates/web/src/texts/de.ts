@@ -965,6 +965,7 @@ const de: Texts = {
     none: 'Keine Bestätigung',
     notRecorded: 'Nicht erfasst',
     unapproved: (offices) => `Eine Integration enthält nicht genehmigte Werte: ${offices}.`,
+    otherVersion: (offices) => `Umsetzung für eine andere Fassung bescheinigt: ${offices}.`,
   },
   evidence: {
     version: (number, title) => `Fassung ${number}: ${title}`,

@@ -19,6 +19,7 @@ export default {
     none: 'No confirmation',
     notRecorded: 'Not recorded',
     unapproved: (offices: string) => `An integration holds unapproved values at ${offices}.`,
+    otherVersion: (offices: string) => `Signed off on another version: ${offices}.`,
   },
   wording: {
     restyled: 'Formatting changed',

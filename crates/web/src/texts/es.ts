@@ -965,6 +965,7 @@ const es: Texts = {
     none: 'Sin confirmación',
     notRecorded: 'No registrado',
     unapproved: (offices) => `Una integración tiene valores no aprobados en ${offices}.`,
+    otherVersion: (offices) => `Implantación certificada para otra versión: ${offices}.`,
   },
   evidence: {
     version: (number, title) => `Versión ${number}: ${title}`,

@@ -965,6 +965,7 @@ const fr: Texts = {
     none: 'Aucune confirmation',
     notRecorded: 'Non enregistré',
     unapproved: (offices) => `Une intégration contient des valeurs non approuvées : ${offices}.`,
+    otherVersion: (offices) => `Mise en œuvre attestée pour une autre version : ${offices}.`,
   },
   evidence: {
     version: (number, title) => `Version ${number} : ${title}`,

@@ -27,7 +27,7 @@ use serde_json::Value;
 
 use super::compliance::has_duty;
 use super::hindsight;
-use super::progress::{Progress, has_signed_off, owes};
+use super::progress::{Progress, has_signed_off, owes, signers_of_other_versions};
 use super::wording::{Section, content, reported, sections};
 use super::{ENTRIES_MAX, policies_as_of, viewpoint};
 use crate::http::extract::Query;
@@ -116,10 +116,16 @@ pub(crate) struct OverviewPolicy {
     applies_to: Vec<usize>,
     /// The offices that had the adopted version, or its revocation, by the report's day. See `adopted_later` for the exception.
     received: Vec<usize>,
-    /// The offices whose systems took the terms or the ending of the report's day.
+    /// The offices whose systems took the terms or the ending of the report's day. None has those that begin after today.
     confirmed: Vec<usize>,
+    /// The names of the offices whose last confirmation is of unapproved values. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    unapproved_at: Vec<String>,
     /// The offices that have signed off and owe no further sign-off.
     signed_off: Vec<usize>,
+    /// The names of those among them that signed off on another version. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    signed_other_version: Vec<String>,
     overdue: Vec<usize>,
     /// The offices with an unanswered request that is not yet overdue.
     open: Vec<usize>,
@@ -286,7 +292,12 @@ impl Overview {
             applies_to: indexes_where(&|_| true),
             received: indexes_where(&|office| progress.received.contains(&office.office)),
             confirmed: indexes_where(&has_confirmed),
+            unapproved_at: compliance.unapproved_at.clone(),
             signed_off: indexes_where(&has_signed_off),
+            signed_other_version: signers_of_other_versions(
+                section,
+                members.iter().map(|(_, office)| *office),
+            ),
             overdue: indexes_where(&|office| has_duty(office, DutyState::Overdue)),
             open: indexes_where(&|office| has_duty(office, DutyState::Open)),
             late: indexes_where(&|office| has_duty(office, DutyState::Late)),

@@ -44,8 +44,17 @@ impl Progress {
     }
 }
 
-/// Whether an office counts as signed off only for a sign-off of another version than this one.
-pub(super) fn signed_other_version(office: &OfficeDuties, version: &VersionReport) -> bool {
+/// The names of those offices whose sign-off still counts, although it was given for another version than the row's.
+pub(super) fn signers_of_other_versions<'a>(
+    section: Section<'_>,
+    offices: impl Iterator<Item = &'a OfficeDuties>,
+) -> Vec<String> {
+    let Some(version) = section.latest() else { return Vec::new() };
+    let signers = offices.filter(|office| signed_other_version(office, version));
+    signers.map(|office| office.name.clone()).collect()
+}
+
+fn signed_other_version(office: &OfficeDuties, version: &VersionReport) -> bool {
     let last = office.sign_offs.iter().rfind(|record| record.retracted.is_none());
     let Some(last) = last else { return false };
 

@@ -21,7 +21,7 @@ use serde::{Deserialize, Serialize};
 use super::compliance::office_label;
 use super::live::Live;
 use super::progress::{
-    Progress, has_signed_off, late_confirmations, revocation_holders, signed_other_version,
+    Progress, has_signed_off, late_confirmations, revocation_holders, signers_of_other_versions,
 };
 use super::wording::{Section, as_of_words, clean, day, sections, signer, utc, word};
 use super::{hindsight, periods};
@@ -188,7 +188,7 @@ impl Row {
         all_notes.extend(notes(section, compliance, days));
         all_notes.extend(periods::unapproved_note(compliance));
         all_notes.extend(days.and_then(|days| lateness_note(compliance, days, &offices)));
-        all_notes.extend(sign_off_note(version, &offices));
+        all_notes.extend(sign_off_note(section, &offices));
         all_notes.extend(removal_note(version, &offices));
 
         let progress = Progress::of(section, standing, days);
@@ -421,11 +421,8 @@ fn lateness_note(
     (!offices.is_empty()).then(|| format!("confirmed late by {}", offices.join(", ")))
 }
 
-/// Names the offices whose sign-off still counts, although it was given for other terms than the row's.
-fn sign_off_note(version: &VersionReport, counted: &[AudienceOffice<'_>]) -> Option<String> {
-    let offices = counted.iter().map(|office| office.duties);
-    let others = offices.filter(|office| signed_other_version(office, version));
-    let names: Vec<&str> = others.map(|office| office.name.as_str()).collect();
+fn sign_off_note(section: Section<'_>, counted: &[AudienceOffice<'_>]) -> Option<String> {
+    let names = signers_of_other_versions(section, counted.iter().map(|office| office.duties));
     (!names.is_empty()).then(|| format!("{} signed off on another version", names.join(", ")))
 }
 

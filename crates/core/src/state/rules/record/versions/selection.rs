@@ -128,7 +128,7 @@ impl<'r, 'a> History<'r, 'a> {
         last_sources(self.record.scope.log.graph(), signed_sources, UNAPPROVED_MAX)
     }
 
-    /// The listing that the reader asked for, unless older data needs all versions.
+    /// The listing that the reader asked for, unless sign-offs or older data need more versions.
     fn listing(&self) -> Listing {
         let record = self.record;
 
@@ -136,7 +136,20 @@ impl<'r, 'a> History<'r, 'a> {
         let has_old_sign_off =
             record.all_sign_offs().iter().any(|signed| signed.requests.is_none());
         let is_old_bundle = !record.scope.rules.has_timelines;
-        if has_old_sign_off || is_old_bundle { Listing::All } else { record.listing }
+        if has_old_sign_off || is_old_bundle {
+            return Listing::All;
+        }
+
+        match record.listing {
+            Listing::Brief if self.may_inherit_sign_off() => Listing::Signable,
+            listing => listing,
+        }
+    }
+
+    /// Whether a sign-off that names another source can count for the newest one. Only an approval takes over such sign-offs.
+    fn may_inherit_sign_off(&self) -> bool {
+        let is_approved = approvals_in(&self.record.statements).next().is_some();
+        is_approved && self.record.all_sign_offs().iter().any(|signed| signed.source != self.newest)
     }
 
     /// Removes the repeats from a list of edits, and returns them. The edit that creates the policy is never one.
