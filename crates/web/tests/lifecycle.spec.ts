@@ -71,6 +71,17 @@ test('the page, the list, the report and its CSV agree after each transition', a
   await core.go('policies');
   await look(page, 'lifecycle', true);
 
+  // A correction keeps a sign-off, which the row then qualifies.
+  run('publish policy_start --policy FEES --start 2020-01-01');
+  run('sign-off FEES');
+  run('publish policy_update --policy FEES --start 2020-02-01');
+  const note = 'Signed off on another version: Core.';
+  for (const view of ['compliance', 'list']) {
+    await core.go(view);
+    await expect(page.getByRole('rowheader').filter({ hasText: 'FEES' })).toContainText(note);
+  }
+  expect(await downloadFrom(core.button('Export CSV'))).toContain(`"${note}"`);
+
   // With over 100 policies, a search fills the Network view's list.
   const others = Array.from({ length: 100 }, (_, index) => ({ type: 'policy_start', payload: { policy_id: `P${index}`, start_date: '2020-01-01' } }));
   await core.post('/v1/publish', others);
