@@ -20,8 +20,7 @@ use serde::{Deserialize, Serialize};
 use super::current::Current;
 use super::desired::{Desired, desired};
 use super::plan::Presence;
-use super::queue::Flight;
-use super::row::{ConfirmedCopy, Row, key};
+use super::row::{ConfirmedCopy, Holding, Row, key};
 use super::{Outbox, StepContext, mailed_terms, progress, rows};
 use crate::model::systems::{Agreed, DeliveryState, Filter, Subscription, SubscriptionId, mailed};
 use crate::state::rules::history;
@@ -106,15 +105,16 @@ pub(super) fn after_skip(
     outbox: &Outbox,
     id: SubscriptionId,
     uid: &str,
-    flight: &Flight,
+    state: DeliveryState,
+    holding: Option<&Holding>,
     heads: &[EntryHash],
 ) -> Option<Remark> {
     let row = Row::load(&outbox.pages, id, uid);
     let is_receive_only = outbox.queues[&id].subscription.target.is_receive_only_calendar();
-    let skips_cancellation = flight.state == DeliveryState::Cancelled;
+    let skips_cancellation = state == DeliveryState::Cancelled;
     let has_canceled_copy = row.confirmed_copy() == ConfirmedCopy::Canceled;
-    let has_other_terms = (row.holding.as_ref().zip(flight.holding.as_ref()))
-        .map(|(held, skipped)| held.content != skipped.content);
+    let has_other_terms =
+        row.holding.as_ref().zip(holding).map(|(held, skipped)| held.content != skipped.content);
 
     let is_outdated = if is_receive_only {
         let needs_version = row.confirmed.is_some() && !(skips_cancellation && has_canceled_copy);
@@ -124,7 +124,7 @@ pub(super) fn after_skip(
         // Any other connector skips a cancellation only if it finds nothing to cancel.
         !skips_cancellation && !has_canceled_copy && has_other_terms == Some(true)
     };
-    is_outdated.then(|| Remark::outdated(uid, flight.holding.is_some()))
+    is_outdated.then(|| Remark::outdated(uid, holding.is_some()))
 }
 
 /// Whether a calendar's copy was last written or read as another version than the one with these `heads`.

@@ -66,7 +66,8 @@ impl Outbox {
                 let is_complete = owed.version == flight.covers;
                 let end_follows = flight.end_follows;
                 if confirmed.is_none() {
-                    remark = remarks::after_skip(self, id, &uid, &flight, &heads);
+                    let holding = flight.holding.as_ref();
+                    remark = remarks::after_skip(self, id, &uid, flight.state, holding, &heads);
                 }
                 self.record_success(id, &uid, flight, confirmed);
                 self.set_remark(id, &uid, remark);
