@@ -272,8 +272,13 @@ fn caldav_keeps_the_full_text(property: &'static str, chars: usize, options: &[&
     becomes(denver, || has(&shared, "Typo"), false);
     all_have(&cluster, &full);
 
-    // An app drops the mark with its edit.
+    // Undoing that edit takes several requests, and the next edit must come after them.
     boston.call(&["system", "pause", "Team"]).unwrap();
+    let polls = shared.traffic().polls;
+    becomes(denver, || shared.traffic().polls >= polls + 3, true);
+    delivers_all(denver);
+
+    // An app drops the mark with its edit.
     let edit = |text: &str| {
         let text = text.replace("\r\n ", "").replace("\n ", "");
         let lines = text.split_inclusive('\n');
