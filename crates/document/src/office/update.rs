@@ -161,7 +161,7 @@ impl<'a, 'd> Update<'a, 'd> {
                     self.change(list, to.into(), Some(&old[from]), Some(&new[to]))?;
                 }
                 DiffOperation::Delete(from) => {
-                    self.change(list, done.into(), Some(&old[from]), None)?
+                    self.change(list, done.into(), Some(&old[from]), None)?;
                 }
                 DiffOperation::Insert(to) => self.insert(list, to, &new[to])?,
             }
