@@ -196,8 +196,12 @@ fn a_removed_guest_cannot_read_a_private_series_through_an_answered_or_moved_day
         let guest = text.lines().find(|line| line.ends_with(CY)).unwrap();
         text.replacen(&format!("{guest}\n"), "", 1)
     });
-    ann.edit("series", |text| with(text, "DESCRIPTION:Salaries"));
+    assert!(ann.text("series").contains(&format!("tell them yourself: {CY}")));
+
+    // That note is in the description, so Ann types above it.
+    ann.edit("series", |text| text.replacen("DESCRIPTION:", r"DESCRIPTION:Salaries\n\n", 1));
     let (own, seen) = (ann.text("series"), cy.text("series"));
-    assert!(own.contains("20360324T18") && !own.contains(CY), "{own}");
+    assert!(own.contains("20360324T18") && own.contains("Salaries"), "{own}");
+    assert!(!own.contains(&format!("mailto:{CY}")), "{own}");
     assert!(seen.contains("Busy") && !seen.contains("Salaries"), "{seen}");
 }
