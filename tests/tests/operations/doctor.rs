@@ -106,7 +106,8 @@ fn findings_go_away_with_their_remedies() {
         &["system", "replay", "CRM", "--from", "beginning"],
         "--since beginning",
     );
-    says(dir, &["system", "edit", "CRM", "--format", "plain"]);
+    let to_plain = ["system", "edit", "CRM", "--format", "plain"];
+    fasti_tests::warns(dir, &to_plain, "can keep an outdated version");
     assert_check(dir, "policy_versions", "warning", "await approval: CRM");
     let switch = ["system", "edit", "CRM", "--keep-options", "--option", "effective=true"];
     fasti_tests::warns(dir, &switch, "replay NAME --since beginning");
