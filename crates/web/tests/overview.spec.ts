@@ -83,6 +83,13 @@ test('the report and the evidence name the offices whose integrations lack a rev
   await core.go('compliance');
   await expect(cells(/Fees/)).toHaveText(['Confirmed by integrations', 'Not applicable', 'Confirmed by integrations']);
 
+  // A new integration writes nothing to the log, but the open view must notice it.
+  await denver.post('/v1/subscriptions', { name: 'Late', callback_url: `file://${denver.node.dir}/late` });
+  await expect(page.getByRole('rowheader').filter({ hasText: 'Fees' })).toContainText('An integration may lack this version at Denver.');
+  await expect(cells(/Fees/)).toHaveText(['Confirmed by integrations', 'Not applicable', 'Received']);
+  await look(page, 'overview-missing');
+  await denver.api.delete('/v1/subscriptions/Late');
+
   await boston.api.patch('/v1/subscriptions/Archive', { data: { paused: true } });
   await core.post('/v1/policies/FEES/revoke', {});
   await core.go('report/now/FEES');

@@ -37,6 +37,32 @@ fn a_row_names_sign_offs_on_another_version_and_unapproved_values() {
 }
 
 #[test]
+fn an_office_with_a_missing_system_is_named_and_not_counted() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Austin"]).unwrap();
+    let [core, austin] = &cluster.nodes[..] else { unreachable!() };
+    let [first, late] = [(); 2].map(|()| WebhookSink::start().unwrap());
+    does(austin, &format!("subscription add First {}", first.url()));
+    publish(core, "policy_start", json!({"start_date": "2020-01-01"}));
+    let count_confirmed = |query| row(core, query)["confirmed"].as_array().map(Vec::len);
+    wait_for("the confirmation", || Ok(count_confirmed("") == Some(1))).unwrap();
+
+    does(austin, &format!("subscription add Late {}", late.url()));
+    let today = await_row(core, "missing_at", &json!(["Austin"]));
+    assert_eq!(today["confirmed"], json!([]));
+    assert_eq!(count_confirmed("?on=2090-01-01"), Some(0));
+    assert!(row(core, "?office=Core")["missing_at"].is_null());
+
+    // The past depends only on the log, which has Austin's receipt.
+    let past = row(core, &format!("?as_of={}", jiff::Timestamp::now()));
+    assert!(past["missing_at"].is_null(), "{past}");
+    assert_eq!(past["confirmed"].as_array().unwrap().len(), 1);
+
+    does(austin, "subscription replay Late --since beginning");
+    wait_for("the replay", || Ok(count_confirmed("") == Some(1))).unwrap();
+    assert!(row(core, "")["missing_at"].is_null());
+}
+
+#[test]
 fn todays_confirmation_does_not_cover_an_amendment_that_has_not_begun() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];

@@ -3228,8 +3228,13 @@ export interface components {
             applies_to: number[];
             /** @description The offices that had the adopted version, or its revocation, by the report's day. See `adopted_later` for the exception. */
             received: number[];
-            /** @description The offices whose systems took the terms or the ending of the report's day. None has those that begin after today. */
+            /**
+             * @description The offices whose systems took the terms or the ending of the report's day. None has those that begin after today.
+             *     Except in a report of the past, it omits an office while one of its systems awaits the policy or is missing it.
+             */
             confirmed: number[];
+            /** @description The names of the offices with a system that gets the policy only by a replay. Absent if there are none, and for the past. */
+            missing_at?: string[];
             /** @description The names of the offices whose last confirmation is of unapproved values. Absent if there are none. */
             unapproved_at?: string[];
             /** @description The offices that have signed off and owe no further sign-off. */

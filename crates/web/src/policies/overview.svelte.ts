@@ -10,6 +10,9 @@ import { endOf } from '../lib/time';
 /** The bits of an office's progress on one policy. */
 export const [APPLIES, RECEIVED, CONFIRMED, SIGNED_OFF, OVERDUE, OPEN, LATE, MISSED] = [1, 2, 4, 8, 16, 32, 64, 128];
 
+/** The state of integrations changes without an entry in the log, so no change announces it. */
+const SYSTEMS_MS = 5000;
+
 type Lists = 'applies_to' | 'received' | 'confirmed' | 'signed_off' | 'overdue' | 'open' | 'late' | 'missed' | 'standings' | 'signed_on' | 'due_on';
 
 export interface Progress {
@@ -96,6 +99,13 @@ export function readOverview(viewpoint: () => Viewpoint, words?: () => string) {
     };
     if (cursor) load(cursor).catch((error: unknown) => stop.signal.aborted || (problem = explain(error)));
     return () => stop.abort();
+  });
+
+  $effect(() => {
+    const timer = setInterval(() => {
+      if (isSmall() && document.visibilityState === 'visible') read.soon();
+    }, SYSTEMS_MS);
+    return () => clearInterval(timer);
   });
 
   const pages = $derived(first ? [first, ...later] : []);

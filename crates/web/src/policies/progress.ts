@@ -43,9 +43,10 @@ export function describeProgress(row: Row, office: string): string[] {
 }
 
 /** The facts that qualify a row's terms, confirmations and sign-offs. */
-export function notesOf({ conflicts, unapproved_at, signed_other_version }: Row): string[] {
+export function notesOf({ conflicts, missing_at, unapproved_at, signed_other_version }: Row): string[] {
   const notes = [];
   if (conflicts > 0) notes.push(`${t.timeline.conflicts(String(conflicts))}.`);
+  if (missing_at) notes.push(t.confirmations.missing(missing_at.join(', ')));
   if (unapproved_at) notes.push(t.confirmations.unapproved(unapproved_at.join(', ')));
   if (signed_other_version) notes.push(t.confirmations.otherVersion(signed_other_version.join(', ')));
   return notes;

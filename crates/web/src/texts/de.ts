@@ -964,6 +964,7 @@ const de: Texts = {
     from: (subject, day) => `${subject} ab ${day}`,
     none: 'Keine Bestätigung',
     notRecorded: 'Nicht erfasst',
+    missing: (offices) => `Einer Integration fehlt möglicherweise diese Fassung: ${offices}.`,
     unapproved: (offices) => `Eine Integration enthält nicht genehmigte Werte: ${offices}.`,
     otherVersion: (offices) => `Umsetzung für eine andere Fassung bescheinigt: ${offices}.`,
   },

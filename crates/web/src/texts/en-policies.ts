@@ -18,6 +18,7 @@ export default {
     from: (subject: string, day: string) => `${subject} from ${day}`,
     none: 'No confirmation',
     notRecorded: 'Not recorded',
+    missing: (offices: string) => `An integration may lack this version at ${offices}.`,
     unapproved: (offices: string) => `An integration holds unapproved values at ${offices}.`,
     otherVersion: (offices: string) => `Signed off on another version: ${offices}.`,
   },

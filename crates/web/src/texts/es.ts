@@ -964,6 +964,7 @@ const es: Texts = {
     from: (subject, day) => `${subject} desde el ${day}`,
     none: 'Sin confirmación',
     notRecorded: 'No registrado',
+    missing: (offices) => `A una integración puede faltarle esta versión en ${offices}.`,
     unapproved: (offices) => `Una integración tiene valores no aprobados en ${offices}.`,
     otherVersion: (offices) => `Implantación certificada para otra versión: ${offices}.`,
   },

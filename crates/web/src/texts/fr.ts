@@ -964,6 +964,7 @@ const fr: Texts = {
     from: (subject, day) => `${subject} à partir du ${day}`,
     none: 'Aucune confirmation',
     notRecorded: 'Non enregistré',
+    missing: (offices) => `Cette version manque peut-être à une intégration : ${offices}.`,
     unapproved: (offices) => `Une intégration contient des valeurs non approuvées : ${offices}.`,
     otherVersion: (offices) => `Mise en œuvre attestée pour une autre version : ${offices}.`,
   },

@@ -1,4 +1,4 @@
-//! What a schedule knows about offices' systems, besides the receipts for each policy.
+//! What a schedule or an overview knows about offices' systems, besides the receipts for each policy.
 //!
 //! The schedule is the report's table of adopted policies. The log shows only that Denver's systems once confirmed a policy, so the
 //! present state corrects a row if one of them lacks it today. That state is not signed, and a schedule of the past never uses it.
@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_core::command::{AsOf, PolicySettings};
-use fasti_core::internal::{CheckReadiness, PolicyReadiness};
+use fasti_core::internal::{CheckReadiness, MissingSystem, PolicyReadiness};
 use fasti_core::{CommandError, OfficeId};
 use jiff::civil::Date;
 
@@ -26,22 +26,13 @@ pub(super) enum Live {
 }
 
 impl Live {
-    /// A schedule is of the present if it is as of now, and its last day is not over.
     pub(super) async fn read(
         client: &Client,
         as_of: &AsOf,
         last_day: Option<Date>,
     ) -> Result<Self, CommandError> {
-        let is_present = match (as_of, last_day) {
-            (AsOf::Now, None) => true,
-            (AsOf::Now, Some(last_day)) => {
-                let today = client.ask(PolicySettings).await?.today;
-                today.parse().is_ok_and(|today: Date| today <= last_day)
-            }
-            _ => false,
-        };
-        if is_present {
-            return Ok(Self::Present(BTreeMap::new()));
+        if let Some(present) = Self::if_present(client, as_of, last_day).await? {
+            return Ok(present);
         }
 
         let as_of = as_of.clone();
@@ -51,6 +42,23 @@ impl Live {
             plan.confirming_offices(disk, &as_of, last_day)
         });
         reading.await.map(Self::Past)
+    }
+
+    /// `None` for a report of the past. A report is of the present if it is as of now, and its last day is not over.
+    pub(super) async fn if_present(
+        client: &Client,
+        as_of: &AsOf,
+        last_day: Option<Date>,
+    ) -> Result<Option<Self>, CommandError> {
+        let is_present = match (as_of, last_day) {
+            (AsOf::Now, None) => true,
+            (AsOf::Now, Some(last_day)) => {
+                let today = client.ask(PolicySettings).await?.today;
+                today.parse().is_ok_and(|today: Date| today <= last_day)
+            }
+            _ => false,
+        };
+        Ok(is_present.then(|| Self::Present(BTreeMap::new())))
     }
 
     pub(super) fn is_past(&self) -> bool {
@@ -87,7 +95,12 @@ impl Live {
         self.policy(uid).is_some_and(|policy| policy.behind.contains(office))
     }
 
-    /// A row's warnings: a meeting without its room, and the systems that get the policy only if an operator replays it.
+    /// The systems that get a policy only if an operator replays it.
+    pub(super) fn missing(&self, uid: &str) -> &[MissingSystem] {
+        self.policy(uid).map_or(&[], |policy| &policy.missing)
+    }
+
+    /// A row's warnings: a meeting without its room, and the missing systems.
     pub(super) fn notes(&self, uid: &str) -> Vec<String> {
         let Some(policy) = self.policy(uid) else { return Vec::new() };
         let mut notes = Vec::new();
@@ -95,12 +108,13 @@ impl Live {
             notes.push("its meeting lacks its room".to_owned());
         }
 
-        if !policy.missing.is_empty() {
-            let named = policy.missing.iter().take(NAMED_MAX);
+        let missing = self.missing(uid);
+        if !missing.is_empty() {
+            let named = missing.iter().take(NAMED_MAX);
             let names = Vec::from_iter(
                 named.map(|missing| format!("{} at {}", missing.system, missing.office_name)),
             );
-            let more = if policy.missing.len() > NAMED_MAX { " and more" } else { "" };
+            let more = if missing.len() > NAMED_MAX { " and more" } else { "" };
             notes.push(format!("a replay is needed for {}{more}", names.join(", ")));
         }
         notes

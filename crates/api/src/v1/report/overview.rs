@@ -4,7 +4,7 @@
 //! answered the duty.
 //!
 //! A page is read in batches. The first batch fixes the heads of the log that the report covers. Later batches and the cursor
-//! reuse them, so that all pages describe the same state.
+//! reuse them, so that all pages describe the same state. Only the [`Live`] state of systems is read anew for each page.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,6 +27,7 @@ use serde_json::Value;
 
 use super::compliance::has_duty;
 use super::hindsight;
+use super::live::Live;
 use super::progress::{Progress, has_signed_off, owes, signers_of_other_versions};
 use super::wording::{Section, content, reported, sections};
 use super::{ENTRIES_MAX, policies_as_of, viewpoint};
@@ -83,6 +84,8 @@ pub(crate) struct OverviewOffice {
 /// A policy on the report's day. The lists of offices contain indexes into the page's `offices`.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct OverviewPolicy {
+    #[serde(skip)]
+    uid: String,
     policy: String,
     title: String,
     state: PolicyState,
@@ -117,7 +120,11 @@ pub(crate) struct OverviewPolicy {
     /// The offices that had the adopted version, or its revocation, by the report's day. See `adopted_later` for the exception.
     received: Vec<usize>,
     /// The offices whose systems took the terms or the ending of the report's day. None has those that begin after today.
+    /// Except in a report of the past, it omits an office while one of its systems awaits the policy or is missing it.
     confirmed: Vec<usize>,
+    /// The names of the offices with a system that gets the policy only by a replay. Absent if there are none, and for the past.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    missing_at: Vec<String>,
     /// The names of the offices whose last confirmation is of unapproved values. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     unapproved_at: Vec<String>,
@@ -171,7 +178,15 @@ pub(crate) async fn overview(
 
     let cursor = query.after.as_deref().map(decode_cursor).transpose()?;
     let search = Search { as_of, viewpoint, words: words.to_lowercase() };
-    read_page(&app, &search, cursor, limit).await.map(Json)
+    let mut page = read_page(&app, &search, cursor, limit).await?;
+
+    let Search { as_of, viewpoint, .. } = search;
+    if let Some(mut live) = Live::if_present(&app.handle, &as_of, viewpoint.on).await? {
+        let uids = Vec::from_iter(page.policies.iter().map(|row| row.uid.clone()));
+        live.read_policies(&app.handle, &uids).await?;
+        page.correct(&live);
+    }
+    Ok(Json(page))
 }
 
 /// The parameters that all batches of a page share.
@@ -269,6 +284,7 @@ impl Overview {
         let event = reported(section);
         let terms = Policy::of(event);
         self.policies.push(OverviewPolicy {
+            uid: view.uid.clone(),
             policy: view.policy.clone(),
             title: compliance.title.clone(),
             state: view.state,
@@ -292,6 +308,7 @@ impl Overview {
             applies_to: indexes_where(&|_| true),
             received: indexes_where(&|office| progress.received.contains(&office.office)),
             confirmed: indexes_where(&has_confirmed),
+            missing_at: Vec::new(),
             unapproved_at: compliance.unapproved_at.clone(),
             signed_off: indexes_where(&has_signed_off),
             signed_other_version: signers_of_other_versions(
@@ -308,6 +325,20 @@ impl Overview {
             flags: compliance.flags.len(),
             conflicts: compliance.conflicts.len(),
         });
+    }
+
+    /// Stops counting the offices that once confirmed a policy, but have a system that lacks it now.
+    fn correct(&mut self, live: &Live) {
+        for row in &mut self.policies {
+            row.confirmed.retain(|index| !live.is_behind(&row.uid, &self.offices[*index].office));
+
+            let missing = live.missing(&row.uid);
+            for office in row.applies_to.iter().map(|index| &self.offices[*index]) {
+                if missing.iter().any(|system| system.office == office.office) {
+                    row.missing_at.push(office.name.clone());
+                }
+            }
+        }
     }
 
     /// An office's index in the page's `offices`. Adds it if necessary.

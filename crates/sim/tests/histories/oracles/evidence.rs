@@ -21,7 +21,7 @@ pub(crate) const UNDERCOUNT: Fault =
     Fault(Rule::ReportsAreTrue, "no confirmation of terms that all systems have");
 pub(crate) const CHANGED: Fault = Fault(Rule::ReportsAreTrue, "a report about the past changes");
 pub(crate) const UNQUALIFIED: Fault = Fault(Rule::ReportsAreTrue, "a row without its note");
-const OVERVIEW: Fault = Fault(Rule::ReportsAreTrue, "the overview of a past day");
+const OVERVIEW: Fault = Fault(Rule::ReportsAreTrue, "the overview differs from the schedule");
 
 /// The number of past days whose overview each reading checks.
 const OVERVIEWS_MAX: usize = 4;
@@ -88,10 +88,13 @@ impl Audits {
         }
         let reading = Reading::take(world, findings.steps);
 
+        let overview = world.get(READER.operator(), "/v1/report/overview");
         for row in schedule(world, "") {
             reading.check_row(&row, "Today's schedule", findings);
             reading.check_complete(&row, findings);
             check_notes(world, &row, findings);
+            check_overview_counts(&overview, &row, reading.day, findings);
+            check_overview_notes(&overview, &row, findings);
         }
         self.check_past_times(world, &reading, findings);
         self.check_past_days(world, findings);
@@ -157,14 +160,7 @@ impl Audits {
         for day in self.past_days.iter().rev().take(OVERVIEWS_MAX) {
             let overview = world.get(READER.operator(), &format!("/v1/report/overview?on={day}"));
             for row in schedule(world, &format!("&on={day}")) {
-                let mut listed = items(&overview["policies"]).iter();
-                let listed = listed.find(|listed| listed["policy"] == row["policy"]).unwrap();
-
-                let in_schedule = ["office_count", "received", "confirmed"].map(|name| &row[name]);
-                let in_overview = ["applies_to", "received", "confirmed"]
-                    .map(|list| count_in_audience(listed, list).to_string());
-                let subject = format!("The counts of {} on {day}", row["policy"]);
-                findings.compare(OVERVIEW, &subject, in_schedule, in_overview.each_ref());
+                check_overview_counts(&overview, &row, *day, findings);
             }
         }
     }
@@ -329,6 +325,40 @@ fn check_notes(world: &mut World, row: &Row, findings: &mut Findings) {
     if counted > signed && note(row, "another version").is_empty() {
         findings.add(UNQUALIFIED, format!("{signed} signed off this version, but found {row:?}"));
     }
+}
+
+fn check_overview_counts(overview: &Value, row: &Row, day: Date, findings: &mut Findings) {
+    let listed = overview_row(overview, row);
+    let in_schedule = ["office_count", "received", "confirmed"].map(|name| &row[name]);
+    let in_overview = ["applies_to", "received", "confirmed"]
+        .map(|list| count_in_audience(listed, list).to_string());
+    let subject = format!("The counts of {} on {day}", row["policy"]);
+    findings.compare(OVERVIEW, &subject, in_schedule, in_overview.each_ref());
+}
+
+/// For each office in its audience, the overview's row has the same notes as the schedule's.
+fn check_overview_notes(overview: &Value, row: &Row, findings: &mut Findings) {
+    let listed = overview_row(overview, row);
+    let lists = [
+        ("signed_other_version", "another version"),
+        ("unapproved_at", "unapproved"),
+        ("missing_at", "replay"),
+    ];
+    let standings = items(&listed["applies_to"]).iter().zip(items(&listed["standings"]));
+    for (index, _) in standings.filter(|(_, standing)| *standing != "not_applicable") {
+        let name = &items(&overview["offices"])[index.as_u64().unwrap() as usize]["name"];
+        for (list, words) in lists {
+            let is_listed = listed[list].as_array().is_some_and(|names| names.contains(name));
+            if note(row, words).contains(text(name)) != is_listed {
+                findings.add(OVERVIEW, format!("{list} is {} for {row:?}", listed[list]));
+            }
+        }
+    }
+}
+
+fn overview_row<'a>(overview: &'a Value, row: &Row) -> &'a Value {
+    let mut rows = items(&overview["policies"]).iter();
+    rows.find(|listed| listed["policy"] == row["policy"]).unwrap()
 }
 
 fn schedule(world: &mut World, query: &str) -> Vec<Row> {
