@@ -199,12 +199,9 @@ impl Parent<'_> {
         let is_in_force = |day| Period::is_in_force(periods, day);
         let mut series = meetings(self.policy, periods, titles, &is_in_force);
 
-        // If no meeting takes place at this office, the whole series is shown as canceled.
         let takes_place = !series.is_empty();
-        if !takes_place && periods[0].standing != Standing::InForce {
-            let whole =
-                Period { from: timeline.first, until: timeline.last, standing: Standing::InForce };
-            series = meetings(self.policy, &[whole], titles, &|_| true);
+        if !takes_place {
+            series = self.canceled_series(timeline, periods, titles);
         }
 
         let mut parts = Vec::new();
@@ -213,6 +210,35 @@ impl Parent<'_> {
             parts.push(self.part(&format!("{MEETING_SUFFIX}{day}"), &title, takes_place, event));
         }
         parts
+    }
+
+    /// The series that an office shows as canceled if it has no meeting.
+    ///
+    /// There is one whenever another office meets, because a node finds the policies that have a meeting by its own parts. For
+    /// example, Boston is stayed from March, and an amendment adds a meeting in April. Boston must still know that Denver is busy.
+    fn canceled_series(
+        &self,
+        timeline: &Timeline,
+        periods: &[Period],
+        titles: &Titles<'_>,
+    ) -> Vec<Series> {
+        if periods[0].standing != Standing::InForce {
+            let whole =
+                Period { from: timeline.first, until: timeline.last, standing: Standing::InForce };
+            let original = meetings(self.policy, &[whole], titles, &|_| true);
+            if !original.is_empty() {
+                return original;
+            }
+        }
+
+        let as_at_other_offices = |period: &Period| match period.standing {
+            Standing::Suspended | Standing::Superseded | Standing::NotApplicable => {
+                Period { standing: Standing::InForce, ..*period }
+            }
+            _ => *period,
+        };
+        let periods = Vec::from_iter(periods.iter().map(as_at_other_offices));
+        meetings(self.policy, &periods, titles, &|day| Period::is_in_force(&periods, day))
     }
 
     /// Completes an event that has only a part's schedule and details. Returns it with its UID.
