@@ -1,6 +1,7 @@
 //! Decides when this office's systems hold today's [period](periods) of a policy, so that the office can sign a receipt for it.
 //!
 //! They do once one system holds the period, and no system lacks it. A system that a filter has left with outdated terms lacks it.
+//! One that has dropped any version holds a cancellation.
 //! One that never got the policy and awaits no delivery has no say, and neither has one with a pending change.
 
 use fasti_base::disk::Pages;
@@ -10,7 +11,7 @@ use fasti_replication::log::graph::Index;
 use super::current::Current;
 use super::interest::Interest;
 use super::queue::Queue;
-use super::row::{NotBinding, Row};
+use super::row::{ConfirmedCopy, NotBinding, Row};
 use super::{Outbox, revision};
 use crate::model::PeriodSubject;
 use crate::state::rules::periods::{self, PeriodClaim};
@@ -72,9 +73,15 @@ fn verdict(
         return current_copy_verdict(policy, interest, source, subject);
     }
 
-    let has_dropped = holding.ruling.status.is_some_and(NotBinding::is_ended);
-    if has_dropped && subject != PeriodSubject::Terms {
-        return PeriodRelation::NoSay;
+    // A system that has dropped the policy needs none of its later terms.
+    let has_dropped = holding.ruling.status.is_some_and(NotBinding::is_ended)
+        || row.confirmed_copy() == ConfirmedCopy::Canceled;
+    match subject {
+        PeriodSubject::Cancellation if has_dropped => return PeriodRelation::Holds,
+        PeriodSubject::Stay | PeriodSubject::Supersession if has_dropped => {
+            return PeriodRelation::NoSay;
+        }
+        _ => {}
     }
 
     // The connector had nothing to send, as mail has for a policy that is over.

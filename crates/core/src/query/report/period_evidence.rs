@@ -208,13 +208,13 @@ impl PeriodEvidence<'_, '_> {
         let row = rows.find(|row| row.office == office.newest_key);
         let of_version = row.and_then(|row| row.confirmed.as_ref()).filter(is_in_time);
 
-        // Any other delivery has the version's content, so it confirms the version too.
-        let is_revocation = period.subject == PeriodSubject::Cancellation
-            && !Status::has_cancellation(&version.content);
-        if of_version.is_none() && !is_revocation {
+        // A system can drop a policy without getting this version. Any other delivery has its content, and confirms it too.
+        let is_cancellation = period.subject == PeriodSubject::Cancellation;
+        if of_version.is_none() && !is_cancellation {
             return;
         }
-        findings.may_be_unrecorded = true;
+        let is_revocation = is_cancellation && !Status::has_cancellation(&version.content);
+        findings.may_be_unrecorded |= of_version.is_some() || is_revocation;
 
         let marker = periods::marker();
         let confirms = |receipt, hash: &EntryHash| self.receipts.confirms(scope.log, receipt, hash);
