@@ -5,6 +5,7 @@ mod age;
 mod cloud_events;
 mod compliance;
 pub(crate) mod documents;
+mod endings;
 mod evidence;
 mod lifecycle;
 mod office_lists;

@@ -10,7 +10,8 @@ fn run(node: &Node, line: &str) -> String {
 }
 
 /// Waits until a command prints these words, whatever the width of its columns.
-fn shows(node: &Node, line: &str, words: &str) {
+#[track_caller]
+pub(crate) fn shows(node: &Node, line: &str, words: &str) {
     let printed = || Vec::from_iter(run(node, line).split_whitespace()).join(" ");
     let found = wait_for(words, || Ok(printed().contains(words)));
     assert!(found.is_ok(), "expected {words:?} in {}", printed());

@@ -5,7 +5,7 @@ pub(crate) mod credentials;
 mod deliveries;
 mod delivery_lists;
 mod mailed_changes;
-mod missing;
+pub(crate) mod missing;
 mod reminders;
 mod subscription_options;
 mod subscription_urls;

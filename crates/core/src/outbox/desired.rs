@@ -20,7 +20,9 @@ use super::row::{Row, Sent};
 use crate::model::systems::subscription::Facts;
 use crate::model::systems::subscription::Matches as _;
 use crate::model::systems::{Filter, Subscription};
+use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
+use crate::state::rules::succession::all_successors;
 
 /// One event, as one subscription should have it.
 pub(super) struct Desired<'a> {
@@ -215,7 +217,17 @@ impl<'a> Desired<'a> {
         if types.is_empty() && offices.is_empty() && calendars.is_empty() {
             return None;
         }
-        history::entries(self.current.calendars, &self.current.source).into_iter().max()
+        let Current { log, calendars, uid, source, .. } = self.current;
+        let mut entries = history::entries(calendars, source);
+
+        // A successor cancels a meeting or a deadline without any entry about their policy.
+        if uid != source {
+            let scope = Scope::now(log, calendars);
+            for successor in all_successors(scope, source) {
+                entries.extend(scope.statements(&successor).accepted.keys());
+            }
+        }
+        entries.into_iter().max()
     }
 
     /// Whether an entry behind a sent state has since been discarded, or accepted again.
