@@ -223,6 +223,21 @@ fn one_office_mails_for_the_network() {
     assert!(attendee_line(&at_austin, "private.ics", GUEST).contains("SCHEDULE-STATUS=5.2"));
 }
 
+/// RFC 6638, section 3.2.9: the status is the result of the last invitation.
+#[test]
+fn an_unchanged_save_keeps_the_status_of_an_invitation() {
+    let office = Office::new(&[]);
+    office.save(&[meeting("", &[GUEST])]);
+    office.node().call(&["subscription", "remove", "Mail"]).unwrap();
+
+    let (_, text) = office.ann.read("meeting.ics").unwrap().unwrap();
+    office.ann.write("meeting.ics", &text).unwrap();
+    assert!(attendee_line(&office.ann, "meeting.ics", GUEST).contains("SCHEDULE-STATUS=1.0"));
+
+    office.ann.write("meeting.ics", &text.replace("T160000Z", "T170000Z")).unwrap();
+    assert!(attendee_line(&office.ann, "meeting.ics", GUEST).contains("SCHEDULE-STATUS=5.2"));
+}
+
 /// RFC 6638, section 3.2.6.
 #[test]
 fn a_guest_gets_only_the_occurrences_that_invite_them() {

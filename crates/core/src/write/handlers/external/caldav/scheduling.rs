@@ -18,9 +18,12 @@ use fasti_events::parsed::Event;
 use fasti_events::participant::{Participant, Response};
 use fasti_events::privacy::Privacy;
 use fasti_events::schedule::ZONE;
-use fasti_events::scheduling::{RESOURCE_PARAMS, STATUS, attendees, is_left_to_server, organizer};
+use fasti_events::scheduling::{
+    RESOURCE_PARAMS, STATUS, attendees, is_left_to_server, organizer, schedule_tag,
+};
 use serde_json::json;
 
+use super::as_uploaded;
 use crate::model::command::SchedulingContext;
 use crate::state::CalendarState;
 use crate::state::rules::room_zones;
@@ -60,6 +63,8 @@ struct Invitation {
     is_public: bool,
     /// The responses in the event that the upload replaces.
     responses: Responses,
+    /// Whether the upload changes nothing that concerns the attendees. It then invites no one, and keeps its statuses.
+    is_unchanged: bool,
 }
 
 /// Who organizes a component.
@@ -85,6 +90,7 @@ impl Upload<'_> {
                 .existing
                 .map(|event| Meeting::of(event).responses())
                 .unwrap_or_default(),
+            is_unchanged: self.keeps_schedule_tag(&uploaded),
         };
         let stored_resources = self.stored_resources();
 
@@ -113,6 +119,11 @@ impl Upload<'_> {
         event
     }
 
+    fn keeps_schedule_tag(&self, uploaded: &Object) -> bool {
+        let received = self.existing.and_then(|event| as_uploaded(event).ok());
+        received.is_some_and(|received| schedule_tag(&received) == schedule_tag(uploaded))
+    }
+
     fn organizer_of(&self, component: &mut Component, uploader: &User) -> Organizer {
         let Some(address) = organizer(component) else { return Organizer::Other };
         if uploader.has_address(&address) {
@@ -138,7 +149,7 @@ impl Upload<'_> {
         // A response replaces the line, and the invitation needs no status after that.
         let is_answered =
             has_responded(&invitation.responses, attendee) && line.param(STATUS).is_none();
-        if is_answered || !is_left_to_server(line) {
+        if is_answered || invitation.is_unchanged || !is_left_to_server(line) {
             return None;
         }
 
