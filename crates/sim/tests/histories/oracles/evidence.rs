@@ -174,7 +174,11 @@ impl Audits {
             let approved = row["approved_at"].get(..10).and_then(|day| day.parse::<Date>().ok());
             let Some(approved) = approved else { continue };
             for reading in self.ends_of_days.iter().filter(|reading| reading.day >= approved) {
-                reading.check_row(&row, &format!("{query}, on {}", reading.day), findings);
+                // The row also counts the offices that are in its audience only on other days.
+                let audience: usize = row["office_count"].parse().unwrap();
+                let absent = audience.saturating_sub(reading.holdings[&*row["policy"]].len());
+                let count = confirmed(&row).saturating_sub(absent);
+                reading.check_count(count, &row, &format!("{query}, on {}", reading.day), findings);
             }
         }
     }
@@ -191,8 +195,12 @@ impl Reading {
         Self { day: world.today(), step, holdings }
     }
 
-    /// The row counts no office with a wrong copy, unless a note names that office for it.
     fn check_row(&self, row: &Row, schedule: &str, findings: &mut Findings) {
+        self.check_count(confirmed(row), row, schedule, findings);
+    }
+
+    /// The count has no office with a wrong copy, unless a note of the row names that office for it.
+    fn check_count(&self, count: usize, row: &Row, schedule: &str, findings: &mut Findings) {
         let holdings = &self.holdings[row["policy"].as_str()];
         let unapproved = note(row, "unapproved");
         let late = note(row, "confirmed late");
@@ -203,7 +211,7 @@ impl Reading {
             has_terms || late.contains(&office)
         };
 
-        if confirmed(row) > holdings.iter().filter(may_count).count() {
+        if count > holdings.iter().filter(may_count).count() {
             findings.add(OVERCOUNT, format!("{schedule} has {row:?}\n  but found {holdings:?}"));
         }
     }
@@ -238,7 +246,8 @@ impl OfficeHolding {
             if must_drop {
                 return !held.sees_decisions;
             }
-            TERMS.iter().any(|name| record.payload()[name] != terms["payload"][name])
+            let [held, current] = [record.payload(), &terms["payload"]].map(views::plain);
+            TERMS.iter().any(|name| held.get(*name) != current.get(*name))
         };
         let has_terms = |held: &Held| {
             let Some(record) = &held.record else { return false };
@@ -247,7 +256,7 @@ impl OfficeHolding {
         };
 
         let all = held_by(world, office, policy);
-        let is_down = world.systems.borrow().down.contains(&office);
+        let is_down = has_outage(world, office);
         // A policy that is over may also have been superseded before its end.
         let is_over = standing == "ended";
 
@@ -273,6 +282,13 @@ impl OfficeHolding {
             is_complete,
         })
     }
+}
+
+/// Whether an office's systems are down, or another office's calendar server that it syncs.
+fn has_outage(world: &World, office: Office) -> bool {
+    let systems = world.systems.borrow();
+    let host = systems.connections.get(&office).map_or(office, |connection| connection.host);
+    systems.down.contains(&office) || systems.down.contains(&host)
 }
 
 /// The record of each of an office's subscribed webhooks.

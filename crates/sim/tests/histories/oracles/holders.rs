@@ -215,7 +215,8 @@ fn at_guests(world: &mut World, office: Office) -> Vec<Difference> {
         return Vec::new();
     }
     let today = world.today();
-    let app = views::app_calendar(world, Actor(office, User::Rita));
+    // Only Ann has private meetings.
+    let app = views::app_calendar(world, Actor(office, User::Ann));
 
     let mut differences = Vec::new();
     for (address, invitations) in &world.systems.borrow().guests {

@@ -88,7 +88,9 @@ impl OwnValues {
                 if let Some(fault) = field.fault() {
                     findings.add(fault, format!("{id} in the copy of {by}: {field:#?}"));
                 }
-                field.shown != field.adopted
+                // A text that another user has replaced is emptied, because an open editor still needs it.
+                let is_emptied = is_draft && name == "description" && *field.shown == "";
+                field.shown != field.adopted && !is_emptied
             });
             if fields.is_empty() {
                 continue;
@@ -99,6 +101,9 @@ impl OwnValues {
                     "standing": "draft", "terms": { "policy_id": id }, "pending": Vec::from_iter(fields.keys()),
                     "timeline": [], "meetings": [], "deadlines": [], "conflicts": [],
                 });
+                if entry["terms"]["description"] == "" {
+                    wanted["terms"]["description"] = json!("");
+                }
             }
             for name in fields.keys().map(String::as_str).chain([REVIEW]) {
                 wanted["terms"][name] = entry["terms"][name].clone();
