@@ -13,14 +13,14 @@ fn a_system_that_dropped_a_policy_needs_no_later_terms_to_be_counted() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
     let system = WebhookSink::start().unwrap();
-    does(
-        core,
-        &format!("subscription add CRM {} --types policy_start,policy_cancel", system.url()),
-    );
+    does(core, &format!("subscription add CRM {} --types policy_start", system.url()));
+
+    // The delayed start has the current state, which is canceled.
+    does(core, "subscription pause CRM");
     publish(core, "policy_start", "P", json!({"start_date": "2090-04-01", "limit": 50}));
-    shows(core, "report --schedule", "1 of 1 1 of 1");
     publish(core, "policy_cancel", "P", json!({}));
-    shows(core, "subscription deliveries --status confirmed", "policy_cancel");
+    does(core, "subscription resume CRM");
+    shows(core, "report --schedule", "1 of 1 1 of 1");
 
     // The filter leaves out this change.
     publish(core, "policy_update", "P", json!({"limit": 60}));
