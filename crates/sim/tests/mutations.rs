@@ -8,10 +8,16 @@ use fasti_sim::{Invariant, Mutation, Options, Scenario, run};
 
 /// Runs with a bug until a seed fails; says as what.
 fn found(name: &str, mutation: Mutation, seeds: u64) -> Option<Invariant> {
+    violations(name, mutation, seeds).next()
+}
+
+/// The first violated invariant of each seed that fails.
+fn violations(name: &str, mutation: Mutation, seeds: u64) -> impl Iterator<Item = Invariant> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios").join(name);
     let scenario = Scenario::load(&path).unwrap();
     let options = Options { mutation, ..Options::default() };
-    (1..=seeds).find_map(|seed| run(&scenario, seed, options).result.err()).map(|f| f.invariant)
+    let failures = (1..=seeds).filter_map(move |seed| run(&scenario, seed, options).result.err());
+    failures.map(|failure| failure.invariant)
 }
 
 #[test]
@@ -132,7 +138,9 @@ fn a_fetch_that_is_trusted_to_have_brought_all_is_found() {
 #[test]
 #[ignore = "slow: .ci/test --slow runs it"]
 fn what_an_owner_wrote_after_its_time_is_found_if_it_counts() {
-    let found = found("bookings.toml", Mutation::NoTenure, 40);
+    // A room declines a settled booking that exceeds its capacity, so in some seeds a reader sees the bug first.
+    let mut violations = violations("bookings.toml", Mutation::NoTenure, 40);
+    let found = violations.find(|invariant| *invariant != Invariant::ReadersMissNothing);
     assert_eq!(found, Some(Invariant::SettledIsKept));
 }
 
