@@ -4,7 +4,7 @@
 //! answered the duty.
 //!
 //! A page is read in batches. The first batch fixes the heads of the log that the report covers. Later batches and the cursor
-//! reuse them, so that all pages describe the same state. Only the [`Live`] state of systems is read anew for each page.
+//! reuse them, so that all pages describe the same state. Only the [`Live`] state of systems is read again for each page.
 
 use std::collections::{BTreeMap, BTreeSet};
 
