@@ -124,9 +124,9 @@ impl<'a> MailPlan<'a> {
     ) -> Option<Self> {
         let event = &delivery.event;
         let is_over = is_over(event, now);
-        // A weekly meeting is ended as of last week. It is over, but its guests' calendars still have next week.
         let is_policy = Policy::of(event).is_some();
-        let needs_correction = receipt.has_recipients() && (is_policy || !receipt.has_ended(now));
+        let has_copy_to_correct =
+            receipt.has_recipients() && needs_correction(delivery, receipt, now);
 
         // Another system that invites the guests neither tells a list of a policy, nor updates a copy that Fasti has mailed it.
         let is_owed_to_list = audience.is_list && (is_policy || receipt.has_recipients());
@@ -135,7 +135,7 @@ impl<'a> MailPlan<'a> {
             // The event is delivered again when its room's office has answered.
             || delivery.awaits_booking
             || Kind::of(event) == Kind::Journal
-            || (is_over && !needs_correction);
+            || (is_over && !has_copy_to_correct);
         if is_silent {
             return None;
         }
@@ -158,9 +158,9 @@ impl<'a> MailPlan<'a> {
     ///
     /// With `names_organizer`, a first invitation names the event's organizer and not the sender.
     pub(super) fn messages(&self, receipt: &mut SentMail, names_organizer: bool) -> Vec<Message> {
-        let event = &self.delivery.event;
-        if self.is_canceled() && !event.contains_key("start") && receipt.has_ended(self.now) {
-            // An erased event has no times, so only the receipt shows that it is too late to cancel.
+        let has_times = self.delivery.event.contains_key("start");
+        if self.is_canceled() && !has_times && !needs_correction(self.delivery, receipt, self.now) {
+            // An erased or withheld event has no times, so only the receipt shows that it is too late to cancel.
             return Vec::new();
         }
 
@@ -444,6 +444,16 @@ fn needs_new_sequence(message: &Message, receipt: &SentMail) -> bool {
         receipt.invitation(&message.scope, &key(mailbox.email.as_ref())).is_none()
     };
     receipt.canceled_at == Some(receipt.sequence) && message.to.iter().any(is_new)
+}
+
+/// Whether recipients who have an invitation get a change, even if the event is now in the past or has no times.
+///
+/// A weekly meeting that is ended as of last week is over, but its guests' calendars still have next week. A policy's past days
+/// stay current too, because they say what was in force.
+fn needs_correction(delivery: &Delivery, receipt: &SentMail, now: Timestamp) -> bool {
+    // The cancellation of a withheld policy has nothing but its ID.
+    let is_policy = Policy::of(&delivery.event).is_some() || delivery.policy.is_some();
+    is_policy || !receipt.has_ended(now)
 }
 
 pub(super) fn is_over(event: &Object, now: Timestamp) -> bool {

@@ -43,6 +43,23 @@ fn a_list_follows_a_policy_that_has_no_last_day() {
 }
 
 #[test]
+fn a_list_learns_that_an_ended_policy_never_applied_to_its_office() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let server = subscribe(&cluster.nodes[1], &["--option", "to=staff@example.org"]);
+    let publish = |kind: &str, payload: Value| {
+        let body = json!({ "type": kind, "payload": payload });
+        cluster.nodes[0].api().send("POST", "/v1/publish", &body).unwrap();
+    };
+
+    publish("policy_start", json!({ "policy_id": "TRV", "start_date": "2020-01-01" }));
+    wait_for_mail(&server, 1, "METHOD:REQUEST");
+    publish("policy_update", json!({ "policy_id": "TRV", "end_date": "2020-12-31" }));
+    wait_for_mail(&server, 2, "DTEND;VALUE=DATE:20210101");
+    publish("policy_update", json!({ "policy_id": "TRV", "fasti:offices": ["Core"] }));
+    wait_for_mail(&server, 3, "METHOD:CANCEL");
+}
+
+#[test]
 fn guests_learn_that_their_series_has_ended() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let node = &cluster.nodes[0];
