@@ -159,7 +159,9 @@ impl Request {
         };
         items(&conflict["card"]["choices"]).iter().any(|choice| {
             let is_value = conflict["path"] == self.pointer[1..] && choice["value"] == *value;
-            is_value || [&choice["days"]["first"], &choice["days"]["last"]].contains(&value)
+            // A choice without days must not count as offering a cleared value.
+            let days = [&choice["days"]["first"], &choice["days"]["last"]];
+            is_value || (!value.is_null() && days.contains(&value))
         })
     }
 
