@@ -81,8 +81,11 @@ impl LastValues {
                             own["entry"] == *entry && value != old && !has_rejection
                         })
                     });
-                let is_resend =
-                    self.0.get(&key(path)).is_some_and(|(value, _)| after.get(path) == Some(value));
+                // An erasure of the history destroys the user's earlier value, so no office can recognize it.
+                let is_resend = self.0.get(&key(path)).is_some_and(|(value, entry)| {
+                    let is_in_history = earlier.iter().any(|edit| edit["entry"] == *entry);
+                    is_in_history && after.get(path) == Some(value)
+                });
                 let is_proposal = is_adopted(path, old) && !is_resend;
                 if is_foreign && !is_proposal {
                     findings.add(SILENT, format!("{path}: {old} -> {:?}", after.get(path)));
