@@ -15,7 +15,8 @@ use tempfile::TempDir;
 use tokio::runtime::Runtime;
 
 /// `c7d52bc9` is release 0.5.
-const RELEASES: [&str; 7] = ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "c7d52bc9", "0.6.0", "0.7.0"];
+const RELEASES: [&str; 8] =
+    ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "c7d52bc9", "0.6.0", "0.7.0", "0.8.0"];
 
 /// 2024-04-01 00:00 UTC, in Unix milliseconds.
 const APRIL_FIRST: i64 = 1_711_929_600_000;
