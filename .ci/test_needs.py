@@ -115,6 +115,12 @@ class MissingNeeds(unittest.TestCase):
         self.assert_left_out(result, "backups::age", "tutorial::run")
         self.assertIn("warning: failed: install_venv", result[1])
 
+    def test_a_package_with_two_programs_is_named_once(self):
+        (self.root / ".ci/test-needs.txt").write_text("^e2e/backups:: prometheus\n")
+        _, output = self.run_script(APT_FAILS_FOR=".")
+        self.assertIn("as root: prometheus\n", output)
+        self.assertIn("they need prometheus:", output)
+
     def test_an_unknown_package_does_not_block_the_others(self):
         self.assert_left_out(self.run_script(APT_FAILS_FOR="jq"), "tutorial::run")
 
