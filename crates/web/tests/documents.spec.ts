@@ -83,8 +83,11 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
   await expectDownload(changes.locator('ins').getByRole('button'), 'old.pdf', inline);
 
   await kim.page.goto('about:blank');
-  const [list] = await Promise.all([kim.page.waitForResponse(/\/v1\/policy-spans/), kim.page.goto('/#/today')]);
-  expect((await list.body()).length, 'opening the UI downloads no documents').toBeLessThan(20_000);
+  // The page cancels its first request if the network's day is not the reader's, so wait for one that finishes.
+  const finished = kim.page.waitForEvent('requestfinished', (request) => request.url().includes('/v1/policy-spans'));
+  await kim.page.goto('/#/today');
+  const list = await (await finished).response();
+  expect((await list!.body()).length, 'opening the UI downloads no documents').toBeLessThan(20_000);
   await Promise.all([core, denver, kim, dan].map((office) => office.close()));
 });
 
