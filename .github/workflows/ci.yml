@@ -24,7 +24,7 @@ jobs:
     timeout-minutes: 120
     container:
       # .ci/setup installs Debian packages, and the mail tests need root. The tag is the minimum supported Rust version.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # The NAT tests create network namespaces. --init reaps the daemons that tests stop.
       options: --privileged --init
     steps:

@@ -13,7 +13,7 @@ jobs:
     timeout-minutes: 240
     container:
       # The packages need a C library at least as new as this image's.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # Buildah mounts file systems.
       options: --privileged --init
     steps:

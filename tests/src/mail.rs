@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use anyhow::{Context as _, bail};
-use mail_parser::{MessageParser, MessagePart, MimeHeaders as _};
+use mail_parser::{MessageParser, MessagePart};
 use tempfile::TempDir;
 
 use crate::wait_for;
@@ -199,10 +199,10 @@ impl MailServers {
 
 pub(crate) fn invitation_in(message: &[u8]) -> Option<String> {
     let message = MessageParser::default().parse(message)?;
-    let is_calendar = |part: &&MessagePart<'_>| {
+    let is_calendar = |part: &MessagePart<'_>| {
         part.content_type().is_some_and(|it| it.subtype() == Some("calendar"))
     };
-    Some(message.parts.iter().find(is_calendar)?.text_contents()?.to_owned())
+    Some(message.parts().find(is_calendar)?.text()?.into_owned())
 }
 
 impl Drop for MailServers {

@@ -65,7 +65,7 @@ fn every_write_and_decision_records_its_reason_once_or_says_why_not() {
             (&bob, "POST /v1/undo", undo),
             (&ann, "POST /v1/publish", pending(80)),
             (&ann, "POST /v1/policies/A/withdraw?reason=WHY", none.clone()),
-            (&kim, "POST /v1/policies/A/revoke?reason=WHY", none.clone()),
+            (&kim, "POST /v1/policies/A/revoke?reason=WHY", none),
         ];
         let mut expected = Vec::new();
         for (step, (user, request, body)) in writes.into_iter().enumerate() {

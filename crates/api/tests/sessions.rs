@@ -220,6 +220,7 @@ fn with_tls_only_a_cookie_for_tls_is_given_and_taken() {
     let rcgen::CertifiedKey { cert, signing_key } =
         rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
     let key = PrivateKeyDer::Pkcs8(signing_key.serialize_der().into());
+    #[expect(deprecated, reason = "ring lacks post-quantum algorithms; see docs/upstream.md")]
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let server = rustls::ServerConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()

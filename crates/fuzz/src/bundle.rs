@@ -18,7 +18,7 @@ pub(crate) fn bundle(bytes: &[u8]) {
     let records = sound();
     let which = usize::from(*which) % records.len();
     let mut changed = records[which].encode();
-    for change in changes.chunks_exact(3) {
+    for change in changes.as_chunks::<3>().0 {
         let at = usize::from(u16::from_le_bytes([change[0], change[1]])) % changed.len();
         changed[at] = change[2];
     }

@@ -26,7 +26,7 @@ pub(crate) fn rows(bytes: &[u8]) {
     let Write { table, key, value } = ROWS[usize::from(*which) % ROWS.len()].clone();
     let value = match (bytes, value) {
         ([0, changes @ ..], Some(mut row)) => {
-            for change in changes.chunks_exact(3) {
+            for change in changes.as_chunks::<3>().0 {
                 let at = usize::from(u16::from_le_bytes([change[0], change[1]])) % row.len();
                 row[at] = change[2];
             }

@@ -13,7 +13,7 @@ use fasti_core::domain::Privacy;
 use jiff::SignedDuration;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
-use mail_parser::{MessageParser, MessagePart, MimeHeaders as _, PartType};
+use mail_parser::{MessageParser, MessagePart, PartKind};
 use serde_json::{Value, json};
 
 use super::audience::{
@@ -74,8 +74,10 @@ impl Reply {
     /// `None` unless the mail has a calendar part with a [`ReplyMethod`] and a UID.
     pub(super) fn parse(message: &[u8]) -> Option<Self> {
         let message = MessageParser::default().parse(message)?;
+        // An attached message has another sender, so a reply in it does not count.
+        let own_parts = message.root().parts();
         let mut calendars =
-            message.parts.iter().filter_map(calendar_text).flat_map(ical::components_of);
+            own_parts.filter_map(calendar_text).flat_map(|text| ical::components_of(&text));
         let (method, calendar) =
             calendars.find_map(|calendar| Some((method_of(&calendar)?, calendar)))?;
 
@@ -297,15 +299,15 @@ pub fn apply_mail_reply(
 }
 
 /// The content of a MIME part, if it is iCalendar.
-fn calendar_text<'a>(part: &'a MessagePart<'_>) -> Option<&'a [u8]> {
+fn calendar_text(part: MessagePart<'_>) -> Option<Vec<u8>> {
     let kind = part.content_type()?;
     let kind = format!("{}/{}", kind.ctype(), kind.subtype()?).to_ascii_lowercase();
     if !matches!(kind.as_str(), "text/calendar" | "application/ics") {
         return None;
     }
-    match &part.body {
-        PartType::Text(text) => Some(text.as_bytes()),
-        PartType::Binary(bytes) | PartType::InlineBinary(bytes) => Some(bytes),
+    match part.kind() {
+        PartKind::Text => Some(part.text()?.into_owned().into_bytes()),
+        PartKind::Binary | PartKind::InlineBinary => Some(part.decoded().into_owned()),
         _ => None,
     }
 }

@@ -2,7 +2,7 @@
 
 use hyper::Request;
 use lettre::message::Mailbox;
-use mail_parser::{MessageParser, MimeHeaders as _};
+use mail_parser::MessageParser;
 
 /// Whether the test's server accepts a message. `None` if this thread has no server.
 pub(crate) fn submit_mail(host: &str, message: &[u8], to: &[Mailbox]) -> Option<bool> {
@@ -12,12 +12,12 @@ pub(crate) fn submit_mail(host: &str, message: &[u8], to: &[Mailbox]) -> Option<
 
 fn as_request(host: &str, message: &[u8], to: &[Mailbox]) -> Option<Request<String>> {
     let message = MessageParser::default().parse(message)?;
-    let calendar = message.parts.iter().find(|part| part.is_content_type("text", "calendar"));
-    let body = calendar.and_then(|part| part.text_contents()).unwrap_or_default();
+    let calendar = message.parts().find(|part| part.is_content_type("text", "calendar"));
+    let body = calendar.and_then(|part| part.text()).unwrap_or_default();
 
     let mut request = Request::post(format!("http://{host}/"));
     for mailbox in to {
         request = request.header("to", mailbox.email.to_string());
     }
-    request.body(body.to_owned()).ok()
+    request.body(body.into_owned()).ok()
 }

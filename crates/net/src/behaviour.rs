@@ -1,5 +1,10 @@
 //! The node's combined libp2p behavior: the allow list, connection limits, links, pings and address discovery.
 
+#![expect(
+    unreachable_code,
+    reason = "the `NetworkBehaviour` derive forwards events that cannot exist"
+)]
+
 use libp2p::allow_block_list::{self, AllowedPeers};
 use libp2p::connection_limits::{self, ConnectionLimits};
 use libp2p::swarm::NetworkBehaviour;

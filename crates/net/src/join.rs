@@ -4,6 +4,11 @@
 //! Each message is a little-endian `u32` length, followed by that many bytes. An office refuses a request by closing
 //! the stream without a response.
 
+#![expect(
+    unreachable_code,
+    reason = "the `NetworkBehaviour` derive forwards events that cannot exist"
+)]
+
 use std::collections::VecDeque;
 use std::fmt;
 use std::io;

@@ -20,6 +20,7 @@ pub fn config(ca: Option<&str>) -> Result<ClientConfig, TargetError> {
         Some(pem) => Arc::new(own_roots(pem)?),
         None => system_roots(Instant::now()),
     };
+    #[expect(deprecated, reason = "ring lacks post-quantum algorithms; see docs/upstream.md")]
     let provider = Arc::new(ring::default_provider());
     let tls = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
     let tls = tls.map_err(|error| TargetError::url(error.to_string()))?;
@@ -55,6 +56,7 @@ fn system_roots(now: Instant) -> Arc<RootCertStore> {
 }
 
 /// Sets the process's default provider, for clients that build their own TLS configuration.
+#[expect(deprecated, reason = "ring lacks post-quantum algorithms; see docs/upstream.md")]
 pub fn choose_cryptography() {
     // Fails if it was chosen before.
     drop(ring::default_provider().install_default());

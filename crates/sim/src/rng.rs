@@ -44,8 +44,8 @@ impl Rng {
     /// 32 random bytes.
     pub fn bytes(&mut self) -> [u8; 32] {
         let mut bytes = [0; 32];
-        for part in bytes.chunks_exact_mut(8) {
-            part.copy_from_slice(&self.roll().to_le_bytes());
+        for part in bytes.as_chunks_mut().0 {
+            *part = self.roll().to_le_bytes();
         }
         bytes
     }

@@ -256,7 +256,7 @@ impl Life {
                 let events =
                     self.oracles.calendars.get(&at).and_then(|calendar| calendar.events.clone());
                 for event in events.into_iter().flatten() {
-                    let policy = event.uid.clone();
+                    let policy = event.uid;
                     self.ask(at, Purpose::Reach, Command::Reach(Reach { policy }));
                 }
                 self.work(at)?;

@@ -251,14 +251,18 @@ fn a_file_copied_during_writes_is_refused_or_whole() {
                 durable.store(at + 1, Relaxed);
             }
         });
-        while durable.load(Relaxed) < 200 {}
+        while durable.load(Relaxed) < 200 {
+            std::hint::spin_loop();
+        }
         for attempt in 0..90_u64 {
             let before = durable.load(Relaxed);
             let copy = tempfile::tempdir().unwrap();
             // Much is written while half of it is copied: so it is torn, however fast the machine.
             copy_slowly(folder.path(), copy.path(), attempt % 3, || {
                 let now = durable.load(Relaxed);
-                while durable.load(Relaxed) < now + 20 {}
+                while durable.load(Relaxed) < now + 20 {
+                    std::hint::spin_loop();
+                }
             });
             match Store::open(copy.path(), CACHE_BYTES) {
                 Ok(copy) => {

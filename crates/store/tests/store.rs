@@ -375,7 +375,7 @@ fn a_process_that_is_killed_while_its_store_is_renewed_loses_nothing() {
                     println!("renewed");
                 }
             });
-            for number in first.. {
+            for number in first..u64::MAX {
                 store.commit(&event(number, 400)).unwrap();
                 println!("committed {number}");
             }

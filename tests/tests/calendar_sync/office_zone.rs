@@ -140,10 +140,10 @@ fn an_invitation_names_the_booked_room_and_the_link() {
     let body = message.body_text(0).unwrap();
     let places: Vec<&str> = body.lines().skip(2).take(2).collect();
     assert_eq!(places, ["Hall", "https://meet.example/7"], "{body}");
-    let has_location = |part: &mail_parser::MessagePart<'_>| {
-        part.text_contents().is_some_and(|text| text.contains("LOCATION:Hall"))
+    let has_location = |part: mail_parser::MessagePart<'_>| {
+        part.text().is_some_and(|text| text.contains("LOCATION:Hall"))
     };
-    assert!(message.parts.iter().any(has_location));
+    assert!(message.parts().any(has_location));
 }
 
 for_both_services!(a_floating_event_arrives_at_the_offices_time);

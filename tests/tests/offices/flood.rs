@@ -47,7 +47,9 @@ impl Flooder {
 
     fn hash(&mut self) -> [u8; 32] {
         let mut hash = [0; 32];
-        hash.chunks_exact_mut(8).for_each(|part| part.copy_from_slice(&self.noise().to_le_bytes()));
+        for part in hash.as_chunks_mut().0 {
+            *part = self.noise().to_le_bytes();
+        }
         hash
     }
 

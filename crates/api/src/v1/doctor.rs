@@ -60,12 +60,12 @@ pub(super) async fn checks(app: &AppState) -> Vec<Check> {
 pub(super) async fn unless_stalled<T>(
     app: &AppState,
     work: impl Future<Output = T>,
-) -> Result<T, BackgroundFacts> {
+) -> Result<T, Box<BackgroundFacts>> {
     let mut work = std::pin::pin!(work);
     loop {
         let facts = app.handle.services().health.background();
         if facts.stalled.is_some() {
-            return Err(facts);
+            return Err(Box::new(facts));
         }
         if let Ok(result) = tokio::time::timeout(STALL_POLL, &mut work).await {
             return Ok(result);

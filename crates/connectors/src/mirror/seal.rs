@@ -157,7 +157,7 @@ impl Seal {
         let (count, rest) = rest.split_first()?;
         let (heads, rest) =
             rest.split_at_checked(usize::from(*count) * size_of::<EntryPrefix>())?;
-        let parts = rest.chunks_exact(size_of::<Name>() + size_of::<Digest>());
+        let parts = rest.as_chunks::<{ size_of::<Name>() + size_of::<Digest>() }>().0.iter();
         let parts =
             parts.filter_map(|part| Some((*part.first_chunk()?, *part.last_chunk()?))).collect();
 

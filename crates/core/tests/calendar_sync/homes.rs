@@ -147,7 +147,7 @@ fn canceling_a_policys_copy_is_held_like_deleting_it() {
         import(&mut offices, item, [None, Some(&copy)], observed.clone());
         let mut canceled = copy.clone();
         canceled.insert("status".into(), json!("cancelled"));
-        let versions = [Some(&copy), Some(&canceled).filter(|_| !is_deleted)];
+        let versions = [Some(&copy), (!is_deleted).then_some(&canceled)];
         assert_eq!(import(&mut offices, item, versions, observed.clone()), CopyOutcome::Held);
         assert_eq!(stored(&offices, UID)["status"], "confirmed");
         observed.is_confirmed = true;

@@ -84,9 +84,9 @@ impl Worlds {
         for step in 0..14 + rng.roll(30) {
             let author = offices[rng.roll(offices.len())];
             let mut held: Places = (1 << base) - 1;
-            for at in base..history.entries.len() {
+            for entry in &history.entries[base..] {
                 if rng.roll(3) == 0 {
-                    held |= history.entries[at].under;
+                    held |= entry.under;
                 }
             }
             let statement = match rng.roll(24) {

@@ -308,6 +308,7 @@ impl Certificate {
         let chain = CertificateDer::pem_file_iter(&self.certificate).expect("it was written");
         let chain = chain.collect::<Result<_, _>>().expect("certificates");
         let key = PrivateKeyDer::from_pem_file(&self.key).expect("a key");
+        #[expect(deprecated, reason = "ring lacks post-quantum algorithms; see docs/upstream.md")]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let server = ServerConfig::builder_with_provider(provider);
         let server = server.with_safe_default_protocol_versions().expect("they are there");

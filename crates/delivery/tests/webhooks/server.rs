@@ -62,6 +62,7 @@ impl Server {
         let key = rcgen::KeyPair::generate().unwrap();
         let certificate = rcgen::CertificateParams::new(["localhost".to_owned()]).unwrap();
         let certificate = certificate.signed_by(&key, &issuer).unwrap();
+        #[expect(deprecated, reason = "ring lacks post-quantum algorithms; see docs/upstream.md")]
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let config = ServerConfig::builder_with_provider(provider)
             .with_safe_default_protocol_versions()

@@ -126,7 +126,7 @@ impl Hashes {
             self.count -= 1;
             let item = [&hash.0[2..6], &at.to_be_bytes()].concat();
             // It may have been flushed before a restart.
-            if !row.chunks_exact(ITEM_BYTES).any(|stored| stored == item) {
+            if !row.as_chunks::<ITEM_BYTES>().0.iter().any(|stored| item == stored) {
                 row.extend(item);
             }
         }

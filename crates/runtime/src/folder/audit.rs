@@ -103,11 +103,11 @@ impl AuditLog {
         let month = record.time.get(..7).unwrap_or("unknown");
         let mut file = self.open(&format!("{month}.jsonl"))?;
         // If a crash cut the last line short, this record starts a new one.
-        let mut last = [b'\n'];
+        let mut last = *b"\n";
         if file.seek(SeekFrom::End(-1)).is_ok() {
             file.read_exact(&mut last)?;
         }
-        let begin = if last == [b'\n'] { "" } else { "\n" };
+        let begin = if last == *b"\n" { "" } else { "\n" };
         // A single write, so that concurrent records do not interleave.
         file.write_all(format!("{begin}{line}\n").as_bytes())?;
         file.sync_data()

@@ -38,6 +38,7 @@ impl NodeFile {
 }
 
 /// The cryptography of everything here that speaks TLS.
+#[expect(deprecated, reason = "ring lacks post-quantum algorithms; see docs/upstream.md")]
 pub(crate) fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }

@@ -32,6 +32,12 @@ impl Maildir {
 
     /// Delivers a reply to an invitation into `new` or `cur`. Each has a later `DTSTAMP`.
     fn reply(&self, folder: &str, invitation: &str, attendee: &str, status: &str) {
+        let (number, message) = self.compose_reply(invitation, attendee, status);
+        self.deliver(folder, number, &message);
+    }
+
+    /// Returns the next message's number and its text.
+    fn compose_reply(&self, invitation: &str, attendee: &str, status: &str) -> (u32, String) {
         let number = self.count.replace(self.count.get() + 1);
         let copied =
             ["UID", "SEQUENCE", "RECURRENCE-ID", "ORGANIZER"].map(|name| line(invitation, name));
@@ -45,7 +51,7 @@ impl Maildir {
             "From: {attendee}\nContent-Type: text/calendar; method=REPLY\n\n{}",
             calendar(&[reply])
         );
-        self.deliver(folder, number, &message);
+        (number, message)
     }
 
     /// Delivers a proposal to meet on March 12 instead.
@@ -100,6 +106,25 @@ fn a_reply_counts_only_for_the_times_that_it_answers() {
     assert_eq!(statuses(&office, BOB), ["DECLINED"]);
     drain(office.node());
     assert_eq!(office.methods(GUEST), ["REQUEST"; 3]);
+}
+
+#[test]
+fn a_reply_in_an_attached_message_does_not_count() {
+    let (maildir, office) = Maildir::with_office(&[]);
+    office.save(&[meeting("", &[BOB, GUEST])]);
+
+    let (number, reply) = maildir.compose_reply(&office.last(GUEST), GUEST, "ACCEPTED");
+    let forwarded = format!(
+        "From: {GUEST}\nContent-Type: multipart/mixed; boundary=part\n\n\
+         --part\nContent-Type: text/plain\n\nI have not decided whether to send this.\n\
+         --part\nContent-Type: message/rfc822\n\n{reply}\n--part--\n"
+    );
+    maildir.deliver("new", number, &forwarded);
+    maildir.reply("new", &office.last(BOB), BOB, "DECLINED");
+
+    maildir.wait_for_unread(1);
+    assert_eq!(statuses(&office, BOB), ["DECLINED"]);
+    assert_eq!(statuses(&office, GUEST), ["NEEDS-ACTION"]);
 }
 
 #[test]

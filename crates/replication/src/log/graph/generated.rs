@@ -44,9 +44,9 @@ impl History {
                 last => last.copied(),
             };
             let mut known = prev.map_or(0, |prev| history.under[prev]);
-            for at in 0..history.headers.len() {
+            for under in &history.under {
                 if roll(rng, 4) == 0 {
-                    known |= history.under[at];
+                    known |= under;
                 }
             }
             history.add(rng, log, prev, known);
@@ -57,7 +57,9 @@ impl History {
     fn add(&mut self, rng: &mut Rng, log: LogId, prev: Option<usize>, known: u128) {
         let at = self.headers.len();
         let mut hash = [0; 32];
-        hash.chunks_exact_mut(8).for_each(|part| part.copy_from_slice(&rng.next().to_be_bytes()));
+        for part in hash.as_chunks_mut().0 {
+            *part = rng.next().to_be_bytes();
+        }
         let is_head = |at: &usize| places(known).all(|o| o == *at || self.under[o] >> at & 1 == 0);
         let parents = places(known).filter(|at| Some(*at) != prev).filter(is_head);
         self.parents.push(parents.collect());

@@ -84,5 +84,6 @@ fn block_checksums(offset: u64, bytes: &[u8]) -> impl Iterator<Item = (u64, u32)
     let first = offset.next_multiple_of(BLOCK_BYTES);
     let aligned = bytes.get((first - offset) as usize..).unwrap_or_default();
     let offsets = (first..).step_by(BLOCK_BYTES as usize);
-    offsets.zip(aligned.chunks_exact(BLOCK_BYTES as usize).map(crc32fast::hash))
+    let (blocks, _) = aligned.as_chunks::<{ BLOCK_BYTES as usize }>();
+    offsets.zip(blocks.iter().map(|block| crc32fast::hash(block)))
 }

@@ -31,7 +31,7 @@ impl Edits {
     fn random(rng: &mut Rng, length: usize) -> Self {
         let history = History::random(rng, length);
         let mut edits: Vec<(u32, EventEdit)> = Vec::new();
-        for at in 0..length {
+        for (at, &under) in history.under.iter().enumerate() {
             let mut fields = Vec::new();
             for path in PATHS {
                 if roll(rng, 3) == 0 {
@@ -42,7 +42,7 @@ impl Edits {
             if fields.is_empty() {
                 fields.push(("a".to_owned(), None));
             }
-            let below = places(history.under[at]).filter(|it| *it != at);
+            let below = places(under).filter(|it| *it != at);
             let highest = below.map(|it| edits[it].0).max().unwrap_or(0);
             let gap = [0, 0, 1, 100][roll(rng, 4)];
             let edit = EventEdit { uid: UID.into(), fields };
