@@ -147,7 +147,7 @@
     <a class="home" href={href()}><img src="/assets/icon.svg" alt="" width="22" height="22" /> <span>{office || 'Fasti'}</span></a>
     <nav aria-label={t.menu.views}>
       {#each MAIN as view (view)}
-        <a href={href(view)} class:to-network={view === 'network'} aria-current={current(view)}>
+        <a href={href(view)} class={{ 'to-network': view === 'network' }} aria-current={current(view)}>
           <Icon name={ICONS[view]} />{t.menu[view]}
           {#if view === 'today' && waiting.needs.length > 0}
             <span class="count" aria-label={t.menu.waiting(waiting.needs.length)}>{waiting.needs.length}</span>
@@ -184,7 +184,7 @@
   {#if clock}
     <p class="banner" role="status">{t.frame.clock(Math.round(Math.abs(clock.ahead) / 60_000).toLocaleString(), clock.ahead < 0, clock.offices)}</p>
   {/if}
-  <main aria-label={view} bind:this={main} class:fills={route.view === 'calendar'} tabindex="-1">
+  <main aria-label={view} bind:this={main} class={{ fills: route.view === 'calendar' }} tabindex="-1">
     <Boundary>
       {#if route.view === 'calendar'}<Lazy load={loadCalendar} />
       {:else if route.view === 'rooms'}<Lazy load={loadRooms} />

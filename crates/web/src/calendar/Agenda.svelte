@@ -50,7 +50,7 @@
       {#each flags as flag, index (index)}<li><FlagLink {flag} /></li>{/each}
       {#each entries as entry (entry.id)}
         <li>
-          <button type="button" class="row" class:cancelled={entry.isCancelled} class:draft={!entry.occurrence} data-mark={entry.mark} data-response={entry.response} data-entry={entry.id} onclick={() => open(entry)}>
+          <button type="button" class={['row', { cancelled: entry.isCancelled, draft: !entry.occurrence }]} data-mark={entry.mark} data-response={entry.response} data-entry={entry.id} onclick={() => open(entry)}>
             <time>{hoursOn(day, entry)}</time>
             <span class="dot" style:background-color={directory.colourOf(entry.calendar)}></span>
             <span><span class="what"><Marks {entry} />{entry.title || t.event.new}</span> <span class="quiet">{about(entry)}</span></span>

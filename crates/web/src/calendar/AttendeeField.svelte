@@ -88,7 +88,7 @@
 
 <div class="invitees">
   <input aria-label={t.meeting.invite} placeholder={t.meeting.invite} autocomplete="off" bind:value={words} bind:this={input} onkeydown={keys} onblur={leave} onpaste={paste} />
-  <p class="quiet" class:hidden={suggestions?.length !== 0} aria-live="polite">{suggestions === null ? '' : suggestions.length > 0 ? t.search.found(suggestions.length) : t.meeting.noMatch}</p>
+  <p class={['quiet', { hidden: suggestions?.length !== 0 }]} aria-live="polite">{suggestions === null ? '' : suggestions.length > 0 ? t.search.found(suggestions.length) : t.meeting.noMatch}</p>
   {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
   {#if suggestions?.length}
     <ul class="suggestions">

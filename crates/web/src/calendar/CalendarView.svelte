@@ -241,7 +241,7 @@
   {#key shown}<hr class="hidden" />{/key}
   <div class="stage" role="group" aria-label={titleOf(view, date)} tabindex="-1" {inert} bind:this={stage} {@attach swipe(leaf)}>
     {#each drawn as key (key)}
-      {@const [view, first] = key.split(' ') as [View, string]}
+      {const [view, first] = $derived(key.split(' ') as [View, string])}
       <Period {view} {first} isShown={key === shown} {actions} bind:this={periods[key]} />
     {/each}
   </div>

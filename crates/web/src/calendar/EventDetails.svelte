@@ -81,7 +81,7 @@
         <p>{t.meeting.count(attendees.length)} <span class="quiet">{tally.join(' · ')}</span></p>
         <ul class="attendees">
           {#each attendees as attendee (attendee.id)}
-            {@const origin = originOf(attendee.address)}
+            {const origin = $derived(originOf(attendee.address))}
             <li data-response={attendee.response}>
               <span>{attendee.name} <span class="quiet">{[origin !== attendee.name && origin, attendee.isOptional && t.meeting.optional].filter(Boolean).join(' · ')}</span></span>
               <span class="response">{attendee.isOrganizer ? t.meeting.organizer : t.meeting.responses[attendee.response]}</span>
@@ -105,7 +105,7 @@
   <footer class="rsvp" role="group" aria-labelledby="{id}-going">
     <span id="{id}-going">{t.meeting.going}</span>
     {#each RESPONSES as choice (choice)}
-      <button type="button" class:primary={choice === response} aria-pressed={choice === response} onclick={() => answer(choice)}>{t.meeting.answers[choice]}</button>
+      <button type="button" class={{ primary: choice === response }} aria-pressed={choice === response} onclick={() => answer(choice)}>{t.meeting.answers[choice]}</button>
     {/each}
   </footer>
 {/if}

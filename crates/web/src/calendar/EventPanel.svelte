@@ -81,7 +81,7 @@
   });
 </script>
 
-<aside class="panel" class:reading={!isEditing} {@attach beside(`[data-entry="${CSS.escape(untrack(() => edit.id))}"]`, !isEditing)} aria-label="{t.event.event}: {entry ? told(entry) : edit.before.title}" tabindex="-1" bind:this={panel}>
+<aside class={['panel', { reading: !isEditing }]} {@attach beside(`[data-entry="${CSS.escape(untrack(() => edit.id))}"]`, !isEditing)} aria-label="{t.event.event}: {entry ? told(entry) : edit.before.title}" tabindex="-1" bind:this={panel}>
   <header>
     <h2>{isEditing ? t.event.editing : (edit.submitted ?? edit.before).title}</h2>
     {#if edit.mayChange && !isEditing}<button type="button" class="plain action" onclick={startEditing}>{t.event.edit}</button>{/if}

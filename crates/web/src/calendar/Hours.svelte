@@ -197,24 +197,24 @@
 
 <svelte:window onpointermove={(event) => (across.drag(event), drag(event))} onpointerup={() => (across.drop(), drop())} onpointercancel={() => (dragged = tapped = null)} />
 
-<div class="hours" class:narrow={isWeek} style:--days={days.length} style:--hour="{HOUR}px">
+<div class={['hours', { narrow: isWeek }]} style:--days={days.length} style:--hour="{HOUR}px">
   <div class="heads">
     <span class="zone" title={zoneName(readersZone)}>{zone}</span>
     {#each days as day, place (place)}
-      <button type="button" class="head" class:today={day === today} aria-label={atDay(day)} onclick={() => showDay(day)}>{weekday.format(wall(day))} <strong>{Number(day.slice(8))}</strong></button>
+      <button type="button" class={['head', { today: day === today }]} aria-label={atDay(day)} onclick={() => showDay(day)}>{weekday.format(wall(day))} <strong>{Number(day.slice(8))}</strong></button>
     {/each}
   </div>
   {#if !isWeek && flags.length > 0}<div class="day-flags">{#each flags as flag, index (index)}<FlagLink {flag} />{/each}</div>{/if}
   <div class="long" style:--lines={Math.max(1, row.lines)}>
     {#each days as day, column (column)}
-      {@const omitted = row.omitted[column]}
+      {const omitted = $derived(row.omitted[column])}
       <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
-      <div class="cell" class:over={across.isOver(day)} data-day={day} onpointerdown={(event) => across.begin(event, null)} style:grid-column={column + 2} onclick={() => add(wholeDay(day))}></div>
+      <div class={['cell', { over: across.isOver(day) }]} data-day={day} onpointerdown={(event) => across.begin(event, null)} style:grid-column={column + 2} onclick={() => add(wholeDay(day))}></div>
       {#each row.flags[column]! as flag, line (line)}<FlagLink {flag} area="{line + 1} / {column + 2}" />{/each}
       {#if omitted}<More {day} {omitted} area="{omitted.line + 1} / {column + 2}" open={isWeek ? showDay : showList} />{/if}
     {/each}
     {#each row.lanes as { entry, column, span, line } (entry.id)}
-      <button type="button" class="entry filled" class:cancelled={entry.isCancelled} class:draft={!entry.occurrence} data-entry={entry.id} data-mark={entry.mark} data-response={entry.response} aria-label={told(entry)} title={told(entry)}
+      <button type="button" class={['entry filled', { cancelled: entry.isCancelled, draft: !entry.occurrence }]} data-entry={entry.id} data-mark={entry.mark} data-response={entry.response} aria-label={told(entry)} title={told(entry)}
         style:grid-column="{column + 2} / span {span}" style:grid-row={line + 1} style:--colour={directory.colourOf(entry.calendar)} onpointerdown={(event) => across.begin(event, entry)} onclick={() => across.open(entry)}>
         <span class="what"><Marks {entry} />{entry.title || t.event.new}</span>
       </button>
@@ -225,13 +225,13 @@
     <div class="scale" aria-hidden="true">{#each hours as hour (hour)}<span>{hour === 0 ? '' : hourName(hour)}</span>{/each}</div>
     {#each days as day, place (place)}
       <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
-      <div class="column" class:today={day === today} data-day={day} onpointerdown={(event) => beginNew(event, day)} onclick={() => { if (tapped) add(tapped); tapped = null; }}>
+      <div class={['column', { today: day === today }]} data-day={day} onpointerdown={(event) => beginNew(event, day)} onclick={() => { if (tapped) add(tapped); tapped = null; }}>
         {#if day === today}<div class="now" style:top="{px(wall(now) - wall(today))}px"></div>{/if}
         {#if dragged && !dragged.entry && dragged.from.start.slice(0, 10) === day}
           <div class="block draft" style:top="{px(wall(dragged.to.start) - wall(day))}px" style:height="{px(wall(dragged.to.end) - wall(dragged.to.start))}px"></div>
         {/if}
         {#each grid[place]!.pieces as { entry, top, height, column, columns, span, ends } (entry.id)}
-          {@const label = told(entry)}
+          {const label = $derived(told(entry))}
           <button type="button" class={['block', { past: entry.end <= now, short: height < px(SHORT), cancelled: entry.isCancelled, draft: !entry.occurrence, ends: ends && isDraggable(entry), open: entry.id === edits.open?.id }]}
             data-entry={entry.id} data-mark={entry.mark} data-response={entry.response} aria-label={label} title={label}
             style="top:{top}px;height:{height - 1}px;left:{(100 * column) / columns}%;width:calc({(100 * span) / columns}% - 2px);--colour:{directory.colourOf(entry.calendar)}"

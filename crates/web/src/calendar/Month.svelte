@@ -46,23 +46,22 @@
   </div>
   <div class="weeks" bind:clientHeight={height}>
     {#each weeks as week (week[0])}
-      {@const row = layOutRow(week, flags, entries, lines)}
+      {const row = $derived(layOutRow(week, flags, entries, lines))}
       <div class="week">
         {#each week as day, column (day)}
-          {@const omitted = row.omitted[column]}
+          {const omitted = $derived(row.omitted[column])}
           <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
           <div
-            class="day" class:other={isOther(day)} class:today={day === today} class:over={across.isOver(day)}
+            class={['day', { other: isOther(day), today: day === today, over: across.isOver(day) }]}
             style:grid-column={column + 1} data-day={day} onpointerdown={(event) => across.begin(event, null)} onclick={() => add(wholeDay(day))}
           ></div>
-          <button type="button" class="number" class:today={day === today} class:other={isOther(day)} style:grid-column={column + 1} aria-label={atDay(day)} onclick={() => showDay(day)}>
+          <button type="button" class={['number', { today: day === today, other: isOther(day) }]} style:grid-column={column + 1} aria-label={atDay(day)} onclick={() => showDay(day)}>
             {day.endsWith('-01') ? format({ month: 'short', day: 'numeric' }).format(wall(day)) : Number(day.slice(8))}
           </button>
           {#each row.flags[column]! as flag, line (line)}<FlagLink {flag} area="{line + 2} / {column + 1}" />{/each}
           {#each row.lanes.filter((it) => it.column === column) as { entry, span, line, goesOn } (entry.id)}
             <button
-              type="button" class="entry" class:filled={entry.isWholeDays || span > 1} class:cancelled={entry.isCancelled} class:draft={!entry.occurrence}
-              class:goes-on={goesOn} data-mark={entry.mark} data-response={entry.response} data-entry={entry.id} aria-label={told(entry)} title={told(entry)}
+              type="button" class={['entry', { filled: entry.isWholeDays || span > 1, cancelled: entry.isCancelled, draft: !entry.occurrence, 'goes-on': goesOn }]} data-mark={entry.mark} data-response={entry.response} data-entry={entry.id} aria-label={told(entry)} title={told(entry)}
               style:grid-column="{column + 1} / span {span}" style:grid-row={line + 2} style:--colour={directory.colourOf(entry.calendar)}
               onpointerdown={(event) => across.begin(event, entry)} onclick={() => across.open(entry)}
             >

@@ -8,4 +8,4 @@
   const label = $derived(t.calendar.more(omitted.count));
 </script>
 
-<button type="button" class="more" class:of-flags={omitted.hasFlags} aria-label="{label}, {atDay(day)}" style:grid-area={area} onclick={() => open(day)}>{label}</button>
+<button type="button" class={['more', { 'of-flags': omitted.hasFlags }]} aria-label="{label}, {atDay(day)}" style:grid-area={area} onclick={() => open(day)}>{label}</button>

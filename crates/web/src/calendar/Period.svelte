@@ -56,7 +56,7 @@ events takes a phone a quarter of a second, to bring them to the front a fractio
   });
 </script>
 
-<div class="period" class:ahead={!isShown} aria-busy={!schedule.isKnown && !schedule.problem} bind:this={sheet}>
+<div class={['period', { ahead: !isShown }]} aria-busy={!schedule.isKnown && !schedule.problem} bind:this={sheet}>
   <p class="hidden" aria-live="polite">{spoken}</p>
   {#if schedule.problem || schedule.isCut}<p class="problem" role="alert">{schedule.problem ?? t.calendar.tooMany}</p>{/if}
   {#if looksEmpty}

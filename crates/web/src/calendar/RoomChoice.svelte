@@ -68,7 +68,7 @@
   </select>
 </div>
 {#if chosen?.truth && !chosen.truth.isFree}
-  {@const next = chosen.truth.next}
+  {const next = $derived(chosen.truth.next)}
   <p class="note warn" role="status">
     {chosen.name}: {chosen.truth.taken}
     {#if next && pick}<button type="button" class="small" onclick={() => pick(next.slice(0, 10), next.slice(11, 16))}>{t.event.freeFrom(next.slice(0, 10) === span?.start.slice(0, 10) ? atHour(next) : `${atDay(next)} ${atHour(next)}`)}</button>{/if}

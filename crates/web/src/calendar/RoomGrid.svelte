@@ -120,13 +120,13 @@
   {#each lanes as lane, index (index)}
     <div class="line" role="group" aria-label={lane.name}>
       <span class="name">{lane.name}</span>
-      <div class="track" class:bookable={lane.describe}>
+      <div class={['track', { bookable: lane.describe }]}>
         {#if lane.isUnknown}<span class="quiet unknown">{t.meeting.unknown}</span>{/if}
         {#each uniqueBy(free(lane), 'at') as { at, until, to } (at)}
           <button type="button" class="free" disabled={!login.mayBook} style={place(at, until)} aria-label={lane.describe?.(atHour(unwall(at)), atHour(unwall(to)))} onclick={() => pick(lane.id, unwall(at))}></button>
         {/each}
         {#each lane.taken.filter((it) => wall(it.end) > begin && wall(it.start) < end) as { title, booking, isTentative, ...it }, at (at)}
-          <button type="button" class="taken" class:waits={isTentative} style={place(wall(it.start), wall(it.end))} disabled={!open || !booking} {title} aria-label="{title}, {atHour(it.start)} – {atHour(it.end)}" onclick={() => booking && open?.(booking)}>{title}</button>
+          <button type="button" class={['taken', { waits: isTentative }]} style={place(wall(it.start), wall(it.end))} disabled={!open || !booking} {title} aria-label="{title}, {atHour(it.start)} – {atHour(it.end)}" onclick={() => booking && open?.(booking)}>{title}</button>
         {/each}
       </div>
     </div>

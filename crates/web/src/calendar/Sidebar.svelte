@@ -50,7 +50,7 @@
   <h2>{t.calendar.calendars}</h2>
   <ul>
     {#each directory.calendars as it (it.id)}
-      {@const colour = directory.colourOf(it.id)}
+      {const colour = $derived(directory.colourOf(it.id))}
       <li>
         {@render shown(it.id, it.title, colour)}
         {#if login.mayEdit}<input type="color" aria-label={t.calendar.colour(it.title)} title={t.calendar.colour(it.title)} value={colour} onchange={(event) => recolour(it, event.currentTarget.value)} />{/if}

@@ -98,10 +98,10 @@
   {/if}
 {/snippet}
 
-<article class="need screen {kind === 'approval' ? 'pending-change' : 'conflict'}" class:linked={isLinked} aria-label={conflict.title} {@attach whenNear(() => (isNear = true))} {@attach (element) => void (isLinked && element.scrollIntoView({ block: 'center' }))}>
+<article class={['need screen', kind === 'approval' ? 'pending-change' : 'conflict', { linked: isLinked }]} aria-label={conflict.title} {@attach whenNear(() => (isNear = true))} {@attach (element) => void (isLinked && element.scrollIntoView({ block: 'center' }))}>
   <div class="subject">
     <p>{policy && hasVersions ? describeRequest(policy, card?.authors) : summaryOf(conflict)} {#if !policy && !hasVersions}<a href={link}>{t.frame.show}</a>{/if}</p>
-    {#if hasVersions && route.parts[2] !== 'review'}<a class="button small" class:primary={policy && awaitsUser(conflict)} href={review}>{t.needs.read}</a>{/if}
+    {#if hasVersions && route.parts[2] !== 'review'}<a class={['button small', { primary: policy && awaitsUser(conflict) }]} href={review}>{t.needs.read}</a>{/if}
   </div>
   {#if read.problem ?? backgroundRead.problem}<p class="problem">{read.problem ?? backgroundRead.problem}</p>{/if}
   {#if card?.conflicts?.length}<p class="note">{t.needs.includesConflict}</p>{/if}
@@ -127,7 +127,7 @@
   {#if mayResolve}
     <div class="buttons">
       {#if kind === 'booking'}
-        {@const { start } = conflict.values.at(-1)!.value as { start: string }}
+        {const { start } = $derived(conflict.values.at(-1)!.value as { start: string })}
         <a class="button" href={href('calendar', 'day', localAt(start).slice(0, 10), uid)}>{t.needs.otherRoom}</a>
       {/if}
       {#each choices.filter((choice) => !hasDetails(choice)) as choice, index (index)}{@render button(choice)}{/each}

@@ -12,7 +12,7 @@
 <svelte:window onpopstate={cancel} />
 
 {#if confirmation.open}
-  {@const { title, text, terms, warnings = [], action, isDanger, hasReason, answer } = confirmation.open}
+  {const { title, text, terms, warnings = [], action, isDanger, hasReason, answer } = $derived(confirmation.open)}
   <Dialog {title} close={cancel} isWide={terms !== undefined}>
     <div {id}>
       {#if text}<p>{text}</p>{/if}

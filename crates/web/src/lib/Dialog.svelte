@@ -26,7 +26,7 @@ focus back to where it was. -->
 <!-- svelte-ignore a11y_click_events_have_key_events -->
 <dialog
   {@attach open}
-  class:wide={isWide}
+  class={{ wide: isWide }}
   aria-labelledby={id}
   oncancel={(event) => {
     event.preventDefault();

@@ -6,7 +6,7 @@
 
 <div class="notices" role="log" aria-live="polite">
   {#each notices.all as notice (notice)}
-    <p class="notice" class:error={notice.isError}>
+    <p class={['notice', { error: notice.isError }]}>
       {notice.text}
       {#if notice.href}<a href={notice.href} onclick={() => notices.dismiss(notice)}>{t.frame.show}</a>{/if}
       {#if notice.undo}<button type="button" class="small" onclick={() => notices.takeBack(notice)}>{t.frame.undo}</button>{/if}

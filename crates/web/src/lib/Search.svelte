@@ -120,7 +120,7 @@
   {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
   <ul class="results">
     {#each uniqueBy(found ?? [], 'uid') as it (it.uid)}
-      <li><a href={to(it)} onclick={close} onkeydown={walk} class:cancelled={isDeleted(it)}><span class="what">{it.event.title ?? it.uid}<span class="hidden">,&nbsp;</span></span> <span class="quiet">{policyOf(it.event) ? `${t.report.policy} · ` : ''}{it.event.recurrenceRules?.length ? t.event.repeats : it.event.start && atWall(it.event.start, true)}</span>
+      <li><a href={to(it)} onclick={close} onkeydown={walk} class={{ cancelled: isDeleted(it) }}><span class="what">{it.event.title ?? it.uid}<span class="hidden">,&nbsp;</span></span> <span class="quiet">{policyOf(it.event) ? `${t.report.policy} · ` : ''}{it.event.recurrenceRules?.length ? t.event.repeats : it.event.start && atWall(it.event.start, true)}</span>
         {#if it.excerpt}<span class="found"><Matches text={it.excerpt} words={answered} /></span>{/if}</a></li>
     {/each}
   </ul>

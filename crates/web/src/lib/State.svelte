@@ -8,4 +8,4 @@
   const BAD: State[] = ['failing', 'testFailed', 'gone', 'dead', 'away', 'stalled'];
 </script>
 
-<span class="badge" class:good={GOOD.includes(state)} class:bad={BAD.includes(state)}>{t.states[state]}</span>
+<span class={['badge', { good: GOOD.includes(state), bad: BAD.includes(state) }]}>{t.states[state]}</span>

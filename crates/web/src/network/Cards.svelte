@@ -33,30 +33,28 @@
   const links = $derived(linksOf(offices).map((link) => ({ ...link, key: link.ends.map(({ id }) => id).join(), from: places[link.ends[0].id]!, to: places[link.ends[1].id]! })));
 </script>
 
-<div class="cards" class:narrow={isNarrow} style:height="{height}px">
+<div class={['cards', { narrow: isNarrow }]} style:height="{height}px">
   <svg {width} {height} aria-hidden="true">
     {#each links as { key, kind, ends, from, to } (key)}
-      {@const d = `M${from.x} ${from.y}L${to.x} ${to.y}`}
-      <g class:dim={selected && !key.includes(selected)}>
+      {const d = $derived(`M${from.x} ${from.y}L${to.x} ${to.y}`)}
+      <g class={{ dim: selected && !key.includes(selected) }}>
         <path class="wire {kind}" {d} />
         {#if kind === 'own' && ends.every(({ holds }) => holds)}
           {#key version}<path class="wire arrived" pathLength="1" {d} />{/key}
         {:else if kind === 'down'}
           <!-- The middle of a long link can be behind another card. -->
-          {@const part = to.y - from.y > height / 2 ? 0.68 : 0.46}
+          {const part = $derived(to.y - from.y > height / 2 ? 0.68 : 0.46)}
           <g class="break" transform="translate({from.x + part * (to.x - from.x)} {from.y + part * (to.y - from.y)})"><circle r="10" /><path d="M-3.5-3.5l7 7M3.5-3.5l-7 7" /></g>
         {/if}
       </g>
     {/each}
   </svg>
   {#each offices as office (office.id)}
-    {@const { x, y } = places[office.id]!}
-    {@const systems = office.systems.toSorted((a, b) => Number(b.tone === 'bad') - Number(a.tone === 'bad'))}
+    {const { x, y } = $derived(places[office.id]!)}
+    {const systems = $derived(office.systems.toSorted((a, b) => Number(b.tone === 'bad') - Number(a.tone === 'bad')))}
     <button
       type="button"
-      class="office tone-{office.tone}"
-      class:self={office.isSelf}
-      class:troubled={hasProblem(office)}
+      class={['office', `tone-${office.tone}`, { self: office.isSelf, troubled: hasProblem(office) }]}
       style:left="{x}px"
       style:top="{y}px"
       style:width="{isNarrow && office.isSelf ? card + 42 : card}px"

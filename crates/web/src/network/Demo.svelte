@@ -88,7 +88,7 @@
   <ol>
     {#each steps as { action, label, isPossible }, at (at)}
       <!-- A disabled button would lose the keyboard's focus. -->
-      <li><button type="button" class:primary={action === next} aria-disabled={!isPossible || isBusy} onclick={() => isPossible && !isBusy && act(action)}>{label}</button></li>
+      <li><button type="button" class={{ primary: action === next }} aria-disabled={!isPossible || isBusy} onclick={() => isPossible && !isBusy && act(action)}>{label}</button></li>
     {/each}
   </ol>
   <p class="quiet" role="status">
@@ -114,7 +114,7 @@
       <thead><tr><td></td>{#each sides as side (side.office)}<th scope="col">{side.name}</th>{/each}</tr></thead>
       <tbody>
         {#each merged ? FIELDS.slice(0, 1) : FIELDS as field (field)}
-          <tr class:differs={differs(field)}><th scope="row">{words.demo.fields[field]}</th>{#each sides as side (side.office)}<td>
+          <tr class={{ differs: differs(field) }}><th scope="row">{words.demo.fields[field]}</th>{#each sides as side (side.office)}<td>
             {#if field === 'date'}
               <!-- Typing a year passes through dates before `min`. -->
               <input type="date" required min="2000-01-01" max="2099-12-31" value={side.date} aria-label={words.demo.moveAt(side.name)}

@@ -74,7 +74,7 @@
     <p class="note">{t.problems.unreachable}</p>
   {:else if status}
     <div class="layout">
-      <section class="card map" class:watching={reach} aria-label={words.map}>
+      <section class={['card map', { watching: reach }]} aria-label={words.map}>
         <header>
           <PolicyChoice {uid} {reach} choose={watch} />
           <dl>
@@ -89,7 +89,7 @@
         <div class="drawing"><div bind:clientWidth={width}>{#if width > 0}<Drawing {offices} {width} version={reach?.entry} bind:selected />{/if}</div></div>
         <ul class="key" aria-hidden="true">
           {#each KINDS.filter((kind) => Drawing === Cards || kind !== 'down') as kind (kind)}
-            <li><svg width="22" height="6"><path class="wire {kind}" class:reached={kind === 'own' && reach} d="M2 3h19" /></svg>{words.kinds[kind]}</li>
+            <li><svg width="22" height="6"><path class={['wire', kind, { reached: kind === 'own' && reach }]} d="M2 3h19" /></svg>{words.kinds[kind]}</li>
           {/each}
           {#if Drawing === Ring}
             <li><Mark tone={reach ? 'good' : 'plain'} />{reach ? words.received : t.states.holds}</li>

@@ -31,25 +31,22 @@
   const shorten = (name: string) => ([...name].length > nameLength ? `${[...name].slice(0, nameLength - 1).join('')}…` : name);
 </script>
 
-<svg class="ring" class:dense={links.length > 100} width={size} height={size} viewBox="{-size / 2} {-size / 2} {size} {size}" role="img" aria-label={words.map}>
+<svg class={['ring', { dense: links.length > 100 }]} width={size} height={size} viewBox="{-size / 2} {-size / 2} {size} {size}" role="img" aria-label={words.map}>
   {#each links as { kind, ends: [a, b] } (a.id + b.id)}
-    {@const d = `M${point(a, 1)}C${point(a, 0.45)} ${point(b, 0.45)} ${point(b, 1)}`}
-    {@const isSelected = selected === a.id || selected === b.id}
-    <g class:dim={selected && !isSelected} class:lit={isSelected}>
+    {const d = $derived(`M${point(a, 1)}C${point(a, 0.45)} ${point(b, 0.45)} ${point(b, 1)}`)}
+    {const isSelected = $derived(selected === a.id || selected === b.id)}
+    <g class={{ dim: selected && !isSelected, lit: isSelected }}>
       <path class="wire {kind}" {d} />
       {#if kind === 'own' && a.holds && b.holds}{#key version}<path class="wire arrived" pathLength="1" {d} />{/key}{/if}
     </g>
   {/each}
   {#each offices as office (office.id)}
-    {@const isFlipped = degrees[office.id]! >= 90}
-    {@const systems = office.systems.toSorted((a, b) => Number(b.tone === 'bad') - Number(a.tone === 'bad')).slice(0, SYSTEMS_MAX)}
-    {@const scale = (office.tone === 'bad' || office.isSelf ? Math.max(6, dot * 1.25) : dot) / 8}
+    {const isFlipped = $derived(degrees[office.id]! >= 90)}
+    {const systems = $derived(office.systems.toSorted((a, b) => Number(b.tone === 'bad') - Number(a.tone === 'bad')).slice(0, SYSTEMS_MAX))}
+    {const scale = $derived((office.tone === 'bad' || office.isSelf ? Math.max(6, dot * 1.25) : dot) / 8)}
     <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
     <g
-      class="spoke"
-      class:self={office.isSelf}
-      class:troubled={hasProblem(office)}
-      class:selected={selected === office.id}
+      class={['spoke', { self: office.isSelf, troubled: hasProblem(office), selected: selected === office.id }]}
       transform="rotate({degrees[office.id]}) translate({radius})"
       onclick={() => (selected = selected === office.id ? undefined : office.id)}
     >
@@ -59,7 +56,7 @@
       {#key version}
         <g class="mark tone-{office.tone}" transform="rotate({-degrees[office.id]!}) scale({scale})"><circle r="8" />{#if scale > 0.6}<path d={GLYPHS[office.tone]} />{/if}</g>
         {#each systems as { name, tone }, index (name)}
-          {@const side = tone === 'bad' ? 8 : 5}
+          {const side = $derived(tone === 'bad' ? 8 : 5)}
           <rect class="plug tone-{tone}" x={dot + 8 + 7 * index - side / 2} y={-side / 2} width={side} height={side} rx="1" />
         {/each}
       {/key}

@@ -77,7 +77,7 @@
   {#if items.length > 0}
     <button type="button" popovertarget={id} bind:this={opener}>{t.authoring.more} <span aria-hidden="true">▾</span></button>
     <div {id} popover class="menu actions" bind:this={menu} onbeforetoggle={place}>
-      {#each items as [, label, run, isDanger] (label)}<button type="button" class="plain" class:danger={isDanger} onclick={() => choose(run)}>{label}</button>{/each}
+      {#each items as [, label, run, isDanger] (label)}<button type="button" class={['plain', { danger: isDanger }]} onclick={() => choose(run)}>{label}</button>{/each}
       {#if isDated && !maySuspend && suspenders.length > 0}<span class="quiet">{t.authoring.askToSuspend(suspenders.map(({ name }) => name).join(', '))}</span>{/if}
     </div>
   {/if}

@@ -31,7 +31,7 @@
 {#if read.problem}
   <p class="problem" role="alert">{read.problem}</p>
 {:else if list}
-  {@const changes = differencesOf((list.effects ?? []).filter(shows), policy.policy, datesOf(policy.content).start)}
+  {const changes = $derived(differencesOf((list.effects ?? []).filter(shows), policy.policy, datesOf(policy.content).start))}
   {#if changes.length > 0}<Differences {changes} {isBrief} />{:else}<p class="quiet">{t.reading.sameTerms}</p>{/if}
   {#if list.omitted_effects}<p class="note warn">{t.review.omitted(list.omitted_effects)}</p>{/if}
 {:else}

@@ -35,7 +35,7 @@
 </script>
 
 {#each clashes as { key, field, variants, passages }, index (key)}
-  {@const results = compare(describeTerms(field, variants, day), passages, field === 'description')}
+  {const results = $derived(compare(describeTerms(field, variants, day), passages, field === 'description'))}
   <fieldset class="clash">
     <legend>{labelOfTerm(field)}</legend>
     <div class="alternatives">

@@ -33,7 +33,7 @@
 
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
 {#each conflicts as conflict (conflict.id)}
-  {@const other = conflict.values.length === 2 && conflict.values[1]!.value}
+  {const other = $derived(conflict.values.length === 2 && conflict.values[1]!.value)}
   <ConflictCard {conflict} {policy} {resolved} {decide}>
     {#if forms.loaded && conflict.path === 'description' && base !== undefined && typeof other === 'string'}
       <button type="button" onclick={() => combine(other, base)}>{t.needs.combine}</button>

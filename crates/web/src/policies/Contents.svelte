@@ -44,7 +44,7 @@
     <summary>{t.report.contents}</summary>
     <ol>
       {#each sections as { title, isSubsection, heading }, index (index)}
-        <li class:subsection={isSubsection}><button type="button" class="plain" onclick={() => jumpTo(heading)}>{title}</button></li>
+        <li class={{ subsection: isSubsection }}><button type="button" class="plain" onclick={() => jumpTo(heading)}>{title}</button></li>
       {/each}
     </ol>
   </details>

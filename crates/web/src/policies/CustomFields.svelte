@@ -19,8 +19,8 @@
 <fieldset bind:this={fieldset}>
   <legend>{t.terms.fields}</legend>
   {#each fields as field, index (field)}
-    {@const label = field.isNew ? t.terms.fieldValue(index + 1) : undefined}
-    {@const validate = (input: HTMLInputElement | HTMLTextAreaElement) => input.setCustomValidity(valueProblem(field))}
+    {const label = $derived(field.isNew ? t.terms.fieldValue(index + 1) : undefined)}
+    {const validate = $derived((input: HTMLInputElement | HTMLTextAreaElement) => input.setCustomValidity(valueProblem(field)))}
     <div class="custom">
       {#if field.isNew}
         <div class="choices">

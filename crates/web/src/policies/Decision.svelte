@@ -82,8 +82,8 @@
     {#if approvers.length > 0 && !blocked}<p><strong>{(isApprover() ? t.review.waitsForOther : t.policies.waitsFor)(approvers.map(({ name }) => name).join(', '))}</strong></p>{/if}
     <p>{obstacle()}</p>
   {/if}
-  <div class="buttons verdicts" class:pinned={isApprovable && conflicts.length === 0}>
-    {#if isApprovable}<button type="button" class:primary={count < 2 && conflicts.length === 0 && !policy.disputed && !policy.retracted_by} disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={whenIdle(approve)}>{count > 1 ? t.review.approveAll : t.policies.sign}</button>{/if}
+  <div class={['buttons verdicts', { pinned: isApprovable && conflicts.length === 0 }]}>
+    {#if isApprovable}<button type="button" class={{ primary: count < 2 && conflicts.length === 0 && !policy.disputed && !policy.retracted_by }} disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={whenIdle(approve)}>{count > 1 ? t.review.approveAll : t.policies.sign}</button>{/if}
     {#if mayReject}<button type="button" class="danger" disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={whenIdle(reject)}>{count > 1 ? t.review.rejectAll : t.rejection.reject}…</button>{/if}
     {#if withdrawalsOf(policy).includes('decline')}<button type="button" class="danger" aria-disabled={isBusy} onclick={whenIdle(() => decide(() => withdraw(policy, 'decline')))}>{t.withdrawal.decline.button}</button>{/if}
   </div>
@@ -93,7 +93,7 @@
     {#if maySendBack && forms.loaded}<button type="button" class="small" onclick={() => edit(forms.loaded!.correctionOf(policy))}>{t.sendBack.correct}</button>{/if}
     {#if isAuthor || !mayApprove(policy)}
       {#if forms.loaded}<button type="button" class="small" onclick={() => edit(forms.loaded!.pendingDraftOf(policy))}>{t.authoring.edit}</button>{/if}
-      {#if policy.take_over || mayPropose(policy)}<button type="button" class="small" class:primary={isDeadlocked && policy.take_over} aria-disabled={isBusy} onclick={whenIdle(() => decide(() => propose(policy)))}>{mayPropose(policy) ? t.policies.propose : `${t.sendBack.takeOver}…`}</button>{/if}
+      {#if policy.take_over || mayPropose(policy)}<button type="button" class={['small', { primary: isDeadlocked && policy.take_over }]} aria-disabled={isBusy} onclick={whenIdle(() => decide(() => propose(policy)))}>{mayPropose(policy) ? t.policies.propose : `${t.sendBack.takeOver}…`}</button>{/if}
     {/if}
     {#if isDiscardable}
       {#if isAuthor || !mayReject}<button type="button" class="small" aria-disabled={isBusy} onclick={whenIdle(() => decide(() => discardChange(policy, discardLabel)))}>{discardLabel}</button>{/if}

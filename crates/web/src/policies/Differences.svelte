@@ -21,10 +21,10 @@
 </script>
 
 {#each shown as { key, name, scope, passages }, place (place)}
-  <div class="difference" class:of-text={key === 'text'}>
+  <div class={['difference', { 'of-text': key === 'text' }]}>
     <span class="term"><strong>{name}</strong> {#if scope}<span class="quiet">{scope}</span>{/if}</span>
     {#each passages as passage, place (place)}
-      {@const caption = captionOf(passage, passages[place - 1])}
+      {const caption = $derived(captionOf(passage, passages[place - 1]))}
       {#if 'table' in passage}
         <div class="scroll" {@attach scrolls}>
           <table>
@@ -39,7 +39,7 @@
         </div>
       {:else}
         {#if caption}<p class="section quiet">{caption}</p>{/if}
-        <p class="passage" class:is-value={passage.isValue} dir={passage.isValue ? 'ltr' : 'auto'}>
+        <p class={['passage', { 'is-value': passage.isValue }]} dir={passage.isValue ? 'ltr' : 'auto'}>
           {#if passage.marker?.length}<span class="list-number"><Pieces pieces={passage.marker} /></span>{/if}
           <span><Pieces pieces={passage.pieces} /></span>
         </p>

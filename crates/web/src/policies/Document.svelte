@@ -107,7 +107,7 @@
             {#if nextAmendment}<a href={link(nextAmendment)}>{t.wording.nextAmendment(atWall(nextAmendment, true))}</a>{/if}
           {/if}
           {#each terms?.timeline ?? [] as { from, standing } (from)}
-            {@const moment = midnightOf(from)}
+            {const moment = $derived(midnightOf(from))}
             {#if moment}<span>{standingWord(standing, policy.stage)}: {t.timeline.from(moment)}</span>{/if}
           {/each}
           {#if terms?.timeline.some(({ from }) => from > today)}<DayZone />{/if}
@@ -118,8 +118,8 @@
       {#if login.mayEdit && !request && forms.loaded}<forms.loaded.Actions {policy} day={picked} {edit} {saved} />{/if}
     </header>
     {#if policy.superseded_by}
-      {@const isReplaced = terms?.standing === 'superseded'}
-      <p class="callout" class:replaced={isReplaced}>
+      {const isReplaced = $derived(terms?.standing === 'superseded')}
+      <p class={['callout', { replaced: isReplaced }]}>
         <span>{isReplaced ? t.policies.replacedBy : t.timeline.successor} <a href={href('policies', policy.superseded_by)}>{policy.superseded_by}</a></span>
       </p>
     {/if}
@@ -127,12 +127,12 @@
       <SignOffForm {policy} {report} duty={signing} {isFresh} />
     {:else}
       {#if awaitsDecision(policy) && login.mayEdit && !hasRequestCard}
-        <p class="callout screen"><span>{describeRequest(policy)}</span> <a class="button small" class:primary={isToReview} href={link('review')}>{t.needs.read}</a></p>
+        <p class="callout screen"><span>{describeRequest(policy)}</span> <a class={['button small', { primary: isToReview }]} href={link('review')}>{t.needs.read}</a></p>
       {/if}
       {#if owed}
-        <p class="callout screen" class:urgent={owed.state === 'overdue'}>
+        <p class={['callout screen', { urgent: owed.state === 'overdue' }]}>
           <span>{(owed.state === 'overdue' ? t.reading.wasDue : t.reading.isDue)(atDue(owed.due))}</span>
-          <a class="button small" class:primary={!isToReview} href={link('sign-off', owed.request)}>{t.needs.signOff}</a>
+          <a class={['button small', { primary: !isToReview }]} href={link('sign-off', owed.request)}>{t.needs.signOff}</a>
         </p>
       {/if}
     {/if}
@@ -146,14 +146,14 @@
       </p>
       {#if day < today}<AdoptedLater policy={policy.policy} {day} />{/if}
     {/if}
-    {#if policy.changed}<p class="quiet" class:paper={login.mayEdit && !request}>{t.reading.withoutPending}</p>{/if}
+    {#if policy.changed}<p class={['quiet', { paper: login.mayEdit && !request }]}>{t.reading.withoutPending}</p>{/if}
     <button type="button" class="to-details plain screen" onclick={() => document.getElementById('details')?.focus()}>{t.needs.details} ↓</button>
     <Terms {content} {words} />
   </article>
   <aside id="details" tabindex="-1">
     <Details {content} />
     {#if terms && (terms.timeline.length > 1 || picked)}
-      <section class:screen={isPast}>
+      <section class={{ screen: isPast }}>
         <Periods stage={policy.stage} periods={terms.timeline} content={adopted} {day} today={terms.on} linkTo={link} />
         <p class="screen"><label>{t.reading.termsOn} <input type="date" value={day} oninput={({ currentTarget: { value } }) => isDay(value) && route.replace('policies', route.parts[1]!, value)} /></label></p>
       </section>
@@ -163,6 +163,6 @@
       {#if directory.hasLevel2}<SignOff {policy} {report} {isFresh} showsToday={!isOtherPeriod} />{/if}
       {#if report.value}<Reach {policy} />{/if}
     {/if}
-    {#if !needsRevision && (duties.value || duties.problem)}<div class:screen={isPast}><EndedWork {policy} {edit} {saved} /></div>{/if}
+    {#if !needsRevision && (duties.value || duties.problem)}<div class={{ screen: isPast }}><EndedWork {policy} {edit} {saved} /></div>{/if}
   </aside>
 </div>

@@ -11,7 +11,7 @@
 {#each duties as { request, due, state, signed } (request)}
   <p class="duty">
     {isDay(request) ? `${t.timeline.amendment(atWall(request, true))} · ` : duties.length > 1 ? `${t.timeline.original} · ` : ''}{t.signOff.due(signed ? atWall(due, true) : atDue(due))}
-    <span class="badge" class:good={state === 'signed'} class:warning={state === 'late'} class:bad={state === 'overdue' || state === 'missed'}>{t.timeline.duties[state]}</span>
+    <span class={['badge', { good: state === 'signed', warning: state === 'late', bad: state === 'overdue' || state === 'missed' }]}>{t.timeline.duties[state]}</span>
     {signed ? atWall(signed, true) : ''}
   </p>
 {/each}

@@ -29,11 +29,11 @@
   {#if version}<p class="quiet">{row.policy} · {versionName(version)} · {(version.approved ? t.evidence.approvedBy : t.evidence.publishedBy)(signer(version.by), atMoment(version.by.time))}</p>{/if}
   {#each notesOf(row) as note (note)}<p class="quiet">{note}</p>{/each}
   {#each offices as { office, name } (office)}
-    {@const evidence = version?.offices.find((other) => other.office === office)}
-    {@const duties = report.value?.compliance?.offices.find((other) => other.office === office)}
-    {@const compliance = report.value?.compliance}
-    {@const periods = compliance?.confirmations?.filter((other) => other.office === office) ?? []}
-    {@const member = directory.offices.find((other) => other.office === office)}
+    {const evidence = $derived(version?.offices.find((other) => other.office === office))}
+    {const duties = $derived(report.value?.compliance?.offices.find((other) => other.office === office))}
+    {const compliance = $derived(report.value?.compliance)}
+    {const periods = $derived(compliance?.confirmations?.filter((other) => other.office === office) ?? [])}
+    {const member = $derived(directory.offices.find((other) => other.office === office))}
     <section class="proof" aria-label={name}>
       <h3>{name} <span data-stage={stagesOf(row.progress[office])[0]}>{describeProgress(row, office).join(', ')}</span></h3>
       {#if report.value && row.progress[office]}

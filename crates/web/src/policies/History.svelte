@@ -61,7 +61,7 @@
 {#snippet options()}{#each choices as { value, label } (value)}<option {value}>{label}</option>{/each}{/snippet}
 
 {#snippet line(entry: HistoryEntry)}
-  {@const number = versions.find(({ by }) => by.entry === entry.entry)?.number}
+  {const number = $derived(versions.find(({ by }) => by.entry === entry.entry)?.number)}
   <strong>{signer(entry)}</strong> {actOf(entry)}
   {#if number}<span class="badge">{t.reading.version(number)}</span>{/if}
   <span class="quiet"><time datetime={new Date(entry.time).toISOString()}>{timesOf(entry)}</time>{termsOf(entry) && ` · ${termsOf(entry)}`}</span

@@ -85,7 +85,7 @@
         <button value="draft">{t.authoring.saveDraft}</button>
         <button value="submit" class="primary">{t.policies.send}</button>
       {/if}
-      {#if settings.value?.require_approval === false && !draft.now.form.replaces}<button value="publish" class:primary={!directory.hasLevel3}>{t.policies.publishButton}</button>{/if}
+      {#if settings.value?.require_approval === false && !draft.now.form.replaces}<button value="publish" class={{ primary: !directory.hasLevel3 }}>{t.policies.publishButton}</button>{/if}
     </div>
   </form>
 </Dialog>

@@ -44,14 +44,14 @@
 <ul class="legend">{#each STAGES.filter((stage) => isDense || isWell(stage)) as stage (stage)}<li data-stage={stage}>{t.overview.stages[stage]}</li>{/each}</ul>
 <Pager items={rows}>
   {#snippet children(page)}
-    <div class="matrix" class:dense={isDense} {@attach scrolls}>
+    <div class={['matrix', { dense: isDense }]} {@attach scrolls}>
       <table aria-label={t.overview.byOffice}>
         <thead>
           <tr><th scope="col">{t.report.policy}</th>{#each offices as { office, name } (office)}<th scope="col"><span>{name}</span></th>{/each}</tr>
         </thead>
         <tbody>
           {#each page as row, index (index)}
-            {@const worst = worstOf(row, offices)}
+            {const worst = $derived(worstOf(row, offices))}
             <tr>
               <th scope="row">
                 <a href={linkOf(row, viewpoint)}>{row.title}</a> <PolicyState policy={row} standing={row.standing} />
@@ -61,16 +61,16 @@
                 <button type="button" class="worst" data-stage={worst.stage} onclick={() => openAllOffices(row)}>{describeWorst(worst)}</button>
               </th>
               {#each offices as column, place (column.office)}
-                {@const [stage] = stagesOf(row.progress[column.office])}
-                {@const words = describeProgress(row, column.office)}
+                {const [stage] = $derived(stagesOf(row.progress[column.office]))}
+                {const words = $derived(describeProgress(row, column.office))}
                 <!-- An office whose standing differs from the row's needs attention, unless it is exempt. -->
-                {@const needsNoAttention = isWell(stage) && (stage === 'exempt' || row.progress[column.office]?.standing === row.standing)}
-                {@const isSymbol = isDense || needsNoAttention}
+                {const needsNoAttention = $derived(isWell(stage) && (stage === 'exempt' || row.progress[column.office]?.standing === row.standing))}
+                {const isSymbol = $derived(isDense || needsNoAttention)}
                 <td>
                   <button
                     type="button"
                     data-stage={stage}
-                    class:symbol={isSymbol}
+                    class={{ symbol: isSymbol }}
                     tabindex={place === 0 ? 0 : -1}
                     title="{column.name}: {words.join(', ')}"
                     onkeydown={walk}

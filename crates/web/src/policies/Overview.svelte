@@ -73,14 +73,14 @@
 
 <div class="tiles screen" hidden={isEmpty} role="group" aria-label={t.systems.state}>
   {#each groups as { filter, rows } (filter)}
-    <button type="button" class:alarm={filter === 'overdue' && rows.length > 0} aria-pressed={filter === chosen.filter} onclick={() => choose({ filter })}>
+    <button type="button" class={{ alarm: filter === 'overdue' && rows.length > 0 }} aria-pressed={filter === chosen.filter} onclick={() => choose({ filter })}>
       <strong>{overview.isComplete || overview.rows.length > 0 ? (rows.length + (filter === 'pending' ? draftsIn(filter).length : 0)).toLocaleString() : '–'}</strong> {t.overview.filters[filter]}
     </button>
   {/each}
 </div>
-<div class="filters screen" class:open={showsFilters} hidden={isEmpty}>
+<div class={['filters screen', { open: showsFilters }]} hidden={isEmpty}>
   <input type="search" aria-label={t.policies.find} placeholder={t.policies.find} maxlength="60" bind:value={() => chosen.words, (words) => choose({ words })} />
-  <button type="button" class="opens-filters" class:action={chosen.office || picked} aria-expanded={showsFilters} onclick={() => (showsFilters = !showsFilters)}>{t.overview.moreFilters}</button>
+  <button type="button" class={['opens-filters', { action: chosen.office || picked }]} aria-expanded={showsFilters} onclick={() => (showsFilters = !showsFilters)}>{t.overview.moreFilters}</button>
   <select aria-label={t.network.office} value={chosen.office} onchange={({ currentTarget }) => choose({ office: currentTarget.value })}>
     <option value="">{t.terms.allOffices}</option>
     {#each overview.offices as { office, name } (office)}<option value={office}>{name}</option>{/each}

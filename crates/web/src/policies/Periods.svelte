@@ -34,9 +34,9 @@
   <h2 {id}>{t.policies.timeline}</h2>
   <ol class="periods" aria-labelledby={id} {@attach (list) => list.scrollTo(0, list.querySelector<HTMLElement>('[aria-current]')?.offsetTop ?? 0)}>
     {#each periods as period, index (period.from)}
-      {@const { from, until, standing, superseded_by } = period}
-      {@const isNow = from <= day && day <= (until ?? day)}
-      {@const days = until ? t.policies.days(atWall(from, true), atWall(until, true)) : t.timeline.from(atWall(from, true))}
+      {const { from, until, standing, superseded_by } = $derived(period)}
+      {const isNow = $derived(from <= day && day <= (until ?? day))}
+      {const days = $derived(until ? t.policies.days(atWall(from, true), atWall(until, true)) : t.timeline.from(atWall(from, true)))}
       <li data-standing={standing} aria-current={isNow ? 'date' : undefined}>
         <strong>{#if linkTo}<a href={linkTo(from)}>{days}</a>{:else}{days}{/if}</strong>
         {#if isNow || standing !== 'in_force' || today <= (until ?? today)}<PeriodBadge {stage} {period} {today} />{/if}

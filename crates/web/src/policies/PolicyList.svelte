@@ -62,9 +62,9 @@
       </thead>
       <tbody>
         {#each page as { row, standing, next }, index (`${index} ${row.policy}`)}
-          {@const isFoundInText = !hasAllWords(`${row.policy} ${row.title}`, words)}
-          {@const link = linkOf(row, viewpoint, isFoundInText ? words : '')}
-          {@const overdue = describeOverdue(row)}
+          {const isFoundInText = $derived(!hasAllWords(`${row.policy} ${row.title}`, words))}
+          {const link = $derived(linkOf(row, viewpoint, isFoundInText ? words : ''))}
+          {const overdue = $derived(describeOverdue(row))}
           <tr>
             <td data-column="number">{row.policy}</td>
             <th scope="row">

@@ -71,7 +71,7 @@
 </nav>
 {#if read.problem}<h1>{id}</h1><p class="problem" role="alert">{read.problem}</p>{/if}
 {#if read.value}
-  {@const policy = read.value}
+  {const policy = $derived(read.value)}
   {#if page === 'history'}
     <History {policy} {versions} />
   {:else if number !== undefined || page === 'proposed'}

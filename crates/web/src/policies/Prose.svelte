@@ -35,7 +35,7 @@
     {:else if token.type === 'list'}
       <svelte:element this={token.ordered ? 'ol' : 'ul'} {@attach followText}>
         <!-- Clauses are cited by number, so they are never renumbered. -->
-        {#each token.items as item, index (index)}<li value={token.ordered ? parseInt(item.raw) : undefined} class:clause={!token.ordered && hasClauseNumber(item)}>{@render render(item.tokens, depth + 1)}</li>{/each}
+        {#each token.items as item, index (index)}<li value={token.ordered ? parseInt(item.raw) : undefined} class={{ clause: !token.ordered && hasClauseNumber(item) }}>{@render render(item.tokens, depth + 1)}</li>{/each}
       </svelte:element>
     {:else if token.type === 'table' && isPlainTable(token)}
       <div class="scroll" {@attach scrolls}>

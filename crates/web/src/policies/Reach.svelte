@@ -13,11 +13,11 @@
 </script>
 
 {#if status.value?.policy}
-  {@const adopted = withFields(policy.content, { 'fasti:offices': policy.terms?.payload['fasti:offices'] ?? null })}
-  {@const offices = status.value.policy.offices.filter((it) => appliesTo(adopted, it.office))}
-  {@const systems = offices.flatMap((it) => it.systems)}
-  {@const total = systems.length + (status.value.policy.missing?.length ?? 0)}
-  {@const lacks = [...offices.filter((it) => !it.holds).map((it) => it.name), ...offices.flatMap((it) => it.systems.filter((system) => system.status !== 'confirmed').map((system) => `${system.name} (${it.name})`))]}
+  {const adopted = $derived(withFields(policy.content, { 'fasti:offices': policy.terms?.payload['fasti:offices'] ?? null }))}
+  {const offices = $derived(status.value.policy.offices.filter((it) => appliesTo(adopted, it.office)))}
+  {const systems = $derived(offices.flatMap((it) => it.systems))}
+  {const total = $derived(systems.length + (status.value.policy.missing?.length ?? 0))}
+  {const lacks = $derived([...offices.filter((it) => !it.holds).map((it) => it.name), ...offices.flatMap((it) => it.systems.filter((system) => system.status !== 'confirmed').map((system) => `${system.name} (${it.name})`))])}
   <section aria-labelledby="reach">
     <h2 id="reach">{t.policies.reach}</h2>
     <p role="status">{t.policies.heldBy(offices.filter((it) => it.holds).length, offices.length)}{total > 0 ? ` · ${t.policies.confirmedBy(systems.filter((it) => it.status === 'confirmed').length, total)}` : ''}</p>

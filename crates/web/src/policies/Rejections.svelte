@@ -19,7 +19,7 @@
 </script>
 
 {#each policy.rejected ?? [] as rejection (rejection.by.entry)}
-  {@const { by, reason } = rejection}
+  {const { by, reason } = $derived(rejection)}
   <div class="rejection">
     <p><strong>{(isChange ? t.rejection.changeRejectedBy : t.rejection.rejectedBy)(signer(by), atMoment(by.time))}</strong></p>
     <blockquote>{reason}</blockquote>

@@ -95,8 +95,8 @@
 </details>
 {#if report.problem}<p class="problem" role="alert">{report.problem}</p>{/if}
 {#if report.value}
-  {@const now = report.value}
-  {@const dayZone = now.policies.find(({ compliance }) => compliance)?.compliance?.time_zone}
+  {const now = $derived(report.value)}
+  {const dayZone = $derived(now.policies.find(({ compliance }) => compliance)?.compliance?.time_zone)}
   <p>{t.report.intro(now.name, now.as_of !== 'now' && 'time' in now.as_of ? `${atMoment(now.as_of.time)} (${readersZone})` : '', atZonedMoment(now.made))}</p>
   <!-- A printout has other readers, so the zone is always named. -->
   {#if dayZone}<p class="quiet">{t.policies.dayZone(zoneName(dayZone))}</p>{/if}
@@ -112,7 +112,7 @@
     </nav>
   {/if}
   {#each listed.slice(0, rows) as it (it.uid)}
-    {@const hasOneDueDate = requestsOf(it.compliance).length <= 1}
+    {const hasOneDueDate = $derived(requestsOf(it.compliance).length <= 1)}
     <article class="card sheet" aria-labelledby="r-{it.uid}">
       <p class="quiet">{it.policy} <PolicyState policy={{ ...it.compliance, disputed: it.disputed }} standing={it.compliance?.standing} /></p>
       <h2 id="r-{it.uid}">{titleOf(it)}</h2>
@@ -128,7 +128,7 @@
         </dl>
       {/if}
       {#if it.compliance}
-        {@const { timeline, day, offices, conflicts, flags } = it.compliance}
+        {const { timeline, day, offices, conflicts, flags } = $derived(it.compliance)}
         <Periods stage={it.compliance.stage} periods={timeline} content={isAdopted(it) ? content(it) : {}} {day} />
         {#if conflicts.length > 0}<p class="note warn">{t.timeline.conflicts(conflicts.join(', '))}</p>{/if}
         {#each flags as { by, fields }, place (place)}<p class="note warn">{t.timeline.flag(dated(by), fields.join(', '))}</p>{/each}
@@ -157,7 +157,7 @@
       <Reasons reasons={it.compliance?.reasons} />
       <Rejections policy={{ state: it.state, rejected: rejectionsOf(it) }} isCanceled={it.compliance?.standing === 'cancelled'} isChange={it.compliance?.adopted_version !== undefined}>
         {#snippet details({ by })}
-          {@const effects = it.compliance?.refusals?.find((refusal) => refusal.by.entry === by.entry)?.effects}
+          {const effects = $derived(it.compliance?.refusals?.find((refusal) => refusal.by.entry === by.entry)?.effects)}
           {#if effects}<details class="screen"><summary>{t.rejection.showChange}</summary><Differences changes={differencesOf(effects, it.policy, '')} /></details>{/if}
         {/snippet}
       </Rejections>

@@ -45,13 +45,13 @@
   }
 </script>
 
-{#if approval && versions.length > 0 && !isRevert}<button type="button" class="screen" class:small={isSmall} onclick={() => ask().catch(notices.fail)}>{t.review.revert}…</button>{/if}
+{#if approval && versions.length > 0 && !isRevert}<button type="button" class={['screen', { small: isSmall }]} onclick={() => ask().catch(notices.fail)}>{t.review.revert}…</button>{/if}
 {#if preview}
-  {@const { effects = [], warnings = [], omitted_effects } = preview}
-  {@const cancels = effects.some((effect) => effect.policy === policy.policy && effect.kind === 'standing' && effect.after?.startsWith('cancel'))}
+  {const { effects = [], warnings = [], omitted_effects } = $derived(preview)}
+  {const cancels = $derived(effects.some((effect) => effect.policy === policy.policy && effect.kind === 'standing' && effect.after?.startsWith('cancel')))}
   <Dialog title={t.review.revert} close={() => (preview = undefined)}>
     <form class="policy-form" onsubmit={revert}>
-      <p class:note={cancels} class:warn={cancels}>{cancels ? t.review.revertCancels : t.review.reverts}</p>
+      <p class={{ note: cancels, warn: cancels }}>{cancels ? t.review.revertCancels : t.review.reverts}</p>
       <div><Differences changes={differencesOf(effects, policy.policy, datesOf(policy.content).start)} /></div>
       {#if omitted_effects}<p class="note warn">{t.review.omitted(omitted_effects)}</p>{/if}
       {#if warnings.length > 0}<ul class="surprises" lang="en">{#each readable(warnings) as warning, index (index)}<li>{warning}</li>{/each}</ul>{/if}

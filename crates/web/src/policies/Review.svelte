@@ -94,10 +94,10 @@
               <h3 id="{id}-{index}">{proposal.title} <span class="quiet">{isCancellation && proposal.names.includes('fasti:status') ? t.policies.cancellationBy(authors(proposal.by)) : authors(proposal.by)}</span></h3>
               <Changes {policy} query={{ only: JSON.stringify(proposal.names) }} shows={isNoNewDuty} />
               {#if policy.may?.includes('reject')}
-                {@const obstacle = obstacleOf(proposal, proposals, conflicts)}
+                {const obstacle = $derived(obstacleOf(proposal, proposals, conflicts))}
                 {#if obstacle}<p class="note screen">{obstacle}</p>{/if}
                 <div class="buttons screen">
-                  {#if !obstacle && mayApprovePart(policy, proposal, wrotePublished)}<button type="button" class="small" class:primary={conflicts.length === 0} disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={(click) => isBusy || isRepeated(click) || approve(proposal)}>{t.review.approveOne}</button>{/if}
+                  {#if !obstacle && mayApprovePart(policy, proposal, wrotePublished)}<button type="button" class={['small', { primary: conflicts.length === 0 }]} disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={(click) => isBusy || isRepeated(click) || approve(proposal)}>{t.review.approveOne}</button>{/if}
                   <button type="button" class="danger small" disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={() => isBusy || reject(proposal)}>{t.review.rejectOne}…</button>
                 </div>
               {/if}
@@ -117,7 +117,7 @@
       </section>
     {/if}
     {#if !adopted}
-      {@const content = contentOn(policy.content, '')}
+      {const content = $derived(contentOn(policy.content, ''))}
       <section class="review" aria-labelledby={id}>
         <header><h2 {id}>{t.review.wholeVersion}</h2> <span class="quiet">{daysOf(content)}</span></header>
         <Details {content} />
@@ -133,7 +133,7 @@
         <Differences changes={sideEffects} />
         {#each collisions as text (text)}<p class="note warn">{text}</p>{/each}
         {#each groups as group, index (index)}
-          {@const { request, due, overdue } = group[0]!}
+          {const { request, due, overdue } = $derived(group[0]!)}
           <p>
             {t.reading.owed(listOf(group.map(({ name }) => name)), atWall(due, true))}
             {#if isDay(request)}<span class="quiet">{requestName(request)}</span>{/if}

@@ -62,13 +62,13 @@
     {#if report.problem}<p class="problem" role="alert">{report.problem}</p>{/if}
     {#if compliance}
       {#each requests.length > 1 ? requests : [] as counted (counted)}
-        {@const duties = expected.flatMap((office) => office.duties).filter((duty) => duty.request === counted)}
+        {const duties = $derived(expected.flatMap((office) => office.duties).filter((duty) => duty.request === counted))}
         <p class="total">{requestName(counted)} · {t.signOff.total(duties.filter(({ signed }) => signed).length, duties.length)}</p>
       {:else}
         <p>{t.signOff.total(done.length, expected.length)}</p>
       {/each}
       {#each ['overdue', 'missed', 'late'] as const as state (state)}
-        {@const names = offices.filter((office) => has(office, state)).map(({ name }) => name)}
+        {const names = $derived(offices.filter((office) => has(office, state)).map(({ name }) => name))}
         {#if names.length > 0}<p><span class="badge {state === 'late' ? 'warning' : 'bad'}">{t.timeline.duties[state]}</span> {names.join(', ')}</p>{/if}
       {/each}
       {#if own?.duties.length}<h3>{own.name}</h3><Duties duties={own.duties} />{/if}

@@ -67,7 +67,7 @@
   <form class="sign-off" onsubmit={signOff}>
     <p class="quiet">{amendedOn ? t.signOff.explanation : explanation} {policy.changed ? t.signOff.notThePending : ''}</p>
     <textarea rows="1" aria-label={t.signOff.note} placeholder={t.signOff.note} bind:value={note.now} readonly={isBusy}></textarea>
-    <button class:primary={duty} disabled={isBusy || !isFresh}>{t.signOff.signOff}</button>
+    <button class={{ primary: duty }} disabled={isBusy || !isFresh}>{t.signOff.signOff}</button>
   </form>
 {/snippet}
 

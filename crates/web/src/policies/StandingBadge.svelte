@@ -6,4 +6,4 @@
   let { standing, stage }: { standing: Standing; stage?: PolicyStage | undefined } = $props();
 </script>
 
-<span class="badge" class:good={standing === 'in_force'} class:warning={standing === 'suspended'} class:bad={standing === 'cancelled'}>{standingWord(standing, stage)}</span>
+<span class={['badge', { good: standing === 'in_force', warning: standing === 'suspended', bad: standing === 'cancelled' }]}>{standingWord(standing, stage)}</span>

@@ -41,7 +41,7 @@
 </script>
 
 {#if text}
-  <div class="policy-text" class:has-contents={hasContents}>
+  <div class={['policy-text', { 'has-contents': hasContents }]}>
     {#if hasContents}<Contents {sections} />{/if}
     <Prose {text} {level} {words} {rendered} />
   </div>

@@ -65,7 +65,7 @@
         </div>
         <ul>
           {#each page as { row, dates, left, right }, place (place)}
-            {@const standing = standingOf(row, reader)}
+            {const standing = $derived(standingOf(row, reader))}
             <li class="line">
               <span class="name"><a href={href('policies', row.policy)}>{row.title}</a> <PolicyState policy={row} {standing} /></span>
               <div>

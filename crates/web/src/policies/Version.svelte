@@ -32,10 +32,10 @@
 </script>
 
 {#if version}
-  {@const { start } = datesOf(version)}
-  {@const days = [start, ...amendmentsOf(version).map(([from]) => from).filter((from) => from > start)]}
-  {@const shown = day ?? (before && amendedDay(before, version)) ?? start}
-  {@const content = contentOn(version, shown)}
+  {const { start } = $derived(datesOf(version))}
+  {const days = $derived([start, ...amendmentsOf(version).map(([from]) => from).filter((from) => from > start)])}
+  {const shown = $derived(day ?? (before && amendedDay(before, version)) ?? start)}
+  {const content = $derived(contentOn(version, shown))}
   <div class="document">
     <article aria-labelledby="title">
       <p class="paper">{policy.policy}</p>

@@ -54,7 +54,7 @@
       </thead>
       <tbody>
         {#each offices as office (office.office)}
-          {@const earlier = kept.get(office.office)}
+          {const earlier = $derived(kept.get(office.office))}
           <tr>
             <th scope="row">{office.name} {#if office.removed || office.auditor}<span class="quiet">{office.removed ? t.evidence.formerMember : t.network.roles.auditor}</span>{/if}</th>
             {@render cell(office.received)}

@@ -15,7 +15,7 @@
   <h2 {id}>{t.reading.versions}</h2>
   <ul class="versions">
     {#each [...versions].reverse() as version (version.number)}
-      {@const { number, current, approved, by, isMerge } = version}
+      {const { number, current, approved, by, isMerge } = $derived(version)}
       <li>
         <a href={href('policies', policy.policy, `v${number}`)} aria-current={number === shown ? 'page' : undefined}>{versionName(version)}</a>
         {#if current}<span class="badge good">{t.evidence.current}</span>{/if}

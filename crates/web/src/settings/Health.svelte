@@ -30,7 +30,7 @@
   <ul class="checks">
     {#each sorted as { id, status, summary, remedy }, index (index)}
       <li data-check={id}>
-        <span class="badge" class:good={status === 'ok'} class:warning={status === 'warning'} class:bad={status === 'error'}>{t.health.statuses[status]}</span>
+        <span class={['badge', { good: status === 'ok', warning: status === 'warning', bad: status === 'error' }]}>{t.health.statuses[status]}</span>
         <div lang="en">{@render withCode(summary)}{#if remedy}<p class="quiet">{@render withCode(remedy)}</p>{/if}</div>
       </li>
     {/each}

@@ -74,7 +74,7 @@
   <ul class="users" aria-label={t.menu.holds}>
     {#each held as hold (`${hold.calendar} ${hold.event}`)}
       {#each hold.holds as own, index (index)}
-        {@const others = hold.holds.filter((other) => other !== own)}
+        {const others = $derived(hold.holds.filter((other) => other !== own))}
         <li>
           <strong>{nameOf(hold)} <span class="quiet">{own}</span></strong>
           {#if directory.isAdmin}<button type="button" class="small danger" aria-label="{t.holds.release}: {nameOf(hold)}, {own}" onclick={() => release(hold, own, others)}>{t.holds.release}</button>{/if}

@@ -116,7 +116,7 @@
       <summary>{title} ({all.length.toLocaleString()})</summary>
       <ul>
         {#each all.slice(0, MESSAGES_MAX) as { source, line, item, reason }, index (index)}
-          {@const place = [source, line > 0 && t.importing.line(line), item].filter(Boolean).join(' · ')}
+          {const place = $derived([source, line > 0 && t.importing.line(line), item].filter(Boolean).join(' · '))}
           <li>{place && `${place}: `}<span lang="en">{reason}</span></li>
         {/each}
         {#if all.length > MESSAGES_MAX}<li>{t.calendar.more(all.length - MESSAGES_MAX)}</li>{/if}
@@ -133,7 +133,7 @@
     <option value="events">{t.network.events}</option>
     <option value="policies">{t.policies.title}</option>
   </select>
-  <label class="drop" class:over={isDragging}>
+  <label class={['drop', { over: isDragging }]}>
     <strong>{file?.name ?? t.importing.drop}</strong>
     <span class="quiet">{t.importing.formats[options.subject]}</span>
     <span class="button">{t.importing.choose}</span>

@@ -14,6 +14,10 @@
   let made = $state<(Invitation & { name: string }) | null>(null);
   let problem = $state<string | null>(null);
 
+  function choose(role: string, isChosen: boolean): void {
+    form.roles = ROLES.filter((it) => (it === role ? isChosen : form.roles.includes(it)));
+  }
+
   async function invite(event: SubmitEvent) {
     event.preventDefault();
     problem = null;
@@ -33,14 +37,14 @@
   <fieldset>
     <legend>{t.network.may}</legend>
     {#each ROLES as role (role)}
-      <label><input type="checkbox" value={role} bind:group={form.roles} /> {t.network.roles[role]} <span class="quiet">{t.network.does[role]}</span></label>
+      <label><input type="checkbox" value={role} bind:checked={() => form.roles.includes(role), (isChosen) => choose(role, isChosen)} /> {t.network.roles[role]} <span class="quiet">{t.network.does[role]}</span></label>
     {/each}
   </fieldset>
   <button class="primary">{t.network.make}</button>
 </form>
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
 {#if made}
-  {@const warnings = readable(made.warnings)}
+  {const warnings = $derived(readable(made.warnings))}
   <div role="status">
     {#if warnings.length > 0}<ul class="surprises" lang="en">{#each warnings as warning, index (index)}<li>{warning}</li>{/each}</ul>{/if}
     <p>{t.network.send(made.name, atMoment(made.expires))}</p>

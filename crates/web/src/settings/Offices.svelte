@@ -51,13 +51,13 @@
 
 <header class="bar">
   <h1>{t.menu.offices}</h1>
-  {#if login.isOperator && isAdmin}<button type="button" class="end" class:primary={!isInviting} aria-expanded={isInviting} onclick={() => (isInviting = !isInviting)}>{t.network.invite}</button>{/if}
+  {#if login.isOperator && isAdmin}<button type="button" class={['end', { primary: !isInviting }]} aria-expanded={isInviting} onclick={() => (isInviting = !isInviting)}>{t.network.invite}</button>{/if}
 </header>
 <!-- No dialog: a click beside it would take the ticket. -->
 {#if isInviting}<section class="card" aria-label={t.network.invite}><Invite /></section>{/if}
 {#if status.problem}<p class="problem" role="alert">{status.problem}</p>{/if}
 {#if status.value}
-  {@const now = status.value}
+  {const now = $derived(status.value)}
   <dl class="facts">
     <div><dt>{t.network.offices}</dt><dd>{now.members.length.toLocaleString()}</dd></div>
     <div><dt>{t.network.connected}</dt><dd>{now.members.filter((it) => it.connected || it.self).length.toLocaleString()}</dd></div>

@@ -24,7 +24,7 @@
 <h1>{t.menu.rules}</h1>
 {#if settings.problem}<p class="problem" role="alert">{settings.problem}</p>{/if}
 {#if settings.value && directory.status.value}
-  {@const shown = { ...settings.value, four_eyes: directory.status.value.four_eyes, ...edited }}
+  {const shown = $derived({ ...settings.value, four_eyes: directory.status.value.four_eyes, ...edited })}
   <form class="card" onsubmit={(event) => (event.preventDefault(), undoably(write, t.rules.saved))}>
     <p>{t.rules.about}</p>
     {#if !directory.isAdmin}<p class="note">{t.rules.adminOnly}</p>{:else if !directory.hasLevel3}<p class="note">{t.rules.needsUpgrade}</p>{/if}

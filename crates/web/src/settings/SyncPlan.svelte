@@ -11,9 +11,9 @@
 
 <p><strong>{actions.length > 0 ? t.setup.plan : t.setup.noChanges}</strong></p>
 {#each actions as action (action)}
-  {@const changes = plan.changes.filter((change) => change.action === action).slice(0, TITLES_MAX)}
+  {const changes = $derived(plan.changes.filter((change) => change.action === action).slice(0, TITLES_MAX))}
   <details open={action === 'delete' || actions.length === 1}>
-    <summary class:danger={action === 'delete'}>{t.setup.actions[action]}: {plan.counts[action]!.toLocaleString()}</summary>
+    <summary class={{ danger: action === 'delete' }}>{t.setup.actions[action]}: {plan.counts[action]!.toLocaleString()}</summary>
     <ul>
       {#each changes as { uid, title, has_attendees, problem }, index (index)}
         <li>{title || uid} <span class="quiet">{[has_attendees && t.setup.hasAttendees, problem].filter(Boolean).join(' · ')}</span></li>

@@ -75,7 +75,7 @@
 
 <header class="bar">
   <h1>{t.menu.systems}</h1>
-  {#if login.isOperator}<button type="button" class="end" class:primary={!isAdding} aria-expanded={isAdding} onclick={() => (isAdding = !isAdding)}>{t.systems.add}</button>{/if}
+  {#if login.isOperator}<button type="button" class={['end', { primary: !isAdding }]} aria-expanded={isAdding} onclick={() => (isAdding = !isAdding)}>{t.systems.add}</button>{/if}
 </header>
 <!-- No dialog: a click beside it would take the secret, which is not shown again. -->
 {#if isAdding}
@@ -119,7 +119,7 @@
         <thead><tr><th scope="col">{t.systems.system}</th><th scope="col">{t.systems.state}</th><th scope="col">{t.systems.waits}</th></tr></thead>
         <tbody>
           {#each elsewhere as system, index (index)}
-            {@const isOnline = status.value?.members.some(({ office, connected }) => office === system.office && connected)}
+            {const isOnline = $derived(status.value?.members.some(({ office, connected }) => office === system.office && connected))}
             <tr>
               <th scope="row">{system.name} <span class="quiet">{system.office_name}</span></th>
               <td><State state={isOnline ? system.state : 'away'} /></td>

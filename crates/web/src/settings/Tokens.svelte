@@ -54,7 +54,7 @@
 {#if tokens.value?.length}
   <ul class="users" aria-label={t.menu.tokens}>
     {#each tokens.value as token (token.name)}
-      {@const expiry = token.expired ? t.tokens.expired : token.expires && t.tokens.expires(atMoment(token.expires))}
+      {const expiry = $derived(token.expired ? t.tokens.expired : token.expires && t.tokens.expires(atMoment(token.expires)))}
       <li>
         <strong>{token.name} <span class="quiet">{[t.tokens[token.scope], expiry].filter(Boolean).join(' · ')}</span></strong>
         <button type="button" class="small danger" aria-label="{t.systems.remove}: {token.name}" onclick={() => remove(token.name)}>{t.systems.remove}</button>

@@ -38,8 +38,8 @@
   <ul class="users" aria-label={t.menu.users}>
     {#each found.slice(0, ROWS_MAX) as user (user.name)}
       <!-- Administrators must not lock themselves out. -->
-      {@const isSelf = user.name === login.now?.name}
-      {@const facts = [t.start.roles[user.role], isSelf && t.users.you, user.signed_on !== null && 'SSO', user.disabled && t.users.disabled, user.responsible && t.users.responsible, user.addresses[0]]}
+      {const isSelf = $derived(user.name === login.now?.name)}
+      {const facts = $derived([t.start.roles[user.role], isSelf && t.users.you, user.signed_on !== null && 'SSO', user.disabled && t.users.disabled, user.responsible && t.users.responsible, user.addresses[0]])}
       <li>
         <strong>{user.name} <span class="quiet">{facts.filter(Boolean).join(' · ')}</span></strong>
         <button type="button" class="small" aria-label="{t.event.edit}: {user.name}" onclick={() => (editing = user)}>{t.event.edit}</button>

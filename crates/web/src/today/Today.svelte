@@ -57,16 +57,16 @@
 {#snippet card(conflict: Conflict)}<LazyCard {conflict} resolved={() => heading?.focus()} />{/snippet}
 
 {#snippet task(need: Need)}
-  {@const isPressing = need.isUrgent || need === waiting.needs[0]}
-  {@const isLinked = need.id === route.parts[1]}
-  <article class="need" class:urgent={need.isUrgent} class:linked={isLinked} {@attach (card) => void (isLinked && card.scrollIntoView({ block: 'center' }))} aria-label={need.title}>
+  {const isPressing = $derived(need.isUrgent || need === waiting.needs[0])}
+  {const isLinked = $derived(need.id === route.parts[1])}
+  <article class={['need', { urgent: need.isUrgent, linked: isLinked }]} {@attach (card) => void (isLinked && card.scrollIntoView({ block: 'center' }))} aria-label={need.title}>
     <p>{need.text} {#if need.href}<a href={need.href}>{t.frame.show}</a>{/if}</p>
     <Overruled values={need.overruled} />
     {#if need.quote}<blockquote>{need.quote}</blockquote>{/if}
     <div class="buttons">
       {#each need.choices as choice, place (place)}
-        {#if choice.href}<a class="button" class:primary={isPressing && place === 0} href={choice.href}>{choice.label}</a>
-        {:else}<button type="button" class:primary={isPressing && place === 0} onclick={() => (heading.focus(), choice.run?.())}>{choice.label}</button>{/if}
+        {#if choice.href}<a class={['button', { primary: isPressing && place === 0 }]} href={choice.href}>{choice.label}</a>
+        {:else}<button type="button" class={{ primary: isPressing && place === 0 }} onclick={() => (heading.focus(), choice.run?.())}>{choice.label}</button>{/if}
       {/each}
     </div>
   </article>

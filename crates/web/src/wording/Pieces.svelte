@@ -19,8 +19,8 @@
 {#snippet content({ words, file }: Piece)}{#if file}<Download {file} text={textOf(words)} />{:else}<Words {words} />{/if}{/snippet}
 
 {#each pieces as piece, place (place)}
-  {gapBefore(piece, pieces[place - 1])}{#if piece.is === 'added'}<ins class:whole={piece.isWhole}>{@render content(piece)}</ins>
-  {:else if piece.is === 'removed'}<del class:whole={piece.isWhole}>{@render content(piece)}</del>
+  {gapBefore(piece, pieces[place - 1])}{#if piece.is === 'added'}<ins class={{ whole: piece.isWhole }}>{@render content(piece)}</ins>
+  {:else if piece.is === 'removed'}<del class={{ whole: piece.isWhole }}>{@render content(piece)}</del>
   {:else if piece.is === 'restyled'}<span class="restyled"><Words words={withoutAddresses(piece.words)} /></span>
   {:else}<Words words={withoutAddresses(piece.words)} />{/if}
 {/each}{#if pieces.some(({ is }) => is === 'restyled')}<span class="badge">{t.wording.restyled}</span>{/if}

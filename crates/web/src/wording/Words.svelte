@@ -20,6 +20,6 @@
 {#snippet bold(span: Word)}{#if span.style.isBold || span.style.level}<strong>{@render italic(span)}</strong>{:else}{@render italic(span)}{/if}{/snippet}
 
 {#each spans as span, index (index)}
-  {@const { href } = span.style}
+  {const { href } = $derived(span.style)}
   {span.gap}{#if href}<a {href} title={href} target="_blank" rel="external noopener noreferrer">{@render bold(span)}</a>{:else}{@render bold(span)}{/if}
 {/each}
