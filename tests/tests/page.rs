@@ -38,7 +38,7 @@ fn run(command: &mut Command) {
     let status = command.status();
     assert!(
         status.as_ref().is_ok_and(std::process::ExitStatus::success),
-        "{command:?} gave {status:?}. These tests need node 20 with npm, a registry that it reaches, chromium-headless-shell and \
+        "{command:?} gave {status:?}. These tests need Node.js 26 with npm, a registry that it reaches, chromium-headless-shell and \
          firefox-esr; .ci/test installs them."
     );
 }
