@@ -36,9 +36,9 @@ pub fn tests_dir() -> &'static Path {
 /// Its outbound proxy refuses connections, and only loopback bypasses it. A connector that ignored a mock's address therefore
 /// could not connect to the real service.
 pub fn fasti() -> Fasti {
-    let test = std::env::current_exe().unwrap_or_default();
-    let built = test.ancestors().nth(2).unwrap_or(Path::new(".")).join("fasti");
-    let program = std::env::var_os("FASTI_INSTALLED").map_or(built, Into::into);
+    let program = std::env::var_os("FASTI_INSTALLED")
+        .or_else(|| std::env::var_os("CARGO_BIN_EXE_fasti"))
+        .expect("run the tests through Cargo, or set FASTI_INSTALLED");
     Fasti::new(program).with_env("FASTI_PROXY", &closed_origin())
 }
 
