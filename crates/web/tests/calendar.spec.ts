@@ -152,7 +152,7 @@ test('a phone has one toolbar, a floating button and swiping', async ({ browser 
   await page.keyboard.type('Dentist 2:30p');
   await expect(page.locator('.chips button')).toContainText(['Dentist', '2:30']);
   await page.keyboard.press('Enter');
-  await expect(phone.event('Dentist')).toHaveAccessibleName(/Mar 5, 2:30/);
+  await expect(phone.event('Dentist')).toHaveAccessibleName(/^Dentist, 2:30.*Mar 5/);
   await phone.button('New event').click();
   await page.getByLabel('Add an event').fill('Lunch at noon');
   await phone.button('More options').click();

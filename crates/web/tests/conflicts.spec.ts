@@ -58,7 +58,7 @@ test('times are in each reader’s zone, except all-day and floating ones', asyn
   }
   await expect(denver.page.getByRole('heading', { name: 'Needs your attention' })).toBeFocused();
   await denver.calendar('Day', '2080-01-10');
-  await expect(denver.event('Zoned')).toHaveAccessibleName(/1:00.PM – 2:00.PM/);
+  await expect(denver.event('Zoned')).toHaveAccessibleName(/1:00 – 2:00.PM/);
 });
 
 test('each kind of value reads the same in every view, and each choice gives the value that it shows @slow', async () => {

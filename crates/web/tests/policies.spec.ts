@@ -81,14 +81,14 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   });
   await denver.calendar('Week', MONDAY);
   const meeting = denver.shown.locator('.block', { hasText: 'Camps' });
-  await expect(meeting).toHaveAccessibleName(/^\[Proposed\] Camps, Mon, Mar 3, 9:00.AM – 10:00.AM/);
+  await expect(meeting).toHaveAccessibleName(/^\[Proposed\] Camps, 9:00 – 10:00.AM.*, Mon, Mar 3/);
 
   const kim = await core.user('Kim', 'approver');
   await kim.review('CAMPS');
   await expect(kim.page.locator('.parts dt')).toHaveText(['Applies to', 'Recurring meeting', 'Room', 'Deadline: Forms due', 'Sign-off due']);
   await expect(kim.page.locator('.parts dd')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Gym', 'Mar 5, 2031', 'Mar 15, 2031']);
   await kim.approveShown();
-  await expect(meeting).toHaveAccessibleName(/^Camps, Mon, Mar 3, 9:00/);
+  await expect(meeting).toHaveAccessibleName(/^Camps, 9:00.*, Mon, Mar 3/);
   await core.calendar('Week', MONDAY);
   await expect(shownAt(core, /Camps/)).toHaveCount(0);
 
@@ -110,7 +110,7 @@ test('the form sets a meeting, deadlines, audience and due date, and calendars f
   await expect(changesAt(kim).locator('del')).toHaveText(['Denver', 'Mondays, 9 to 10 AM Mountain Time', 'Mar 5, 2031', 'Not applicable', 'Not applicable', 'Not required · Due Mar 15, 2031']);
   await expect(changesAt(kim).locator('ins')).toHaveText(['All offices', 'Mondays, 11:30 AM to 1 PM Mountain Time', 'none', 'In force', 'Ended', 'Open · Due Mar 15, 2031']);
   await denver.calendar('Week', MONDAY);
-  await expect(meeting).toHaveAccessibleName(/9:00.AM – 10:00.AM/);
+  await expect(meeting).toHaveAccessibleName(/9:00 – 10:00.AM/);
   await button(kim, 'I’ve reviewed the update').click();
   await kim.approveShown();
   for (const office of [core, denver]) {
@@ -266,7 +266,7 @@ test('dragging or deleting an approved series is a pending change that can be un
     await button(core, 'All events').click();
     await workingCopy(uid).toMatchObject({ start: `2031-06-02T${9 + hours}:00:00` });
     await expect(core.page.getByText('Your change to “Drill” is pending approval.')).toBeVisible();
-    await expect(block).toHaveAccessibleName(/9:00.AM – 10:00.AM.*Change pending/);
+    await expect(block).toHaveAccessibleName(/9:00 – 10:00.AM.*Change pending/);
   };
   await drag(2);
   await denver.review('DRILL');
@@ -339,7 +339,7 @@ test('an offline edit of an approved event is sent later, and keeps another pend
   line.is('up');
   await workingCopy('audit').toMatchObject({ title: 'Audit, renamed', start: at(4, '14:00'), description: 'Annual. Bring the books.' });
   await expect(page.getByText('Not saved yet:')).toBeHidden();
-  await expect(core.event('Audit')).toHaveAccessibleName(/^Audit, \w+, \w+ \d+, 10:00/);
+  await expect(core.event('Audit')).toHaveAccessibleName(/^Audit, 10:00/);
   await core.undo('Your change to “Audit” is pending approval.');
   await workingCopy('audit').toMatchObject({ title: 'Audit, renamed', start: at(4, '14:00'), description: 'Annual.' });
 });

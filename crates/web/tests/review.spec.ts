@@ -234,7 +234,7 @@ test('a policy’s meeting is dragged, skipped and given a local room', async ({
   await expect(page.locator('div.changes .difference')).toHaveText([/Meeting of Jan 8, 2080\s+Usual time → Jan 8, 2080, 11:00.AM/]);
   await approve();
   await denver.calendar('Week', '2080-01-08');
-  await expect(meeting).toHaveAccessibleName(/11:00.AM/);
+  await expect(meeting).toHaveAccessibleName(/, 11:00.AM/);
 
   await denver.calendar('Week', '2080-02-05');
   await drag(2, 'This and following events');
@@ -264,11 +264,11 @@ test('a policy’s meeting is dragged, skipped and given a local room', async ({
   await page.getByLabel('Start date').fill('2080-02-20');
   await denver.choose('Move meeting');
   await approve();
-  await expect(meeting).toHaveAccessibleName(/Feb 20, 10:00/);
+  await expect(meeting).toHaveAccessibleName(/, 10:00.*Feb 20/);
   await denver.calendar('Week', '2080-03-04');
   await drag(1, 'All events', 1);
   await approve();
-  await expect(meeting).toHaveAccessibleName(/Tue, Mar 5, 11:00/);
+  await expect(meeting).toHaveAccessibleName(/, 11:00.*Tue, Mar 5/);
 
   // The count covers the meetings before the amendment too.
   await publish('FEW', { title: 'Coaches', start_date: '2081-01-06', 'fasti:meeting': { ...MEETING, rule: 'FREQ=WEEKLY;BYDAY=MO;COUNT=3' } });
@@ -289,7 +289,7 @@ test('a policy’s meeting is dragged, skipped and given a local room', async ({
   await denver.event('Referees').click();
   await page.getByLabel('Start time').fill('13:00');
   await denver.choose('Move meeting');
-  await expect(denver.event('Referees')).toHaveAccessibleName(/1:00.PM.*Annex/);
+  await expect(denver.event('Referees')).toHaveAccessibleName(/, 1:00.*PM.*Annex/);
   await denver.close();
 });
 

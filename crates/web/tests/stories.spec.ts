@@ -366,7 +366,7 @@ test('an event that one office moves while another makes it longer asks with bot
   await expect(need.getByRole('group', { name: 'Core', exact: true })).toContainText(/2:00.–.3:00.PM M[SD]T/, { timeout: 40_000 });
   await need.getByRole('group', { name: 'Denver' }).filter({ hasText: /9:00.–.11:00.AM/ }).getByRole('button').click();
   await denver.calendar('Day', dayFromToday(2));
-  await expect(denver.event('Review')).toHaveAccessibleName(/9:00.AM – 11:00.AM/);
+  await expect(denver.event('Review')).toHaveAccessibleName(/9:00 – 11:00.AM/);
 });
 
 test('room availability is shown before saving; a time is found, and the room changed', async () => {

@@ -12,12 +12,12 @@
   import { directory } from '../lib/directory.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
-  import { DAY, MINUTE, atDay, atHour, atHours, format, hourName, localNow, readersZone, unwall, wall } from '../lib/time';
+  import { DAY, MINUTE, atHour, atHours, format, hourName, localNow, readersZone, unwall, wall } from '../lib/time';
   import { zoneName } from '../policies/schedule';
   import { acrossDays } from './across.svelte';
   import { drafts } from './drafts.svelte';
   import { edits } from './edits.svelte';
-  import { isDraggable, told, whereOf, wholeDay, type Actions, type Entry } from './entries';
+  import { isDraggable, shownTitle, told, whereOf, wholeDay, type Actions, type Entry } from './entries';
   import FlagLink from './FlagLink.svelte';
   import type { Flag } from './flags';
   import { layOutRow } from './lanes';
@@ -191,6 +191,7 @@
   }
 
   const weekday = format({ weekday: 'short' });
+  const month = format({ month: 'long', year: 'numeric' });
   const zone = $derived(format({ timeZone: readersZone, timeZoneName: 'short' }).formatToParts(wall(days[0]!) + DAY / 2).find(({ type }) => type === 'timeZoneName')?.value);
   const today = $derived(now.slice(0, 10));
 </script>
@@ -201,7 +202,9 @@
   <div class="heads">
     <span class="zone" title={zoneName(readersZone)}>{zone}</span>
     {#each days as day, place (place)}
-      <button type="button" class={['head', { today: day === today }]} aria-label={atDay(day)} onclick={() => showDay(day)}>{weekday.format(wall(day))} <strong>{Number(day.slice(8))}</strong></button>
+      {const name = $derived(weekday.format(wall(day)))}
+      {const number = $derived(Number(day.slice(8)))}
+      <button type="button" class={['head', { today: day === today }]} aria-label="{name} {number}, {month.format(wall(day))}" onclick={() => showDay(day)}>{name} <strong>{number}</strong></button>
     {/each}
   </div>
   {#if !isWeek && flags.length > 0}<div class="day-flags">{#each flags as flag, index (index)}<FlagLink {flag} />{/each}</div>{/if}
@@ -216,7 +219,7 @@
     {#each row.lanes as { entry, column, span, line } (entry.id)}
       <button type="button" class={['entry filled', { cancelled: entry.isCancelled, draft: !entry.occurrence }]} data-entry={entry.id} data-mark={entry.mark} data-response={entry.response} aria-label={told(entry)} title={told(entry)}
         style:grid-column="{column + 2} / span {span}" style:grid-row={line + 1} style:--colour={directory.colourOf(entry.calendar)} onpointerdown={(event) => across.begin(event, entry)} onclick={() => across.open(entry)}>
-        <span class="what"><Marks {entry} />{entry.title || t.event.new}</span>
+        <span class="what"><Marks {entry} />{shownTitle(entry)}</span>
       </button>
     {/each}
   </div>
@@ -231,12 +234,14 @@
           <div class="block draft" style:top="{px(wall(dragged.to.start) - wall(day))}px" style:height="{px(wall(dragged.to.end) - wall(dragged.to.start))}px"></div>
         {/if}
         {#each grid[place]!.pieces as { entry, top, height, column, columns, span, ends } (entry.id)}
-          {const label = $derived(told(entry))}
+          {const time = $derived(height < px(SHORT) || span < columns ? atHour(entry.start) : atHours(entry.start, entry.end))}
+          {const details = $derived(entry.bookings.length > 0 ? `${time} · ${whereOf(entry)}` : time)}
+          {const label = $derived(told(entry, { after: details }))}
           <button type="button" class={['block', { past: entry.end <= now, short: height < px(SHORT), cancelled: entry.isCancelled, draft: !entry.occurrence, ends: ends && isDraggable(entry), open: entry.id === edits.open?.id }]}
             data-entry={entry.id} data-mark={entry.mark} data-response={entry.response} aria-label={label} title={label}
             style="top:{top}px;height:{height - 1}px;left:{(100 * column) / columns}%;width:calc({(100 * span) / columns}% - 2px);--colour:{directory.colourOf(entry.calendar)}"
             onpointerdown={(event) => grab(event, entry, ends)} onclick={() => !hasMoved && open(entry)}>
-            <span class="what"><Marks {entry} />{entry.title || t.event.new}</span> <time>{height < px(SHORT) || span < columns ? atHour(entry.start) : atHours(entry.start, entry.end)}{entry.bookings.length > 0 ? ` · ${whereOf(entry)}` : ''}</time>
+            <span class="what"><Marks {entry} />{shownTitle(entry)}</span> <time>{details}</time>
           </button>
         {/each}
       </div>

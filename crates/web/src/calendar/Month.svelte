@@ -2,10 +2,9 @@
 <script lang="ts">
   import { directory } from '../lib/directory.svelte';
   import { printing } from '../lib/printing.svelte';
-  import { t } from '../lib/texts';
   import { atDay, atHour, format, localNow, wall } from '../lib/time';
   import { acrossDays } from './across.svelte';
-  import { told, wholeDay, type Actions, type Entry } from './entries';
+  import { shownTitle, told, wholeDay, type Actions, type Entry } from './entries';
   import FlagLink from './FlagLink.svelte';
   import type { Flag } from './flags';
   import { layOutRow } from './lanes';
@@ -60,13 +59,15 @@
           </button>
           {#each row.flags[column]! as flag, line (line)}<FlagLink {flag} area="{line + 2} / {column + 1}" />{/each}
           {#each row.lanes.filter((it) => it.column === column) as { entry, span, line, goesOn } (entry.id)}
+            {const start = $derived(entry.isWholeDays ? '' : atHour(entry.start).replace(/:00(?=\s[AP]M)/, ''))}
+            {const label = $derived(told(entry, { before: start }))}
             <button
-              type="button" class={['entry', { filled: entry.isWholeDays || span > 1, cancelled: entry.isCancelled, draft: !entry.occurrence, 'goes-on': goesOn }]} data-mark={entry.mark} data-response={entry.response} data-entry={entry.id} aria-label={told(entry)} title={told(entry)}
+              type="button" class={['entry', { filled: entry.isWholeDays || span > 1, cancelled: entry.isCancelled, draft: !entry.occurrence, 'goes-on': goesOn }]} data-mark={entry.mark} data-response={entry.response} data-entry={entry.id} aria-label={label} title={label}
               style:grid-column="{column + 1} / span {span}" style:grid-row={line + 2} style:--colour={directory.colourOf(entry.calendar)}
               onpointerdown={(event) => across.begin(event, entry)} onclick={() => across.open(entry)}
             >
-              {#if !entry.isWholeDays}<time>{atHour(entry.start).replace(/:00(?=\s[AP]M)/, '')}</time>{/if}
-              <span class="what"><Marks {entry} />{entry.title || t.event.new}</span>
+              {#if start}<time>{start}</time>{/if}
+              <span class="what"><Marks {entry} />{shownTitle(entry)}</span>
             </button>
           {/each}
           {#if omitted}<More {day} {omitted} area="{omitted.line + 2} / {column + 1}" open={showDay} />{/if}

@@ -4,7 +4,7 @@
 import { DEFAULT_CALENDAR, directory } from '../lib/directory.svelte';
 import { login } from '../lib/session.svelte';
 import { t } from '../lib/texts';
-import { DAY, atDay, atHour, dayAfter, unwall, wall } from '../lib/time';
+import { DAY, atDay, atHours, dayAfter, unwall, wall } from '../lib/time';
 import type { Agenda, Booking, CalendarEvent, Occurrence } from '../lib/types';
 import { ownResponse, type Response } from './attendees';
 import { contentOf, isPart, isPolicy, isPolicyMeeting, isSignOff, labelOf, roomLabelOn } from './effective';
@@ -81,12 +81,19 @@ export const whereOf = ({ bookings }: Pick<Entry, 'bookings'>): string =>
     })
     .join(', ');
 
-/** All that its place, colour and marks say, in words. */
-export function told(it: Entry): string {
-  const hours = it.isWholeDays ? '' : `${atHour(it.start)} – ${atHour(it.end)}`;
+export const shownTitle = (entry: Entry): string => entry.title || t.event.new;
+
+/**
+ * An entry's accessible name: all that its position, color and marks say, in words. It starts with the visible text, in reading
+ * order, because users of voice control say what they see (WCAG 2.5.3). `before` and `after` are the texts beside the title.
+ */
+export function told(it: Entry, { before = '', after = '' } = {}): string {
+  const unlessShown = (detail: string) => (after.includes(detail) ? '' : detail);
+  const hours = it.isWholeDays ? '' : unlessShown(atHours(it.start, it.end));
+  const rooms = unlessShown(whereOf(it));
   const state = it.isCancelled ? t.event.isDeleted : it.mark === 'tentative' ? t.event.tentative : '';
   const pending = it.occurrence?.approval?.changed ? t.policies.changed : '';
-  return [it.title || t.event.new, atDay(it.start), hours, whereOf(it), directory.calendarLabel(it.calendar), state, pending, ...marksOf(it)].filter(Boolean).join(', ');
+  return [before, shownTitle(it), after, atDay(it.start), hours, rooms, directory.calendarLabel(it.calendar), state, pending, ...marksOf(it)].filter(Boolean).join(', ');
 }
 
 /** Occurrences with their events, as they have them; but for the rules, which are those of the series. */
