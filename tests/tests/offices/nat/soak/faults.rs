@@ -172,6 +172,13 @@ pub(super) fn join_with_wrong_clock(network: &mut Network, place: Place, report:
         std::thread::sleep(Duration::from_millis(200));
     }
 
+    // Until its admission arrives, the node refuses writes for that reason instead.
+    let is_admitted = || {
+        let status = host.api.get("/v1/status")?;
+        Ok(status["members"].as_array().into_iter().flatten().any(|it| it["name"] == name))
+    };
+    fasti_tests::wait_for("the admission", is_admitted).unwrap();
+
     let event = json!({ "@type": "Event", "uid": "early", "title": "Early", "start": "2060-01-01T09:00:00" });
     let response = host.api.request("POST", "/v1/events", &event.to_string()).unwrap();
     if !response.text.contains("clock") {
