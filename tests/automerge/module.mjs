@@ -1,11 +1,12 @@
 // What the scenarios for the client module in examples/javascript have in common. They run in a directory below the packages of package.json.
 
-import { mkdirSync, readFileSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { becomes, eventually, repository } from './harness.mjs';
 
-// Packages resolve from the directory of the file that imports them.
-mkdirSync('node_modules');
-symlinkSync(`${repository}/examples/javascript`, 'node_modules/fasti-client');
+// Packages resolve from the directory of the file that imports them. So a copy of the client uses the tests' Automerge, not its own.
+for (const name of ['package.json', 'dist']) {
+  cpSync(`${repository}/examples/javascript/${name}`, `node_modules/fasti-client/${name}`, { recursive: true });
+}
 writeFileSync(
   'packages.mjs',
   `export * from 'fasti-client';
