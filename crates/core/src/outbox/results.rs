@@ -84,7 +84,7 @@ impl Outbox {
                 // Only the newer state is still unconfirmed.
                 owed.since = owed.made;
             }
-            Outcome::Failed { reason, retry_after } => {
+            Outcome::Failed { reason, retry_after } | Outcome::Open { reason, retry_after } => {
                 queue.failed += 1;
                 queue.problem = shortened(reason);
                 back_off(queue, retry_after, now, &mut self.rng);

@@ -82,7 +82,9 @@ impl EntryLog {
         let behind = tried.outcome.behind(version);
         let failure = match &tried.outcome {
             Outcome::Confirmed { .. } => behind.as_ref(),
-            Outcome::Failed { reason, .. } | Outcome::Gone { reason } => Some(reason),
+            Outcome::Failed { reason, .. }
+            | Outcome::Open { reason, .. }
+            | Outcome::Gone { reason } => Some(reason),
             Outcome::Skipped { .. } => return debug!(target: ENTRY_LOG, "skipped"),
         };
         if let Some(reason) = failure {

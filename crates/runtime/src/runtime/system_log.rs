@@ -54,7 +54,7 @@ impl SystemLog {
                 }
             }
             Outcome::Skipped { .. } => {}
-            Outcome::Failed { reason, .. } => {
+            Outcome::Failed { reason, .. } | Outcome::Open { reason, .. } => {
                 if let Some(News::Fails { attempts }) = state.failed(now) {
                     logging::warn!(
                         system,

@@ -308,7 +308,7 @@ impl Oracles {
         let Some(known) = self.deliveries.known.get_mut(&id) else { return };
         let since = match start {
             Start::Now => return,
-            Start::Beginning => i64::MIN,
+            Start::Unended | Start::Beginning => i64::MIN,
             Start::Time(since) => since,
         };
         known.since = Some(known.since.map_or(since, |before| before.min(since)));

@@ -84,7 +84,7 @@ pub(crate) async fn edit(
         target: new_target,
         filter: Some(filter),
         paused: body.paused,
-        secret: None,
+        ..SubscriptionEdit::default()
     };
     let done = audit::did(describe_edit(&before, &edit));
     let view = app.handle.ask(EditSubscription { system, edit }).await?;

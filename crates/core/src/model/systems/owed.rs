@@ -142,11 +142,18 @@ pub enum Outcome {
         /// See [`Agreed::receipt`]. Empty if the connector keeps no state.
         receipt: Vec<u8>,
     },
-    /// The delivery failed, or its result is unknown.
+    /// The delivery failed.
     Failed {
         /// The error message for operators.
         reason: String,
         /// The delay that the target requested for all its deliveries, in microseconds.
+        retry_after: Option<u64>,
+    },
+    /// A webhook's attempt ended without its receiver's answer, so it may still commit, even after a later one.
+    Open {
+        /// The error message for operators.
+        reason: String,
+        /// As for [`Outcome::Failed`].
         retry_after: Option<u64>,
     },
     /// The target permanently refuses all deliveries.

@@ -273,11 +273,13 @@ fn check_filter(filter: &Filter) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// The existing events that a new subscription receives.
+/// The existing events that a new system, recipient or filter receives.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Start {
-    /// None: it receives only later changes.
+    /// All events that have not ended. For mail, it means [`Start::Now`], because people would get each as a new message.
     #[default]
+    Unended,
+    /// None: it receives only later changes.
     Now,
     /// All events, in their current state.
     Beginning,
@@ -377,7 +379,7 @@ impl NewSubscription {
     pub(crate) fn into_subscription(self, id: SubscriptionId, now: i64) -> Subscription {
         let since = match self.start {
             Start::Now => None,
-            Start::Beginning => Some(i64::MIN),
+            Start::Unended | Start::Beginning => Some(i64::MIN),
             Start::Time(since) => Some(since),
         };
         Subscription {
@@ -404,6 +406,8 @@ pub struct SubscriptionEdit {
     pub target: Option<Target>,
     /// The new filter.
     pub filter: Option<Filter>,
+    /// The existing events to deliver, if the edit selects another recipient, filter or version.
+    pub start: Start,
     /// Whether to pause deliveries.
     pub paused: Option<bool>,
     /// A new secret, and the time at which the previous one expires (Unix milliseconds).
