@@ -16,7 +16,16 @@ const PUBLICATIONS: usize = 200;
 const PATIENCE: Duration = Duration::from_secs(300);
 
 pub(crate) fn subscribe(fasti: &Fasti, node: &Node, system: &System) -> anyhow::Result<()> {
-    let args = ["system", "add", "Schedule", &system.url, "--secret", system.secret()];
+    let args = [
+        "system",
+        "add",
+        "Schedule",
+        &system.url,
+        "--kind",
+        "webhook",
+        "--secret",
+        system.secret(),
+    ];
     fasti.call(node.dir(), &args).map(drop)
 }
 

@@ -4,7 +4,7 @@
 //! ```sh
 //! export FASTI_SECRET=whsec_$(head -c 32 /dev/urandom | base64)
 //! cargo run --release --example office -- --listen 127.0.0.1:8400 --db office.db --dir ~/.local/share/fasti
-//! echo $FASTI_SECRET | fasti subscription add office http://127.0.0.1:8400/fasti --secret -
+//! echo $FASTI_SECRET | fasti subscription add office http://127.0.0.1:8400/fasti --kind webhook --secret -
 //! curl http://127.0.0.1:8400/events
 //! curl http://127.0.0.1:8400/events/policy-YSP-2024 --json '{"description": "Seen by our scheduling system"}'
 //! ```

@@ -135,7 +135,6 @@ pub(crate) fn run(facts: &Facts) -> Vec<Check> {
             sync_loops(&facts.loops),
             host::integrations(&facts.subscriptions),
             remote::integrations(status, facts.now),
-            host::policy_versions(&facts.subscriptions),
         ],
         Err(error) => vec![Check::error(
             "node",
@@ -248,7 +247,7 @@ fn sync_loops(policies: &[String]) -> Check {
             list(policies)
         ),
         "Make the system return each delivery's base, and publish only its users' edits. If it stores whole payloads, run \
-         `fasti subscription edit NAME --keep-options --option two_way=true`, then `fasti subscription replay NAME --since beginning`.",
+         `fasti subscription edit NAME --option two_way=true`, then `fasti subscription replay NAME --since beginning`.",
     )
 }
 

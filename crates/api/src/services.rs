@@ -24,7 +24,7 @@ pub use health::{
     BackgroundFacts, BackupRecord, Health, HostFacts, Metric, MetricKind, RepairRecord,
 };
 pub use peers::{ANY_OFFICE, PeerAddressError, PeerAddresses, StaticAddresses};
-pub use targets::{CheckStep, InvalidTarget, Targets};
+pub use targets::{CheckStep, InvalidTarget, RejectedTest, Targets};
 
 /// A node's services.
 #[derive(Clone)]

@@ -162,21 +162,6 @@ impl Deliverer {
         task.await.unwrap_or_else(|_| failed(DeliveryError::Panicked))
     }
 
-    /// Whether a webhook target responds to a GET with iCalendar data, which suggests that its URL is really a feed.
-    /// Returns false for other targets, without sending a request.
-    pub async fn serves_calendar(&self, target: &Target) -> bool {
-        self.probe(target).await == Some(true)
-    }
-
-    /// Like [`Self::serves_calendar`], but returns `None` if the result is unknown: the server is unavailable, denies
-    /// access or throttles the request.
-    pub async fn probe(&self, target: &Target) -> Option<bool> {
-        match self.open(target) {
-            Ok(System::Webhook(webhook)) => webhook.serves_calendar().await,
-            _ => Some(false),
-        }
-    }
-
     /// Previews the first sync with a calendar, without writing to it. `deliveries` supplies the deliveries that a new
     /// subscription would start with, in batches.
     ///
@@ -269,9 +254,12 @@ impl Deliverer {
         let result = catch_panic(delivery).await;
         self.0.attempts.record(&attempt, &result, start.elapsed());
 
-        let outcome = outcome(result);
+        let outcome = outcome(result, attempt.subscription.target.kind());
         let Attempt { number, subscription, delivery, heads } = attempt;
-        if let Outcome::Failed { reason, .. } | Outcome::Gone { reason } = &outcome {
+        if let Outcome::Failed { reason, .. }
+        | Outcome::Open { reason, .. }
+        | Outcome::Gone { reason } = &outcome
+        {
             let system = &subscription.name;
             let event = &delivery.uid;
             let attempt = delivery.attempt;

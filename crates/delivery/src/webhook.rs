@@ -1,15 +1,11 @@
 //! Posts a CloudEvent or plain JSON to a webhook, with a Standard Webhooks signature. A 2xx status confirms the
-//! delivery, unless the body reports an error or an older version. Status 410 pauses the subscription, and all other
-//! failures are retried.
-//!
-//! A feed's URL looks like a webhook's. If the target's kind is unchecked, a *probe* precedes each delivery until one is confirmed:
-//! a GET that shows whether the URL serves iCalendar. If it does, no events are posted to it.
+//! delivery, unless the body reports an error or an older version, or is a web page or a calendar. Status 410 pauses the
+//! subscription, and all other failures are retried.
 
 mod client;
+mod document;
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use bytes::Bytes;
 use fasti_core::outbox::{Attempt, Format, Secret, Subscription, Target};
@@ -23,24 +19,17 @@ use fasti_outbound::target::{TargetError, Timeout, parse_options};
 use fasti_proxy::Proxy;
 use fasti_webhook::Secret as Key;
 use http_body_util::Full;
-use hyper::header::{
-    ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, LOCATION, USER_AGENT,
-};
+use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, LOCATION, USER_AGENT};
 use hyper::{HeaderMap, Request, StatusCode, Uri};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use url::Url;
 
 use self::client::{Authentication, Client};
+use self::document::is_document;
 
 /// The limit on a response, which normally has one line.
 const ANSWER_BYTES_MAX: usize = 64 * 1024;
 const HEADERS_MAX: usize = 16;
-/// For the whole probe, including redirects.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
-const PROBE_REDIRECTS_MAX: usize = 5;
-/// Enough for the first line of a calendar.
-const PROBE_BYTES: usize = 64;
 
 /// A webhook subscription's options.
 #[derive(Default, Serialize, Deserialize)]
@@ -51,7 +40,7 @@ struct Options {
     ca: Option<String>,
     /// Extra headers. They may hold secrets.
     headers: BTreeMap<String, String>,
-    /// Whether a 2xx response confirms a delivery even if its body reports an error, as it did up to release 0.7.0.
+    /// Whether a 2xx response confirms a delivery even if its body reports an error, or is a web page or a calendar.
     accept_errors: bool,
     #[serde(flatten)]
     authentication: Authentication,
@@ -63,8 +52,6 @@ pub(crate) struct Webhook {
     format: Format,
     headers: HeaderMap,
     client: Client,
-    /// Whether the URL has yet to show that it is not a feed.
-    is_unchecked: AtomicBool,
 }
 
 impl Webhook {
@@ -92,14 +79,7 @@ impl Webhook {
         let tls = options.authentication.tls(options.ca.as_deref())?;
         let http = Http::with_tls(reach, proxy, tls, timeout);
         let client = Client::new(http, &options.authentication, refresh_tokens)?;
-        Ok(Self {
-            uri,
-            options,
-            format: target.format(),
-            headers,
-            client,
-            is_unchecked: target.is_unchecked().into(),
-        })
+        Ok(Self { uri, options, format: target.format(), headers, client })
     }
 
     pub(crate) fn shown(&self) -> Value {
@@ -116,16 +96,8 @@ impl Webhook {
     pub(crate) async fn deliver(&self, attempt: &Attempt) -> Result<Confirmation, DeliveryError> {
         let Attempt { subscription, delivery, .. } = attempt;
         let body = envelope::body(self.format, delivery);
-        if self.is_unchecked.load(Ordering::Relaxed) && self.serves_calendar().await == Some(true) {
-            let problem = "this URL serves an iCalendar feed, so no events are sent to it. \
-                           Edit the subscription with --kind feed or --kind webhook";
-            return Err(TargetError::new("kind", problem).into());
-        }
-
         let answer = self.post(subscription, &envelope::id(delivery), body).await?;
-        let confirmed = self.judge(&answer, delivery.version)?;
-        self.is_unchecked.store(false, Ordering::Relaxed);
-        Ok(confirmed)
+        self.judge(&answer, delivery.version)
     }
 
     /// Posts a test message, which is about no event.
@@ -139,7 +111,7 @@ impl Webhook {
         self.judge(&answer, 0).map(|_| answer.summary().to_string())
     }
 
-    /// The result of a response to this version. An error in its body fails the attempt.
+    /// The result of a response to this version. A body that contradicts a 2xx status fails the attempt.
     fn judge(&self, answer: &Answer, version: u64) -> Result<Confirmation, DeliveryError> {
         let mut confirmed = confirmation(answer)?;
         let applied = confirmed.applied.as_ref().and_then(|applied| applied.parse::<u64>().ok());
@@ -148,63 +120,12 @@ impl Webhook {
             Some(applied) if applied >= version => confirmed.reports_error = false,
             // The core retries it, and lists the receiver as behind.
             Some(_) => {}
-            None if confirmed.reports_error && !self.options.accept_errors => {
-                return Err(answer.error());
-            }
+            None if self.options.accept_errors => {}
+            None if confirmed.reports_error => return Err(answer.error()),
+            None if confirmed.is_document => return Err(DeliveryError::Document(answer.status)),
             None => {}
         }
         Ok(confirmed)
-    }
-
-    /// Whether a GET returns iCalendar, possibly after redirects. `None` if the server is down or denies access.
-    pub(crate) async fn serves_calendar(&self) -> Option<bool> {
-        let response = tokio::time::timeout(PROBE_TIMEOUT, self.get_following_redirects());
-        let Ok(Some(answer)) = response.await else { return None };
-        if matches!(answer.status.as_u16(), 401 | 403 | 429 | 502..=504) {
-            return None;
-        }
-
-        let is_labeled = answer.headers.get(CONTENT_TYPE).is_some_and(|value| {
-            value.as_bytes().to_ascii_lowercase().starts_with(b"text/calendar")
-        });
-        let text = String::from_utf8_lossy(&answer.body).to_ascii_uppercase();
-        let text = text.trim_start_matches('\u{feff}').trim_start();
-        let is_calendar = is_labeled || text.starts_with("BEGIN:VCALENDAR");
-        Some(answer.status.is_success() && is_calendar)
-    }
-
-    /// The first response that is not a redirect. The client checks the address of every request.
-    async fn get_following_redirects(&self) -> Option<Answer> {
-        let mut uri = self.uri.clone();
-        let mut headers = self.headers.clone();
-        headers.remove(CONTENT_TYPE);
-        for _ in 0..=PROBE_REDIRECTS_MAX {
-            headers.insert(ACCEPT, HeaderValue::from_static("text/calendar, */*"));
-            headers.insert(USER_AGENT, HeaderValue::from_static(http::AGENT));
-            let mut request = Request::new(Full::default());
-            *request.uri_mut() = uri.clone();
-            *request.headers_mut() = headers.clone();
-            let answer = self.client.send(request, PROBE_BYTES).await.ok()?;
-            if !answer.status.is_redirection() {
-                return Some(answer);
-            }
-
-            let from = Url::parse(&uri.to_string()).ok()?;
-            let to = from.join(answer.headers.get(LOCATION)?.to_str().ok()?).ok()?;
-            if to.origin() != from.origin() {
-                // The client would present its certificate or token to the other server too.
-                if self.options.authentication.is_set() {
-                    return None;
-                }
-                // Any configured header may be a credential.
-                headers.clear();
-            }
-            if !matches!(to.scheme(), "http" | "https") {
-                return None;
-            }
-            uri = to.as_str().parse().ok()?;
-        }
-        None
     }
 
     async fn post(
@@ -239,7 +160,7 @@ fn confirmation(answer: &Answer) -> Result<Confirmation, DeliveryError> {
                 applied: applied(&body),
                 http_status: Some(status.as_u16()),
                 reports_error,
-                is_document: is_document(&answer.body),
+                is_document: is_document(answer),
                 ..Confirmation::default()
             })
         }
@@ -253,14 +174,6 @@ fn confirmation(answer: &Answer) -> Result<Confirmation, DeliveryError> {
         }
         _ => Err(answer.error()),
     }
-}
-
-/// Whether a body is a web page or a feed, which suggests that no receiver saw the delivery.
-fn is_document(body: &[u8]) -> bool {
-    let body = body.trim_ascii_start();
-    ["<!doctype html", "<html", "begin:vcalendar"].iter().any(|start| {
-        body.get(..start.len()).is_some_and(|found| found.eq_ignore_ascii_case(start.as_bytes()))
-    })
 }
 
 /// The version that a receiver says it applied: `{"status": "ok", "applied": "…"}`.

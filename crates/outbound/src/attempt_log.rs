@@ -17,6 +17,7 @@ use crate::outcome::Confirmation;
 /// Per subscription and status, so that a run of successes does not evict the errors.
 const RECORDS_MAX: usize = 100;
 const ERROR_IN_BODY: &str = "the response body reports an error";
+const DOCUMENT_IN_BODY: &str = "the response body is a web page or a feed";
 
 /// Each subscription's recent attempts.
 #[derive(Default)]
@@ -97,7 +98,7 @@ fn assess(confirmation: &Confirmation, version: u64) -> (AttemptStatus, Option<&
     } else if confirmation.reports_error {
         (AttemptStatus::Flagged, Some(ERROR_IN_BODY))
     } else if confirmation.is_document {
-        (AttemptStatus::Flagged, Some("the response body is a web page or a feed"))
+        (AttemptStatus::Flagged, Some(DOCUMENT_IN_BODY))
     } else {
         (AttemptStatus::Confirmed, None)
     }
@@ -108,9 +109,9 @@ fn http_status(error: &DeliveryError) -> Option<u16> {
         DeliveryError::Status { response, .. }
         | DeliveryError::Gone(response)
         | DeliveryError::OAuth(OAuthError::Rejected(response)) => Some(response.status.as_u16()),
-        DeliveryError::Redirect { status, .. } | DeliveryError::Conflict(status) => {
-            Some(status.as_u16())
-        }
+        DeliveryError::Redirect { status, .. }
+        | DeliveryError::Document(status)
+        | DeliveryError::Conflict(status) => Some(status.as_u16()),
         _ => None,
     }
 }
@@ -125,13 +126,15 @@ fn describe(error: &DeliveryError) -> &'static str {
         }
         Error::Connect { cause, .. }
         | Error::Unreachable { cause, .. }
-        | Error::Transport(cause) => describe_transport(cause),
+        | Error::Transport(cause)
+        | Error::Interrupted(cause) => describe_transport(cause),
         Error::Timeout(_) | Error::Mail(MailError::Timeout { .. }) => "timed out",
         Error::NoAddress(_) => "DNS lookup failed",
         Error::Address(_) => "the address is not allowed",
         Error::Target(_) => "the URL or options are invalid",
         Error::Request(_) => "the request cannot be built",
         Error::Response(_) => "the response is invalid",
+        Error::Document(_) => DOCUMENT_IN_BODY,
         Error::Gone(_) => "the system ended the subscription",
         Error::Redirect { .. } => "redirects are not followed",
         Error::Conflict(_) => "the event changed in the remote calendar",

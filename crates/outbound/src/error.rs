@@ -44,6 +44,9 @@ pub enum DeliveryError {
     /// The connection or the protocol failed.
     #[error("{0}")]
     Transport(Cause),
+    /// An HTTP connection ended without a response, after the request may have been sent.
+    #[error("{0}")]
+    Interrupted(Cause),
     /// The response cannot be parsed.
     #[error("{0}")]
     Response(Cause),
@@ -53,6 +56,11 @@ pub enum DeliveryError {
     /// A webhook responded with status 410, which pauses its subscription.
     #[error("{0}")]
     Gone(ResponseSummary),
+    /// A webhook responded with this 2xx status, but with a whole web page or a calendar.
+    #[error(
+        "{0}, but with a web page or a calendar instead of a receiver's answer; check the URL, and any sign-in in front of it"
+    )]
+    Document(StatusCode),
     /// A webhook responded with a redirect, which deliveries do not follow.
     #[error(
         "{status}: the redirect to {location} is not followed; subscribe with that URL if it is correct"
@@ -121,6 +129,7 @@ impl DeliveryError {
             | Self::NoAddress(_)
             | Self::Timeout(_)
             | Self::Transport(_)
+            | Self::Interrupted(_)
             | Self::Response(_)
             | Self::Conflict(_)
             | Self::Import(_)
@@ -130,6 +139,7 @@ impl DeliveryError {
             Self::Target(_)
             | Self::Address(_)
             | Self::Request(_)
+            | Self::Document(_)
             | Self::Redirect { .. }
             | Self::OAuth(_)
             | Self::Broker(_)
@@ -140,6 +150,29 @@ impl DeliveryError {
             | Self::Event(_)
             | Self::Check(_)
             | Self::Panicked => Retry::Backoff,
+        }
+    }
+
+    /// Whether a webhook's receiver may still be working on the request. A gateway's 502 or 504 says only that it stopped waiting.
+    pub(crate) fn leaves_request_open(&self) -> bool {
+        match self {
+            Self::Timeout(_) | Self::Interrupted(_) => true,
+            Self::Status { response, .. } => {
+                matches!(response.status, StatusCode::BAD_GATEWAY | StatusCode::GATEWAY_TIMEOUT)
+            }
+            _ => false,
+        }
+    }
+
+    /// Whether a webhook's receiver may have failed only on this message's content. These are the ways in which web frameworks
+    /// report a missing field or a handler's exception. Python's `http.server` closes the connection.
+    pub fn may_concern_message(&self) -> bool {
+        match self {
+            Self::Interrupted(_) => true,
+            Self::Status { response, .. } => {
+                matches!(response.status.as_u16(), 200..=299 | 422 | 500)
+            }
+            _ => false,
         }
     }
 
@@ -208,7 +241,7 @@ pub enum OAuthError {
     Rejected(ResponseSummary),
     /// The refresh token has expired or was revoked.
     #[error(
-        "the refresh token has expired or was revoked; give a new one with `fasti subscription edit --oauth` and `--keep-options` ({0})"
+        "the refresh token has expired or was revoked; give a new one with `fasti subscription edit --oauth` ({0})"
     )]
     RefreshToken(ResponseSummary),
 }

@@ -265,8 +265,20 @@ impl Proxied {
 impl From<legacy::Error> for SendError {
     fn from(error: legacy::Error) -> Self {
         let cause = Cause::of(error.source().unwrap_or(&error));
-        Self { error: DeliveryError::Transport(cause), is_unsent: error.is_connect() }
+        let is_unsent = error.is_connect();
+        let error = match is_unsent || is_tls_alert(&error) {
+            true => DeliveryError::Transport(cause),
+            false => DeliveryError::Interrupted(cause),
+        };
+        Self { error, is_unsent }
     }
+}
+
+/// In TLS 1.3, a server refuses a client's certificate only after the client has finished its handshake and sent the request.
+fn is_tls_alert(error: &legacy::Error) -> bool {
+    let causes = std::iter::successors(error.source(), |&cause| cause.source());
+    let mut wrapped = causes.filter_map(|cause| cause.downcast_ref::<std::io::Error>()?.get_ref());
+    wrapped.any(|cause| matches!(cause.downcast_ref(), Some(rustls::Error::AlertReceived(_))))
 }
 
 /// If neither attempt connects, reports the first one's error.

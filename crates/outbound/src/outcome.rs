@@ -1,7 +1,6 @@
 //! The result of an attempt, and its only conversion into the core's [`Outcome`].
 
-use fasti_core::internal::WEB_PAGE;
-use fasti_core::outbox::Outcome;
+use fasti_core::outbox::{Outcome, TargetKind};
 use futures::future::BoxFuture;
 
 use crate::error::{DeliveryError, Retry};
@@ -26,24 +25,28 @@ pub struct Confirmation {
     pub is_document: bool,
 }
 
-/// Converts an attempt's result for the core.
-pub fn outcome(result: Result<Confirmation, DeliveryError>) -> Outcome {
+/// Converts the result of an attempt at this kind of target for the core.
+pub fn outcome(result: Result<Confirmation, DeliveryError>, kind: Option<TargetKind>) -> Outcome {
     let error = match result {
         Ok(Confirmation { receipt, is_skipped: true, .. }) => return Outcome::Skipped { receipt },
-        Ok(Confirmation { applied, receipt, is_document, .. }) => {
-            let applied = if is_document { Some(WEB_PAGE.to_owned()) } else { applied };
+        Ok(Confirmation { applied, receipt, .. }) => {
             return Outcome::Confirmed { applied, receipt };
         }
         Err(error) => error,
     };
+
     let reason = error.to_string();
-    match error.retry() {
-        Retry::Backoff => Outcome::Failed { reason, retry_after: None },
-        Retry::After(delay) => {
-            let micros = u64::try_from(delay.as_micros()).unwrap_or(u64::MAX);
-            Outcome::Failed { reason, retry_after: Some(micros) }
-        }
-        Retry::Never => Outcome::Gone { reason },
+    let retry_after = match error.retry() {
+        Retry::Backoff => None,
+        Retry::After(delay) => Some(u64::try_from(delay.as_micros()).unwrap_or(u64::MAX)),
+        Retry::Never => return Outcome::Gone { reason },
+    };
+
+    // A broker keeps its messages in order, and a calendar's writes are conditional.
+    if kind == Some(TargetKind::Webhook) && error.leaves_request_open() {
+        Outcome::Open { reason, retry_after }
+    } else {
+        Outcome::Failed { reason, retry_after }
     }
 }
 
@@ -61,13 +64,17 @@ mod tests {
         DeliveryError::Status { response, retry_after }
     }
 
+    fn of_webhook(error: DeliveryError) -> Outcome {
+        outcome(Err(error), Some(TargetKind::Webhook))
+    }
+
     fn failed(reason: &str, retry_after: Option<u64>) -> Outcome {
         Outcome::Failed { reason: reason.into(), retry_after }
     }
 
     #[test]
     fn a_requested_delay_reaches_the_core_in_microseconds() {
-        let throttled = |delay| outcome(Err(status(StatusCode::TOO_MANY_REQUESTS, delay)));
+        let throttled = |delay| of_webhook(status(StatusCode::TOO_MANY_REQUESTS, delay));
         let reason = "429 Too Many Requests";
         assert_eq!(throttled(None), failed(reason, None));
         assert_eq!(throttled(Some(Duration::from_secs(2))), failed(reason, Some(2_000_000)));
@@ -78,14 +85,29 @@ mod tests {
     fn only_a_webhook_that_is_gone_ends_the_subscription() {
         let response = ResponseSummary { status: StatusCode::GONE, detail: "closed".into() };
         let gone = Outcome::Gone { reason: "410 Gone: closed".into() };
-        assert_eq!(outcome(Err(DeliveryError::Gone(response))), gone);
+        assert_eq!(of_webhook(DeliveryError::Gone(response)), gone);
 
         // From a calendar or a token endpoint, the status concerns one resource.
         let error = status(StatusCode::GONE, None);
-        assert_eq!(outcome(Err(error.clone())), failed("410 Gone", None));
+        assert_eq!(of_webhook(error.clone()), failed("410 Gone", None));
         let endpoint = Box::new("https://example.org/token".parse().unwrap());
         let token = OAuthError::Endpoint { endpoint, error: Box::new(error) };
         let reason = "cannot get an OAuth token from https://example.org/token: 410 Gone";
-        assert_eq!(outcome(Err(token.into())), failed(reason, None));
+        assert_eq!(of_webhook(token.into()), failed(reason, None));
+    }
+
+    #[test]
+    fn only_a_webhooks_own_request_stays_open() {
+        let timeout = DeliveryError::Timeout(Duration::from_secs(15));
+        for error in [timeout, status(StatusCode::BAD_GATEWAY, None)] {
+            assert!(matches!(of_webhook(error.clone()), Outcome::Open { .. }), "{error}");
+
+            for kind in [TargetKind::Kafka, TargetKind::CalDav] {
+                assert!(matches!(outcome(Err(error.clone()), Some(kind)), Outcome::Failed { .. }));
+            }
+            let endpoint = Box::new("https://example.org/token".parse().unwrap());
+            let token = OAuthError::Endpoint { endpoint, error: Box::new(error) };
+            assert!(matches!(of_webhook(token.into()), Outcome::Failed { .. }));
+        }
     }
 }

@@ -104,7 +104,7 @@ fn a_caldav_calendar_keeps_its_direction_when_options_change() {
     node.call(&["system", "add", "Town", &there.url(), "--direction", "receive"]).unwrap();
     assert!(edit(&OFTEN).contains("imports events from"));
     node.add("Early", hour(0, 9), false);
-    assert!(edit(&["--direction", "send"]).contains("sends events to"));
+    assert!(edit(&["--direction", "send", "--from", "now"]).contains("sends events to"));
     node.add("Late", hour(0, 9), false);
     delivers_all(node);
     there.edit("Late.ics", |text| Some(text.replace("SUMMARY:Late", "SUMMARY:Theirs"))).unwrap();
@@ -146,12 +146,8 @@ fn a_calendar_that_becomes_receive_only_is_named_once_a_copy_is_outdated() {
     // This change is still queued when the direction changes.
     does(node, "system pause Town");
     assert!(node.edit("Paused", &Edit::Title("Paused 2".into())));
-    let warns = |edit: Value| {
-        let edited = node.api().send("PATCH", "/v1/subscriptions/Town", &edit).unwrap();
-        edited["warnings"].to_string().contains("an outdated version")
-    };
-    assert!(warns(json!({"direction": "receive"})));
-    assert!(!warns(json!({"paused": false})));
+    does(node, "system edit Town --direction receive");
+    does(node, "system resume Town");
 
     there.edit("Theirs.ics", |text| Some(text.replace("SUMMARY:Theirs", "SUMMARY:Moved"))).unwrap();
     becomes(node, || node.find("Moved").is_some(), true);
@@ -174,7 +170,7 @@ fn a_calendar_that_becomes_receive_only_is_named_once_a_copy_is_outdated() {
     delivers_all(node);
     assert_eq!(behind(node), outdated);
 
-    assert!(!warns(json!({"direction": "both"})));
+    does(node, "system edit Town --direction both");
     does(node, "system replay Town --since beginning");
     let has = |line: &str| there.resources().iter().any(|text| text.contains(line));
     becomes(node, || ["SUMMARY:Edited 2", "SUMMARY:Paused 2", "20900801"].map(has), [true; 3]);

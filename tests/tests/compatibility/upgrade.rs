@@ -336,7 +336,9 @@ pub(crate) fn record(program: Fasti, archive: &Path) {
     policies::write_records(&cluster);
     let denver = &cluster.nodes[0];
 
-    does(denver, &format!("system add CRM {} --secret {}", receiver.url, receiver.secret()));
+    let webhook =
+        json!({ "name": "CRM", "callback_url": receiver.url, "secret": receiver.secret() });
+    denver.api().send("POST", "/v1/subscriptions", &webhook).unwrap();
     denver.api().publish("CONFIRMED", "2090-06-01", "Delivered").unwrap();
     let is_confirmed = || {
         let delivery = denver.api().get(CONFIRMED)?["deliveries"][0].take();

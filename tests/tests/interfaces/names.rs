@@ -55,7 +55,7 @@ fn new_filters_are_resolved_and_doctor_lists_stored_names_without_a_match() {
     };
     let said = add("CRM", "policy-start", "Policies");
     assert!(said.out.contains("calendars: policies"), "{said:?}");
-    assert!(said.err.lines().count() == 1 && said.err.contains("leaves out"), "{said:?}");
+    assert!(said.err.is_empty(), "{said:?}");
     let payload = json!({ "policy_id": "YSP", "start_date": "2030-04-01" });
     api.send("POST", "/v1/publish", &json!({ "type": "policy_start", "payload": payload }))
         .unwrap();
@@ -71,7 +71,7 @@ fn new_filters_are_resolved_and_doctor_lists_stored_names_without_a_match() {
     let repeated = json!({ "calendars": ["Procurement"], "offices": [stranger] });
     let edited = api.send("PATCH", "/v1/subscriptions/Typo", &repeated).unwrap();
     assert_eq!(edited["calendars"], json!(["Procurement"]));
-    // Three values match nothing. The system gets no copy, so none can be outdated.
+    // Three values match nothing.
     assert_eq!(edited["warnings"].as_array().unwrap().len(), 3, "{edited}");
 
     for rule in [

@@ -46,7 +46,7 @@ fn branches_that_only_dial_out_follow_the_hubs_rotation() {
     let (mut never_started, late) = (cluster.admit("Reno").unwrap(), cluster.folder_of("Late"));
     let [hub, erie, waco] = &mut cluster.nodes[..] else { unreachable!() };
     let sink = WebhookSink::start().unwrap();
-    call(erie, &format!("system add hr {} --offices Hub", sink.url()));
+    call(erie, &format!("system add hr {} --kind webhook --offices Hub", sink.url()));
     let ticket = call(hub, "member invite --office Late");
     waco.stop().unwrap();
     call(hub, "key rotate");
@@ -122,7 +122,7 @@ fn an_office_keeps_everything_when_its_stolen_key_is_replaced() {
     let mut copy = Node::new(&fasti(), "Copy", &cluster.folder_of("Copy"));
     let [hub, erie] = &mut cluster.nodes[..] else { unreachable!() };
     let sink = WebhookSink::start().unwrap();
-    call(erie, &format!("system add hr {}", sink.url()));
+    call(erie, &format!("system add hr {} --kind webhook", sink.url()));
     call(erie, "user add ann");
     call(erie, "resource add Lakeview");
     let secret = json!({ "title": "Review", "start": "2036-04-01T09:00:00", "privacy": "private" });

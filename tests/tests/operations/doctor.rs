@@ -106,12 +106,6 @@ fn findings_go_away_with_their_remedies() {
         &["system", "replay", "CRM", "--from", "beginning"],
         "--since beginning",
     );
-    let to_plain = ["system", "edit", "CRM", "--format", "plain"];
-    fasti_tests::warns(dir, &to_plain, "can keep an outdated version");
-    assert_check(dir, "policy_versions", "warning", "await approval: CRM");
-    let switch = ["system", "edit", "CRM", "--keep-options", "--option", "effective=true"];
-    fasti_tests::warns(dir, &switch, "replay NAME --since beginning");
-    assert_check(dir, "policy_versions", "ok", "");
 
     // A metrics token cannot see this event, but its checks must.
     let secret = json!({ "title": "Review", "start": "2090-04-01T09:00:00", "privacy": "secret" });

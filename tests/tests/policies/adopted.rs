@@ -174,8 +174,9 @@ fn a_system_that_the_audience_skips_is_named() {
     let cluster = Cluster::of(&fasti(), &["Core", "Austin"]).unwrap();
     let [core, austin] = &cluster.nodes[..] else { unreachable!() };
     let system = Responder::start(|_, _| (200, String::new())).unwrap();
-    let subscribe =
-        |node: &Node, name: &str| run(node, &format!("subscription add {name} {}", system.url()));
+    let subscribe = |node: &Node, name: &str| {
+        run(node, &format!("subscription add {name} {} --kind webhook", system.url()))
+    };
     let status = || core.api().get("/v1/status?policy=P").unwrap()["policy"].take();
     subscribe(core, "Payroll");
     let line = "policy publish policy_start --policy P --start 2090-01-01 --offices Austin";
@@ -203,16 +204,22 @@ fn a_system_that_the_audience_skips_is_named() {
 }
 
 #[test]
-fn a_failed_test_explains_its_message_and_a_replay_retries_at_once() {
+fn a_failed_test_shows_the_response_and_a_replay_retries_at_once() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
     let system = Responder::start(|headers, _| {
-        (500, format!("tenant {}", headers["x-tenant"].to_str().unwrap()))
+        (403, format!("tenant {}", headers["x-tenant"].to_str().unwrap()))
     })
     .unwrap();
-    run(core, &format!("subscription add CRM {} --option headers/X-Tenant=10.40", system.url()));
+    run(
+        core,
+        &format!(
+            "subscription add CRM {} --kind webhook --option headers/X-Tenant=10.40",
+            system.url()
+        ),
+    );
     let said = fasti().says(core.dir(), &words("subscription test CRM")).unwrap();
-    assert!(said.err.contains("tenant 10.40") && said.err.contains("fasti_test"), "{said:?}");
+    assert!(said.status == 1 && said.err.contains("tenant 10.40"), "{said:?}");
     publish(core, "P", json!({ "start_date": "2090-01-01" }));
     wait_for("a failed attempt", || {
         Ok(run(core, "subscription replay CRM").contains("retrying 1 delivery"))

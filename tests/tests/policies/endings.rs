@@ -13,7 +13,10 @@ fn a_system_that_dropped_a_policy_needs_no_later_terms_to_be_counted() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
     let system = WebhookSink::start().unwrap();
-    does(core, &format!("subscription add CRM {} --types policy_start", system.url()));
+    does(
+        core,
+        &format!("subscription add CRM {} --kind webhook --types policy_start", system.url()),
+    );
 
     // The delayed start has the current state, which is canceled.
     does(core, "subscription pause CRM");
@@ -51,7 +54,10 @@ fn a_deadline_that_a_successor_cancels_is_behind_where_a_filter_leaves_that_out(
     let core = &cluster.nodes[0];
     let system = WebhookSink::start().unwrap();
     does(core, "policy four-eyes off");
-    does(core, &format!("subscription add CRM {} --types event_update", system.url()));
+    does(
+        core,
+        &format!("subscription add CRM {} --kind webhook --types event_update", system.url()),
+    );
     let terms = json!({"start_date": "2090-01-01", "fasti:deadlines": {"Report": "2090-09-01"}});
     publish(core, "policy_start", "Old", terms);
     shows(core, "subscription deliveries --status confirmed", "CRM fasti-part-");

@@ -187,7 +187,7 @@ fn the_schedule_awaits_no_confirmation_from_an_office_without_systems() {
     let await_counts = |counts: &str| {
         wait_for(counts, || Ok(flat(&run(core, "report --schedule")).contains(counts))).unwrap();
     };
-    run(austin, &format!("subscription add Rota {}", system.url()));
+    run(austin, &format!("subscription add Rota {} --kind webhook", system.url()));
     run(austin, "subscription pause Rota");
     publish(core, "P", json!({ "start_date": "2020-01-01" }));
     await_counts("2 of 2 0 of 1 0 of 2");

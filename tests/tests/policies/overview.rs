@@ -12,7 +12,7 @@ fn a_row_names_sign_offs_on_another_version_and_unapproved_values() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
     let system = WebhookSink::start().unwrap();
-    does(core, &format!("subscription add CRM {}", system.url()));
+    does(core, &format!("subscription add CRM {} --kind webhook", system.url()));
     does(core, "policy four-eyes off");
     publish(core, "policy_start", json!({"start_date": "2020-01-01", "limit": 50}));
     does(core, "policy sign-off P");
@@ -41,12 +41,12 @@ fn an_office_with_a_missing_system_is_named_and_not_counted() {
     let cluster = Cluster::of(&fasti(), &["Core", "Austin"]).unwrap();
     let [core, austin] = &cluster.nodes[..] else { unreachable!() };
     let [first, late] = [(); 2].map(|()| WebhookSink::start().unwrap());
-    does(austin, &format!("subscription add First {}", first.url()));
+    does(austin, &format!("subscription add First {} --kind webhook", first.url()));
     publish(core, "policy_start", json!({"start_date": "2020-01-01"}));
     let count_confirmed = |query| row(core, query)["confirmed"].as_array().map(Vec::len);
     wait_for("the confirmation", || Ok(count_confirmed("") == Some(1))).unwrap();
 
-    does(austin, &format!("subscription add Late {}", late.url()));
+    does(austin, &format!("subscription add Late {} --kind webhook", late.url()));
     let today = await_row(core, "missing_at", &json!(["Austin"]));
     assert_eq!(today["confirmed"], json!([]));
     assert_eq!(count_confirmed("?on=2090-01-01"), Some(0));
@@ -67,7 +67,10 @@ fn todays_confirmation_does_not_cover_an_amendment_that_has_not_begun() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
     let system = WebhookSink::start().unwrap();
-    does(core, &format!("subscription add CRM {} --option effective=true", system.url()));
+    does(
+        core,
+        &format!("subscription add CRM {} --kind webhook --option effective=true", system.url()),
+    );
     publish(core, "policy_start", json!({"start_date": "2020-01-01", "title": "Fees"}));
     publish(core, "policy_update", json!({"fasti:from": "2090-07-01", "title": "Higher fees"}));
     await_row(core, "confirmed", &json!([0]));

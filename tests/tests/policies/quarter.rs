@@ -24,7 +24,7 @@ fn a_past_quarter_names_late_offices_and_ignores_what_followed() {
     let mut cluster = Cluster::of(&fasti, &["Core", "Tokyo"]).unwrap();
     let system = WebhookSink::start().unwrap();
     for node in &cluster.nodes {
-        does(node, &format!("subscription add Rota {} --approved", system.url()));
+        does(node, &format!("subscription add Rota {} --kind webhook --approved", system.url()));
     }
 
     // Tokyo is offline when the policy is approved, and on its first days.

@@ -447,7 +447,7 @@ fn status_shows_dead_deliveries_at_every_office() {
     fs::write(clock.path(), "+7d").unwrap();
     ohio.start().unwrap();
     texas.start().unwrap();
-    wait_for_output(texas, "status --policy A", "dead, needs a replay");
+    wait_for_output(texas, "status --policy A", "dead, retried hourly");
     wait_for_output(ohio, "status --policy A", "pending or dead");
     assert_prints(ohio, "system deliveries --office Texas", "1 dead, 0 pending");
     run(texas, "policy publish policy_start --policy B --start 2024-01-01");

@@ -46,7 +46,17 @@ impl Office {
             let user = node.api().send("POST", "/v1/users", &json!({ "name": name })).unwrap();
             (name, user["password"].as_str().unwrap().to_owned())
         });
-        node.call(&["system", "add", "CRM", &receiver.url, "--secret", receiver.secret()]).unwrap();
+        node.call(&[
+            "system",
+            "add",
+            "CRM",
+            &receiver.url,
+            "--kind",
+            "webhook",
+            "--secret",
+            receiver.secret(),
+        ])
+        .unwrap();
         let office = Self { cluster, passwords: passwords.into(), receiver };
         office.write(1);
         office

@@ -150,7 +150,7 @@ fn a_restore_lists_revived_access_and_keeps_the_audit_log() {
     run(denver, "user add ann --role operator");
     run(denver, "feed add policies");
     run(denver, "token add board --scope read");
-    run(denver, &format!("system add CRM {}", system.url));
+    run(denver, &format!("system add CRM {} --kind webhook", system.url));
     // Larger than a block of the backup.
     let record = |n| {
         format!(

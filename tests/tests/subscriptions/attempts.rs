@@ -108,24 +108,17 @@ fn an_error_in_a_2xx_response_is_retried_unless_the_version_is_applied() {
 }
 
 #[test]
-fn every_office_shows_a_confirmation_by_a_web_page() {
-    let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
-    let denver = &cluster.nodes[1];
-    let _receiver = subscribe(denver, PLAIN, &[(200, "<!DOCTYPE html><title>Sign in</title>")]);
-    let wait_for_status = |has_web_page: bool| {
-        for node in &cluster.nodes {
-            let is_shown = || {
-                let status = node.call(&["status", "--policy", "A"]).unwrap_or_default();
-                Ok(status.contains("1 of 1 systems") && status.contains("web page") == has_web_page)
-            };
-            wait_for("the status", is_shown).unwrap();
-        }
-    };
+fn a_sign_in_page_is_retried_until_the_receiver_answers() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let _receiver = subscribe(node, PLAIN, &[(200, "<!DOCTYPE html><title>Sign in</title>")]);
+    node.api().publish("A", "2090-04-01", "Youth").unwrap();
+    wait_for_confirmations(node, 1);
 
-    denver.api().publish("A", "2090-04-01", "Youth").unwrap();
-    wait_for_status(true);
-    denver.call(&["system", "replay", "CRM", "--event", "policy-A"]).unwrap();
-    wait_for_status(false);
+    let log = attempts(node, "");
+    assert_eq!([&log[1]["status"], &log[0]["status"]], ["failed", "confirmed"]);
+    assert_eq!(log[1]["error"], "the response body is a web page or a feed");
+    assert_eq!(log[1]["http_status"], 200);
 }
 
 #[test]

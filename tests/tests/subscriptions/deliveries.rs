@@ -3,13 +3,13 @@
 
 use std::path::Path;
 
-use fasti_tests::{Cluster, Node, System, fasti, wait_for, warns};
+use fasti_tests::{Cluster, Node, System, fasti, says, wait_for};
 use serde_json::{Value, json};
 
 fn subscribe(node: &Node, name: &str, system: &System) {
     let args =
         ["system", "add", name, &system.url, "--kind", "webhook", "--secret", system.secret()];
-    warns(node.dir(), &args, "set the option effective=true");
+    says(node.dir(), &args);
 }
 
 fn told(dir: &Path, args: &[&str]) -> Value {
@@ -198,16 +198,17 @@ fn subscriptions_are_the_operator_s_and_keep_their_secrets() {
     let gopher = offline.url.replace("http:", "gopher:");
     let said = fasti().says(node.dir(), &["system", "add", "x", &gopher]).unwrap();
     assert!(said.status == 1 && said.err.contains("https://"), "{said:?}");
-    let said = fasti().says(node.dir(), &["system", "add", "NMB-Office-1", &offline.url]).unwrap();
+    let said = fasti()
+        .says(node.dir(), &["system", "add", "NMB-Office-1", &offline.url, "--kind", "webhook"])
+        .unwrap();
     assert!(said.status == 1 && said.err.contains("already"), "{said:?}");
     let rotated = told(node.dir(), &["system", "rotate", "NMB-Office-1"]);
     assert_ne!(rotated["secret"], made["secret"]);
     fasti().prints(node.dir(), &["system", "pause", "NMB-Office-1"]);
     assert_eq!(told(node.dir(), &["system", "show", "NMB-Office-1"])["state"], "paused");
-    warns(
+    says(
         node.dir(),
         &["system", "edit", "NMB-Office-1", "--name", "CRM", "--types", "policy_start,policy_end"],
-        "leaves out policy_update, policy_cancel",
     );
     let shown = told(node.dir(), &["system", "show", "CRM"]);
     assert_eq!(shown["types"], json!(["policy_end", "policy_start"]));

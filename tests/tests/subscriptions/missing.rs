@@ -18,18 +18,17 @@ pub(crate) fn shows(node: &Node, line: &str, words: &str) {
 }
 
 #[test]
-fn a_late_system_is_named_until_its_replay() {
+fn a_system_that_starts_now_is_named_until_its_replay() {
     let cluster = Cluster::of(&fasti(), &["Core", "Austin"]).unwrap();
     let [core, austin] = &cluster.nodes[..] else { unreachable!() };
     let [first, late] = [(); 2].map(|()| WebhookSink::start().unwrap());
-    run(austin, &format!("subscription add First {}", first.url()));
+    run(austin, &format!("subscription add First {} --kind webhook", first.url()));
     run(core, "policy publish policy_start --policy P --start 2020-01-01");
     // Received, confirmed and signed off. Core has no system.
     shows(core, "report --schedule", "2 of 2 1 of 1 0 of 2");
 
-    let added = run(austin, &format!("subscription add Ann's {}", late.url()));
+    run(austin, &format!("subscription add Ann's {} --kind webhook --from now", late.url()));
     let remedy = r"fasti subscription replay 'Ann'\''s' --since beginning";
-    assert!(added.contains("will not get 1 policy") && added.contains(remedy), "{added}");
     for node in [core, austin] {
         shows(node, "status --policy P", "1 of 2 systems missing: Ann's at Austin");
         shows(node, "status --policy P", remedy);
@@ -48,8 +47,6 @@ fn a_late_system_is_named_until_its_replay() {
     shows(core, "report --schedule", "2 of 2 1 of 1 0 of 2");
     assert_eq!(late.latest()["policy-P"]["start_date"], "2020-01-01");
 
-    let moved = run(austin, &format!("subscription edit First --url {}", late.url()));
-    assert!(moved.contains("will not get 1 policy"), "{moved}");
     run(austin, "subscription pause First");
     run(austin, "policy publish policy_start --policy Q --start 2020-01-01");
     assert!(run(austin, "subscription remove First").ends_with("dropped 1 queued delivery"));
@@ -60,8 +57,11 @@ fn a_system_whose_filter_leaves_out_a_change_is_named_until_its_replay() {
     let cluster = Cluster::of(&fasti(), &["Core", "Austin"]).unwrap();
     let [core, austin] = &cluster.nodes[..] else { unreachable!() };
     let [all, starts] = [(); 2].map(|()| WebhookSink::start().unwrap());
-    run(austin, &format!("subscription add All {}", all.url()));
-    run(austin, &format!("subscription add Starts {} --types policy_start", starts.url()));
+    run(austin, &format!("subscription add All {} --kind webhook", all.url()));
+    run(
+        austin,
+        &format!("subscription add Starts {} --kind webhook --types policy_start", starts.url()),
+    );
     run(core, "policy publish policy_start --policy P --start 2090-04-01");
     shows(core, "status --policy P", "2 of 2 systems");
 
@@ -84,7 +84,7 @@ fn an_event_that_leaves_a_subscriptions_calendars_is_behind() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
     let system = WebhookSink::start().unwrap();
-    run(core, &format!("subscription add Board {} --calendars board", system.url()));
+    run(core, &format!("subscription add Board {} --kind webhook --calendars board", system.url()));
     let save = |calendar: &str| {
         let event =
             json!({"title": "Vote", "start": "2090-04-01T09:00:00", "fasti:calendar": calendar});
@@ -100,60 +100,29 @@ fn an_event_that_leaves_a_subscriptions_calendars_is_behind() {
 }
 
 #[test]
-fn only_settings_that_give_a_system_other_terms_warn() {
-    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
-    let api = cluster.nodes[0].api();
-    let system = WebhookSink::start().unwrap();
-    let office = api.get("/v1/status").unwrap()["office"].take();
-
-    let cases = [
-        (json!({}), "set the option effective=true"),
-        (
-            json!({"approved": true, "types": ["policy_start", "policy_end"]}),
-            "out policy_update, policy_cancel,",
-        ),
-        (json!({"approved": true, "offices": [office]}), "other offices' changes"),
-        (json!({"types": ["event_update"]}), "out event_cancel,"),
-        (json!({"calendars": ["default"]}), "changes to an event that moves to another calendar"),
-        (json!({"approved": true, "calendars": ["policies", "default"]}), "another calendar"),
-        (json!({"types": ["event_cancel"], "calendars": ["default"], "offices": [office]}), ""),
-        (json!({"approved": true, "format": "plain"}), ""),
-        (json!({"options": {"effective": true}, "calendars": ["policies"]}), ""),
-        (json!({"types": ["event_update", "event_cancel"]}), ""),
-    ];
-    for (number, (mut settings, words)) in cases.into_iter().enumerate() {
-        settings["name"] = json!(format!("System {number}"));
-        settings["callback_url"] = json!(system.url());
-        let added = api.send("POST", "/v1/subscriptions", &settings).unwrap();
-
-        let warnings = added["warnings"].as_array().cloned().unwrap_or_default();
-        assert_eq!(warnings.len(), usize::from(!words.is_empty()), "{settings}: {warnings:?}");
-        assert!(added["warnings"].to_string().contains(words), "{settings}: {warnings:?}");
-    }
-}
-
-#[test]
-fn only_an_edit_that_narrows_a_filter_warns_of_outdated_copies() {
+fn a_new_system_or_url_gets_what_has_not_ended_unless_it_starts_now() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
-    let system = WebhookSink::start().unwrap();
-    run(core, &format!("subscription add CRM {} --approved", system.url()));
+    let [late, moved, fresh] = [(); 3].map(|()| WebhookSink::start().unwrap());
+    run(core, "policy publish policy_start --policy Running --start 2020-01-01");
+    run(core, "policy publish policy_start --policy Ended --start 2020-01-01 --end 2020-06-30");
+    let receives = |system: &WebhookSink, uid: &str| {
+        wait_for(uid, || Ok(system.latest().contains_key(uid))).unwrap();
+        shows(core, "subscription deliveries", "all deliveries are confirmed");
+        assert!(system.latest().keys().eq([uid]), "{:?}", system.latest());
+    };
 
-    let edits = [
-        (json!({"calendars": ["policies", "default"]}), 1),
-        (json!({"name": "CRM"}), 0),
-        (json!({"calendars": ["policies"]}), 1),
-        (json!({"calendars": []}), 0),
-        (json!({"types": ["event_update", "event_cancel"]}), 1),
-        (json!({"types": []}), 0),
-        // The plain format has only policies by default.
-        (json!({"format": "plain"}), 1),
-    ];
-    for (edit, expected) in edits {
-        let edited = core.api().send("PATCH", "/v1/subscriptions/CRM", &edit).unwrap();
-        let warnings = edited["warnings"].to_string();
-        assert_eq!(warnings.matches("an outdated version").count(), expected, "{edit}: {warnings}");
-    }
+    let wanted = json!({ "name": "CRM", "callback_url": late.url() });
+    let added = core.api().send("POST", "/v1/subscriptions", &wanted).unwrap();
+    assert!(added["warnings"].is_null(), "{added}");
+    receives(&late, "policy-Running");
+
+    run(core, &format!("subscription edit CRM --url {}", moved.url()));
+    receives(&moved, "policy-Running");
+
+    run(core, &format!("subscription edit CRM --url {} --from now", fresh.url()));
+    run(core, "policy publish policy_start --policy Next --start 2090-01-01");
+    receives(&fresh, "policy-Next");
 }
 
 #[test]
@@ -161,7 +130,10 @@ fn a_policy_that_is_moved_out_of_its_calendar_is_missing() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
     let system = WebhookSink::start().unwrap();
-    run(core, &format!("subscription add CRM {} --calendars policies", system.url()));
+    run(
+        core,
+        &format!("subscription add CRM {} --kind webhook --calendars policies", system.url()),
+    );
     run(core, "policy publish policy_start --policy P --start 2090-04-01");
     shows(core, "status --policy P", "1 of 1 system");
 
@@ -179,7 +151,7 @@ fn removing_a_subscription_returns_the_number_of_dropped_deliveries() {
     let (address, token) = api.address();
 
     for queued in [0, 2] {
-        run(core, &format!("subscription add CRM {}", system.url()));
+        run(core, &format!("subscription add CRM {} --kind webhook", system.url()));
         run(core, "subscription pause CRM");
         for number in 0..queued {
             run(
@@ -200,7 +172,7 @@ fn systems_and_the_schedule_follow_a_meetings_room() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
     let system = WebhookSink::start().unwrap();
-    run(core, &format!("subscription add CRM {}", system.url()));
+    run(core, &format!("subscription add CRM {} --kind webhook", system.url()));
     run(core, "resource add Hall");
     let publish = |policy: &str, time: &str| {
         let meeting = json!({"time": time, "timeZone": "UTC", "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=MO", "room": "Hall"});

@@ -1,6 +1,7 @@
 //! Deliveries to external systems, with their options and credentials.
 
 mod attempts;
+mod connection;
 pub(crate) mod credentials;
 mod deliveries;
 mod delivery_lists;

@@ -45,10 +45,10 @@ fn every_kind_shows_and_edits_single_options() {
     for target in targets {
         system(node, &format!("add Target {target}")).unwrap();
         let before = options(node, "Target");
-        system(node, "edit Target --keep-options --option private=true").unwrap();
+        system(node, "edit Target --option private=true").unwrap();
         let shown = system(node, "show Target").unwrap();
         assert!(shown.contains(r#""private":true"#) && !shown.contains("hunter2"), "{shown}");
-        system(node, "edit Target --keep-options --option private=null").unwrap();
+        system(node, "edit Target --option private=null").unwrap();
         assert_eq!(options(node, "Target"), before, "{target}");
         system(node, "remove Target").unwrap();
     }
@@ -74,32 +74,46 @@ fn one_header_changes_alone_and_wrong_options_are_explained() {
         ("CRM --option privat=null", "has no option"),
         ("CRM --option private/key=1", "has no option"),
     ] {
-        let error =
-            format!("{:#}", system(node, &format!("edit --keep-options {edit}")).unwrap_err());
+        let error = format!("{:#}", system(node, &format!("edit {edit}")).unwrap_err());
         assert!(error.contains(expected) && !error.contains("column"), "{error}");
     }
     assert_eq!(
         options(node, "CRM"),
         json!({ "timeout_s": 15, "ca": null, "headers": ["B", "C"], "private": true })
     );
-    system(node, "edit CRM --option timeout_s=5").unwrap();
-    assert_eq!(options(node, "CRM"), json!({ "timeout_s": 5, "ca": null, "headers": [] }));
 }
 
 #[test]
-fn an_edit_that_changes_the_delivered_version_warns() {
+fn an_edit_of_one_option_keeps_the_others() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let (node, server) = (&cluster.nodes[0], TcpListener::bind("127.0.0.1:0").unwrap());
     let host = server.local_addr().unwrap();
-    system(node, &format!("add Bus http://{host}/ --kind webhook {IN_FORCE}")).unwrap();
-    assert!(system(node, "show Bus").unwrap().contains("adopted terms only"));
-    let edit = |body: Value| {
-        node.api().send("PATCH", "/v1/subscriptions/Bus", &body).unwrap()["warnings"].to_string()
+    let edit = |name: &str, options: Value| {
+        let path = format!("/v1/subscriptions/{name}");
+        let edited = node.api().send("PATCH", &path, &json!({ "options": options })).unwrap();
+        assert!(edited["warnings"].is_null(), "{edited}");
+        edited["options"].clone()
     };
-    assert_eq!(edit(json!({ "set_options": { "timeout_s": 20 } })), "null");
-    let warnings = edit(json!({ "options": { "timeout_s": 30 } }));
-    assert!(warnings.contains("removed effective, proposals;"), "{warnings}");
-    assert!(system(node, "show Bus").unwrap().contains("every edit, approved or not"));
-    let warnings = edit(json!({ "set_options": { "effective": true } }));
-    assert!(warnings.contains("replay") && !warnings.contains("removed"), "{warnings}");
+
+    // Without `busy`, the feed's titles would reach every office.
+    system(node, &format!("add Doctor http://{host}/a.ics --option busy=true")).unwrap();
+    system(node, "edit Doctor --option look_every_s=60").unwrap();
+    assert_eq!(options(node, "Doctor")["busy"], true);
+    let feed = edit("Doctor", json!({ "look_every_s": 90 }));
+    assert_eq!(json!([feed["busy"], feed["look_every_s"]]), json!([true, 90]));
+
+    let given = "--option headers/A=a --option headers/B=b --option effective=false";
+    system(node, &format!("add CRM http://{host}/ --kind webhook {given}")).unwrap();
+    assert!(system(node, "show CRM").unwrap().contains("every edit, approved or not"));
+    assert_eq!(
+        edit("CRM", json!({ "headers": { "A": null, "C": "c" }, "timeout_s": 5 })),
+        json!({ "timeout_s": 5, "ca": null, "headers": ["B", "C"], "effective": false })
+    );
+    for _ in 0..2 {
+        assert_eq!(
+            edit("CRM", json!({ "effective": null, "timeout_s": null })),
+            json!({ "timeout_s": 15, "ca": null, "headers": ["B", "C"] })
+        );
+    }
+    assert!(system(node, "show CRM").unwrap().contains("adopted terms only"));
 }

@@ -5,7 +5,6 @@ use std::fs;
 use std::net::TcpStream;
 use std::path::Path;
 use std::process::{Child, Command};
-use std::sync::mpsc;
 
 use fasti_tests::mocks::{Responder, TokenServer, WebhookSink};
 use fasti_tests::{Cluster, Dav, Node, fasti, free_port, wait_for};
@@ -85,16 +84,8 @@ fn an_oauth_token_is_reused_until_it_is_refused() {
     system(&cluster, "edit CRM --oauth oauth.json").unwrap();
     tokens.revoke_access_tokens();
     assert_fails(&cluster, "test CRM", "rejected a new OAuth token; check its scope");
-    assert_fails(
-        &cluster,
-        "edit CRM --keep-options --option headers/Authorization=x",
-        "cannot be combined",
-    );
-    assert_fails(
-        &cluster,
-        "edit CRM --keep-options --option oauth/tenant=t",
-        "the webhook's scope",
-    );
+    assert_fails(&cluster, "edit CRM --option headers/Authorization=x", "cannot be combined");
+    assert_fails(&cluster, "edit CRM --option oauth/tenant=t", "the webhook's scope");
     for (oauth, expected) in [
         (r#"{"tenant":"t","resource":"urn:crm"}"#, "the webhook's scope"),
         (r#"{"token_endpoint_auth_method":"tls_client_auth"}"#, "needs a client_cert"),
@@ -172,23 +163,19 @@ fn issue_certificates(home: &Path) {
 fn nginx_accepts_a_client_certificate() {
     let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let (sink, tokens) = (WebhookSink::start().unwrap(), TokenServer::start().unwrap());
-    let (protected, port, (visit, visits)) =
-        (resource_server(&tokens), free_port().unwrap(), mpsc::channel());
-    let elsewhere =
-        Responder::start(move |_, _| visit.send(()).map(|()| (200, String::new())).unwrap())
-            .unwrap();
+    let protected = resource_server(&tokens);
+    let port = free_port().unwrap();
     let routes =
         [("hook", sink.url()), ("token", tokens.url("token")), ("protected", protected.url())];
     let locations =
         routes.map(|(path, url)| format!("location /{path} {{ proxy_pass {url}; }}")).concat()
-            + "location /denied { return 403; }"
-            + &format!("location /moved {{ return 302 {}; }}", elsewhere.url());
+            + "location /denied { return 403; }";
     issue_certificates(cluster.root());
     let _nginx = Nginx::start(cluster.root(), port, &locations);
     let origin = format!("https://127.0.0.1:{port}");
-    let edit = |options: &str| format!("edit CRM --keep-options {options}");
+    let edit = |options: &str| format!("edit CRM {options}");
 
-    system(&cluster, &format!("add CRM {origin}/hook --ca root.crt")).unwrap();
+    system(&cluster, &format!("add CRM {origin}/hook --kind webhook --ca root.crt")).unwrap();
     assert_fails(&cluster, "test CRM", "No required SSL certificate");
     for (options, expected) in [
         ("--client-cert client.crt", "expected an unencrypted"),
@@ -231,6 +218,4 @@ fn nginx_accepts_a_client_certificate() {
     );
     system(&cluster, &edit(&format!("--url {origin}/denied"))).unwrap();
     assert_fails(&cluster, "test CRM", "in the first TLS handshake");
-    system(&cluster, &edit(&format!("--url {origin}/moved"))).unwrap();
-    assert!(visits.try_recv().is_err(), "the feed check took credentials to another origin");
 }

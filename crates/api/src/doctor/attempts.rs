@@ -13,7 +13,7 @@ pub(super) fn flagged(subscriptions: &[String]) -> Check {
         );
     }
     let summary = format!(
-        "These webhooks returned an error, a web page or a feed in a 2xx response, so they may lack changes that count as confirmed: {}.",
+        "These webhooks have the option accept_errors, and returned an error, a web page or a feed in a 2xx response, so they may lack changes that count as confirmed: {}.",
         list(subscriptions)
     );
     Check::warning(ID, summary, REMEDY)

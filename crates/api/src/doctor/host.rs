@@ -3,7 +3,7 @@
 //! Each turns facts that the caller has gathered into a [`Check`], with a remedy if it fails. Times are Unix milliseconds.
 
 use fasti_core::command::SubscriptionView;
-use fasti_core::outbox::{Format, SystemState, Target};
+use fasti_core::outbox::SystemState;
 use jiff::Timestamp;
 
 use super::{Check, list};
@@ -130,7 +130,7 @@ pub(super) fn certificate(host: &HostFacts, now: i64) -> Check {
 /// `expiries` has the name of each subscription with a client certificate, and the time at which that expires.
 pub(super) fn client_certificates(expiries: &[(String, i64)], now: i64) -> Check {
     const ID: &str = "client_certificates";
-    const REMEDY: &str = "Renew the certificate, then run `fasti subscription edit NAME --keep-options` with `--client-cert FILE --client-key FILE`. \
+    const REMEDY: &str = "Renew the certificate, then run `fasti subscription edit NAME` with `--client-cert FILE --client-key FILE`. \
                           For OAuth, upload it to the application and use `--oauth FILE`.";
     let soon = || expiries.iter().filter(|(_, expires)| expires - now < CERTIFICATE_NOTICE_MS);
     let systems = list(soon().map(|(name, expires)| format!("{name} ({})", date(*expires))));
@@ -147,11 +147,11 @@ pub(super) fn client_certificates(expiries: &[(String, i64)], now: i64) -> Check
     }
 }
 
-/// Each subscription comes with the error of its last read, if any. A *dead* delivery is one that is no longer retried.
+/// Each subscription comes with the error of its last read, if any. A *dead* delivery has failed for five days.
 pub(super) fn integrations(subscriptions: &[(SubscriptionView, Option<String>)]) -> Check {
     const ID: &str = "integrations";
-    const REMEDY: &str = "Run `fasti subscription show NAME` for details. After fixing the system, run `fasti subscription resume NAME`, \
-                          `fasti subscription test NAME`, and `fasti subscription replay NAME` for dead deliveries.";
+    const REMEDY: &str = "Run `fasti subscription show NAME` for details. After fixing the system, run `fasti subscription resume NAME` \
+                          and `fasti subscription test NAME`.";
     let mut problems = Vec::new();
     let mut is_error = false;
     for (system, read_error) in subscriptions {
@@ -175,30 +175,6 @@ pub(super) fn integrations(subscriptions: &[(SubscriptionView, Option<String>)])
     }
     let summary = format!("External systems need attention: {}.", list(problems));
     if is_error { Check::error(ID, summary, REMEDY) } else { Check::warning(ID, summary, REMEDY) }
-}
-
-/// Plain callbacks usually read only the payload, in which an unapproved change looks like any other.
-pub(super) fn policy_versions(subscriptions: &[(SubscriptionView, Option<String>)]) -> Check {
-    const ID: &str = "policy_versions";
-    const REMEDY: &str = "If a system should match the calendars, switch it to the effective version with `fasti subscription edit NAME \
-                          --keep-options --option effective=true`, then run `fasti subscription replay NAME --since beginning`. Keep the working copy \
-                          only for a system that reviews or edits pending changes.";
-    let gets_working_copy = |system: &&SubscriptionView| {
-        let target = Target { url: system.url.clone(), options: system.options.clone() };
-        target.format() == Format::Plain
-            && !target.shows_effective()
-            && !system.filter.approved
-            && system.filter.types.iter().any(|kind| kind.starts_with("policy_"))
-    };
-    let systems = subscriptions.iter().map(|(system, _)| system).filter(gets_working_copy);
-    let names = list(systems.map(|system| &system.name));
-    if names.is_empty() {
-        return Check::ok(ID, "No plain-format webhook gets changes that await approval.");
-    }
-    let summary = format!(
-        "These systems get the working copy of policies, including changes that await approval: {names}."
-    );
-    Check::warning(ID, summary, REMEDY)
 }
 
 pub(super) fn date(milliseconds: i64) -> String {

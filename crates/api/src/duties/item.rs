@@ -235,7 +235,7 @@ impl Duty {
             SystemState::Gone => "The integration reports that it no longer exists.",
             SystemState::Failing if *pending == 0 => "The integration is not working.",
             SystemState::Failing => "Deliveries to the integration are failing.",
-            SystemState::Active if *dead > 0 => "Some deliveries failed and are no longer retried.",
+            SystemState::Active if *dead > 0 => "Some deliveries have been failing for five days.",
             SystemState::Active if cannot_read => "The integration reports a problem.",
             _ => return None,
         };

@@ -40,16 +40,7 @@ pub trait Targets: Send + Sync + 'static {
         None
     }
 
-    /// Whether a webhook target responds to a GET with iCalendar data, which suggests that its URL is really a feed.
-    fn serves_calendar(&self, target: Target) -> Pending<bool>;
-
-    /// Like [`Self::serves_calendar`], but `None` if the server is unavailable, denies access or throttles the request.
-    fn probe(&self, target: Target) -> Pending<Option<bool>> {
-        let serves_calendar = self.serves_calendar(target);
-        Box::pin(async { Some(serves_calendar.await) })
-    }
-
-    /// Tests the connection to a system, and describes the result.
+    /// Tests the connection to a system, and describes the result. The error can be a [`RejectedTest`].
     fn test(&self, subscription: Arc<Subscription>) -> Pending<Result<String, ServiceError>>;
 
     /// Tests a system. For a synced calendar, also tries the operations that syncing needs, and cleans up afterward.
@@ -81,3 +72,8 @@ pub struct InvalidTarget {
     /// The problem and the expected value.
     pub problem: String,
 }
+
+/// A webhook was reached, but failed on a test message. It may still accept real deliveries.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct RejectedTest(pub ServiceError);

@@ -250,7 +250,7 @@ fn of_system(
         ),
         Metric::gauge(
             "fasti_deliveries_dead",
-            "Dead-lettered deliveries; see fasti subscription replay.",
+            "Deliveries that have failed for five days. They are still retried.",
             system.dead as f64,
         ),
         Metric::gauge(

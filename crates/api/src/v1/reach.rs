@@ -1,12 +1,11 @@
-//! A policy's *reach*: the offices and external systems that have its current version, and the systems that need a replay
-//! because a delivery is dead.
+//! A policy's *reach*: the offices and external systems that have its current version, and the systems that lack it.
 
 use fasti_core::OfficeId;
 use fasti_core::command::{
     AwaitsApproval, DeadSystems, NodeSummary, Reach, ReachView, SkippedSystem, SkippedSystems,
     SystemStatus,
 };
-use fasti_core::internal::{MissingSystem, MissingSystems, WebPageReplies, WebPageReply};
+use fasti_core::internal::{MissingSystem, MissingSystems};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -22,7 +21,8 @@ pub(super) struct PolicyReach {
     view: ReachView,
     /// Whether a change, a draft or a first proposal awaits approval. A system can then have confirmed without having those terms.
     awaits_approval: bool,
-    /// The unconfirmed systems whose delivery of the policy, its meeting or a deadline is or may be dead. It then needs a replay.
+    /// The unconfirmed systems whose delivery of the policy, its meeting or a deadline is or may be dead: it has failed for five
+    /// days, and is still retried.
     dead: Vec<DeadSystem>,
     /// The systems that are not sent the policy, because they are registered at an office outside its audience. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -30,9 +30,6 @@ pub(super) struct PolicyReach {
     /// The systems that should have the policy, and need a replay to get it. They count in no total. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     missing: Vec<SystemToReplay>,
-    /// The systems that count as confirmed, but responded with a web page or a feed. Absent if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    web_pages: Vec<WebPageReply>,
 }
 
 /// A system that is missing a policy.
@@ -73,15 +70,7 @@ pub(super) async fn read(
         SystemToReplay { system, remedy }
     });
 
-    let mut web_pages = app.handle.ask(WebPageReplies { uid: view.uid.clone() }).await?;
-    web_pages.retain(|reply| has_confirmed(&view, reply));
-    Ok(PolicyReach { view, awaits_approval, dead, skipped, missing: missing.collect(), web_pages })
-}
-
-fn has_confirmed(view: &ReachView, reply: &WebPageReply) -> bool {
-    let offices = view.offices.iter().filter(|reach| reach.office == reply.office);
-    let mut systems = offices.flat_map(|reach| &reach.systems);
-    systems.any(|system| system.name == reply.system && system.status == SystemStatus::Confirmed)
+    Ok(PolicyReach { view, awaits_approval, dead, skipped, missing: missing.collect() })
 }
 
 /// The unconfirmed systems that have, or may have, a dead delivery of the policy.

@@ -3,11 +3,11 @@
 //! A subscription's target is a webhook, a broker or a mail server that gets deliveries, a feed that is only read, or a
 //! *synced calendar* such as Google's, which is both read and written.
 //!
-//! This file lists, adds, removes and tests subscriptions, and rotates their secrets. `edit` changes them, and `replay` sends
-//! events again. `system` is a subscription's name or ID. The core stores subscriptions, and `services().targets` talks to the
-//! external systems.
+//! This file lists, adds and removes subscriptions, and rotates their secrets. `edit` changes them, `connection` tests them, and
+//! `replay` sends events again. `system` is a subscription's name or ID. The core stores subscriptions, and `services().targets`
+//! talks to the external systems.
 
-mod advice;
+mod connection;
 pub(super) mod counts;
 mod edit;
 pub(super) mod filter;
@@ -19,12 +19,11 @@ mod replay;
 mod target;
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use axum::{Extension, Json};
 use fasti_core::command::{
-    self, EditSubscription, Once, SaveTestResult, SubscriptionView, Subscriptions, Unsubscribe,
+    self, EditSubscription, Once, SubscriptionView, Subscriptions, Unsubscribe,
 };
 use fasti_core::ids::ResourceId;
 use fasti_core::outbox::{
@@ -41,7 +40,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use self::counts::MissingPolicies;
+pub(crate) use self::connection::{CHECK, TEST, check, test};
 pub(crate) use self::edit::{EDIT, edit};
 use self::filter::FilterNames;
 use self::kind::Kind;
@@ -73,14 +72,14 @@ pub(crate) struct SubscribeBody {
     name: String,
     /// A webhook's URL, or another target from docs/systems.md. Credentials in it are never returned.
     callback_url: String,
-    /// If omitted, an HTTP URL whose path ends in `.ics` is a feed. Any other HTTP URL gets a GET, which follows
-    /// redirects, and is refused if it returns iCalendar.
+    /// If omitted, an HTTP URL is a webhook, unless its path ends in `.ics`. Any other feed needs `feed`, or it is sent events.
     kind: Option<Kind>,
     /// For a synced calendar. `send` imports nothing, and `receive` never writes to the calendar. The default is `both`.
     direction: Option<Direction>,
     /// Options for the target. Webhooks accept `timeout_s` (15 by default), `ca` (PEM certificates that replace the
     /// system's), `headers`, `client_cert` and `client_key` (PEM text), `oauth`, and `accept_errors` (a 2xx response confirms even
-    /// if its body reports an error). With `effective`, a change to a policy is sent only once it is approved.
+    /// if its body reports an error or is a web page). Webhooks and brokers get adopted terms only. `proposals: true` adds first
+    /// proposals, and `effective: false` every edit, approved or not.
     #[serde(default)]
     options: Map<String, Value>,
     /// Only these types of change: `policy_start`, `policy_update`, `policy_end`, `policy_cancel`, `event_update` or
@@ -101,7 +100,8 @@ pub(crate) struct SubscribeBody {
     /// The name or ID of a resource whose calendar this system is. It receives the resource's bookings, and its own events
     /// book the resource.
     room: Option<String>,
-    /// The earliest changes to deliver: `now` (the default), `beginning`, a day or an RFC 3339 time.
+    /// The existing events to deliver: none (`now`), all (`beginning`), or those changed since a day or an RFC 3339 time. The default
+    /// is all that have not ended, and `now` for mail.
     start: Option<String>,
     /// The signing secret: `whsec_` and 24 to 64 bytes in Base64. The default is random.
     secret: Option<String>,
@@ -115,7 +115,7 @@ pub(crate) struct Subscription {
     /// The target's options, without secrets.
     options: Value,
     format: Format,
-    /// Null for targets other than webhooks and feeds.
+    /// Null for targets other than webhooks and feeds, and for an HTTP URL that is paused until an edit gives it a kind.
     kind: Option<Kind>,
     direction: Direction,
     /// Whether its last test or check failed, and nothing has succeeded since.
@@ -129,14 +129,9 @@ pub(crate) struct Subscription {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "i64")]
     old_secret_until: Option<i64>,
-    /// After creation or an edit: for example, a filter that matches nothing or leaves out changes, or that the system gets
-    /// unapproved changes.
+    /// After creation or an edit: a name in the filter that matches nothing, or is ambiguous.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
-    /// After creation, or an edit of the target or filter. Absent if no policy is missing.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "MissingPolicies")]
-    missing: Option<MissingPolicies>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -196,7 +191,6 @@ async fn shown(app: &AppState, mut view: SubscriptionView) -> Result<Subscriptio
         secret: None,
         old_secret_until: None,
         warnings: Vec::new(),
-        missing: None,
     })
 }
 
@@ -219,9 +213,7 @@ pub(crate) async fn add(
 ) -> Result<(Extension<Did>, Created<Json<Subscription>>), Problem> {
     let new = parse(&app, body).await?;
     let done = audit::did(format!("added system {:?} ({})", new.name, destination(&new.target)));
-    let mut warnings = FilterNames::load(&app).await?.warnings(&new.filter, &new.target, &new.name);
-    warnings.extend(kind::warning(&new.target));
-    warnings.extend(advice::warnings(&new.filter, &new.target));
+    let warnings = FilterNames::load(&app).await?.warnings(&new.filter, &new.target, &new.name);
 
     let view = app.handle.ask(Once { key, request: new }).await?;
     // On a retry, the stored secret is not the one that was just generated.
@@ -231,8 +223,7 @@ pub(crate) async fn add(
     app.people.note_set_up(app.handle.viewer.name(), view.id.to_string()).await;
 
     let text = stored.secrets.first().map(|secret| Key::new(secret.0.clone()).to_text());
-    let missing = counts::missing(&app, &view).await?;
-    let subscription = Subscription { secret: text, warnings, missing, ..shown(&app, view).await? };
+    let subscription = Subscription { secret: text, warnings, ..shown(&app, view).await? };
     Ok((done, Created(Json(subscription))))
 }
 
@@ -246,9 +237,6 @@ async fn parse(app: &AppState, body: SubscribeBody) -> Result<NewSubscription, P
         direction: body.direction,
     };
     let mut target = fields.into_target(app)?;
-    if body.kind.is_none() {
-        kind::probe(app, &mut target).await?;
-    }
 
     let room = match body.room {
         Some(named) => Some(resource(app, named).await?),
@@ -274,7 +262,7 @@ async fn parse(app: &AppState, body: SubscribeBody) -> Result<NewSubscription, P
         name: body.name,
         target,
         filter: names.resolve(filter, &Filter::default()),
-        start: body.start.map_or(Ok(Start::Now), |text| parse_start(&text))?,
+        start: parse_start(body.start.as_deref())?,
         secret: Secret(secret.into_bytes()),
     })
 }
@@ -303,11 +291,12 @@ fn new_secret() -> Result<Key, Problem> {
 }
 
 /// Parses `now`, `beginning`, a day in UTC or a timestamp.
-fn parse_start(text: &str) -> Result<Start, Problem> {
+fn parse_start(text: Option<&str>) -> Result<Start, Problem> {
     match text {
-        "now" => Ok(Start::Now),
-        "beginning" => Ok(Start::Beginning),
-        _ => moment("start", text).map(Start::Time),
+        None => Ok(Start::default()),
+        Some("now") => Ok(Start::Now),
+        Some("beginning") => Ok(Start::Beginning),
+        Some(text) => moment("start", text).map(Start::Time),
     }
 }
 
@@ -361,81 +350,4 @@ pub(crate) async fn rotate(app: AppState, Id(system): Id) -> Result<Json<Subscri
         old_secret_until: Some(until),
         ..shown(&app, view).await?
     }))
-}
-
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct TestResult {
-    delivered: bool,
-    /// The system's response, if it accepted the message.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String")]
-    answer: Option<String>,
-    /// The error, if it did not.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String")]
-    problem: Option<String>,
-}
-
-pub(crate) const TEST: Doc = Doc::new("testSubscription", "Send a test message")
-    .details("The message has the type `fasti_test`. A failure makes the subscription `failing` until a test or a delivery succeeds.")
-    .path(NAME)
-    .errors(&[404]);
-
-const TEST_HINT: &str = "a test has the type fasti_test and no policy_id, and a receiver should answer it with 200 and store nothing";
-
-pub(crate) async fn test(app: AppState, Id(system): Id) -> Result<Json<TestResult>, Problem> {
-    let system = ownership::managed(&app, system).await?;
-    let subscription = app.handle.ask(command::Target { system }).await?;
-    let result = app.handle.services().targets.test(Arc::clone(&subscription)).await;
-    let problem = result.as_ref().err().map(ToString::to_string);
-    save_result(&app, &subscription, problem.clone()).await;
-
-    let is_webhook = subscription.target.kind() == Some(outbox::TargetKind::Webhook);
-    let problem =
-        problem.map(|problem| if is_webhook { format!("{problem}; {TEST_HINT}") } else { problem });
-    Ok(Json(TestResult { delivered: result.is_ok(), answer: result.ok(), problem }))
-}
-
-/// The caller gets the result even if the node cannot store it, as with a full disk.
-async fn save_result(app: &AppState, tested: &outbox::Subscription, problem: Option<String>) {
-    let result = SaveTestResult { subscription: tested.id, target: tested.target.clone(), problem };
-    if let Err(error) = app.handle.ask(result).await {
-        tracing::warn!(%error, "the result of a subscription's test was not stored");
-    }
-}
-
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct CheckResult {
-    /// Whether every step succeeded.
-    passed: bool,
-    steps: Vec<CheckStep>,
-}
-
-#[derive(Serialize, JsonSchema)]
-pub(crate) struct CheckStep {
-    step: String,
-    /// The error. Null if the step succeeded.
-    problem: Option<String>,
-}
-
-pub(crate) const CHECK: Doc =
-    Doc::new("checkSubscription", "Check every operation that a subscription needs")
-        .details("For a synced calendar, this creates test events there and deletes them again.")
-        .path(NAME)
-        .errors(&[404]);
-
-pub(crate) async fn check(app: AppState, Id(system): Id) -> Result<Json<CheckResult>, Problem> {
-    let system = ownership::managed(&app, system).await?;
-    let subscription = app.handle.ask(command::Target { system }).await?;
-    let steps = app.handle.services().targets.check(Arc::clone(&subscription)).await;
-    let failure =
-        steps.iter().find_map(|(_, result)| result.as_ref().err()).map(ToString::to_string);
-    let passed = failure.is_none();
-    save_result(&app, &subscription, failure).await;
-
-    let steps = steps.into_iter().map(|(step, result)| CheckStep {
-        step,
-        problem: result.err().map(|error| error.to_string()),
-    });
-    Ok(Json(CheckResult { passed, steps: steps.collect() }))
 }

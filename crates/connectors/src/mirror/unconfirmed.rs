@@ -127,6 +127,7 @@ pub(super) fn is_ambiguous(error: &DeliveryError) -> bool {
         DeliveryError::Status { response, .. } => response.status.is_server_error(),
         DeliveryError::Timeout(_)
         | DeliveryError::Transport(_)
+        | DeliveryError::Interrupted(_)
         | DeliveryError::Response(_)
         | DeliveryError::Calendar(
             CalendarError::NotStored

@@ -33,10 +33,6 @@ pub(super) struct Authentication {
 }
 
 impl Authentication {
-    pub(super) fn is_set(&self) -> bool {
-        self.client_cert.is_some() || self.oauth.is_some()
-    }
-
     /// The certificate's text is left out, because a PEM file often has the key too.
     pub(super) fn show(&self, options: &mut Value) {
         if self.client_cert.is_some() {

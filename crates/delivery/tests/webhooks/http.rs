@@ -150,11 +150,78 @@ async fn a_receiver_says_when_to_come_again() {
 }
 
 #[tokio::test]
-async fn a_receiver_that_is_silent_is_given_up() {
-    let server = Server::http(|| None).await;
-    let (reason, _) = failure(subscription(&server.url(), json!({ "timeout_s": 1 }))).await;
-    assert_eq!(reason, "no response within 1 s");
-    assert_eq!(server.asked().len(), 1);
+async fn a_request_without_the_receivers_answer_stays_open() {
+    let silent = Server::http(|| None).await;
+    let outcome = deliver(subscription(&silent.url(), json!({ "timeout_s": 1 })), 7).await;
+    assert_eq!(
+        outcome,
+        Outcome::Open { reason: "no response within 1 s".into(), retry_after: None }
+    );
+    assert_eq!(silent.asked().len(), 1);
+
+    for (status, is_open) in [(500, false), (502, true), (503, false), (504, true)] {
+        let gateway = Server::http(move || Some(answer(status, &[], ""))).await;
+        let outcome = deliver(subscription(&gateway.url(), json!({})), 7).await;
+        assert_eq!(matches!(outcome, Outcome::Open { .. }), is_open, "{outcome:?}");
+    }
+
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/", listener.local_addr().unwrap());
+    let hang_up = async {
+        let (connection, _) = listener.accept().await.unwrap();
+        connection.readable().await.unwrap();
+    };
+    let (outcome, ()) = tokio::join!(deliver(subscription(&url, json!({})), 7), hang_up);
+    assert!(matches!(outcome, Outcome::Open { .. }), "{outcome:?}");
+}
+
+async fn serving(media_type: &'static str, body: Vec<u8>) -> Server {
+    Server::http(move || Some(answer(200, &[("content-type", media_type)], body.clone()))).await
+}
+
+#[tokio::test]
+async fn a_web_page_or_calendar_confirms_only_with_accept_errors() {
+    let utf16 = "\u{feff}<html><body>Sign in".encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let documents: [(&str, Vec<u8>); 11] = [
+        ("text/html", "<!DOCTYPE html><title>Sign in</title>".into()),
+        ("text/plain", "\u{feff}\r\n<!doctype\n  HTML>".into()),
+        ("text/plain", "<!-- Copyright --><!--[if IE]><![endif]-->\n<HTML lang=en>".into()),
+        ("application/xhtml+xml", "<?xml version='1.0'?>\n<!DOCTYPE html PUBLIC ''>".into()),
+        ("text/html", "<meta http-equiv=refresh content='0; url=/login'>".into()),
+        ("text/html", "<script>location = '/login'</script>".into()),
+        ("text/html", "<br />\n<b>Warning</b>: session_start()<html><body>Sign in".into()),
+        ("text/html", format!("<!--{}--><html>", "license ".repeat(20_000)).into()),
+        ("text/html; charset=utf-16", utf16),
+        ("text/plain", "\u{feff}BEGIN:VCALENDAR\r\n".into()),
+        ("text/calendar", Vec::new()),
+    ];
+    for (media_type, body) in documents {
+        let server = serving(media_type, body).await;
+        let (reason, _) = failure(subscription(&server.url(), json!({}))).await;
+        assert!(reason.starts_with("200 OK, but with a web page"), "{reason}");
+
+        let lenient = subscription(&server.url(), json!({ "accept_errors": true }));
+        assert_eq!(deliver(lenient, 7).await, confirmed(None));
+    }
+}
+
+#[tokio::test]
+async fn a_short_answer_confirms_whatever_its_media_type() {
+    for (media_type, body) in [
+        // Flask labels every string as HTML.
+        ("text/html; charset=utf-8", "ok"),
+        ("text/html; charset=utf-8", ""),
+        ("text/html; charset=utf-8", "<h1>Stored</h1>"),
+        ("text/html; charset=utf-8", r#"{"stored": "<html><body>Travel policy"}"#),
+        ("application/xml", "<?xml version='1.0'?><header><title>Stored</title></header>"),
+    ] {
+        let server = serving(media_type, body.into()).await;
+        assert_eq!(
+            deliver(subscription(&server.url(), json!({})), 7).await,
+            confirmed(None),
+            "{body}"
+        );
+    }
 }
 
 /// It was confirmed: to deliver it again and again, because the rest of an answer never comes, would help nobody.

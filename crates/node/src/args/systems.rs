@@ -38,7 +38,8 @@ pub struct FilterArgs {
     /// Webhook body format: cloudevents (the default), or plain for one {"type", "payload"} call per publication
     #[arg(long, value_name = "FORMAT", value_parser = ["cloudevents", "plain"], hide_possible_values = true)]
     pub format: Option<String>,
-    /// What an HTTP URL is: webhook (events are sent to it) or feed (events are imported from it)
+    /// What an HTTP URL is: webhook (events are sent to it) or feed (events are imported from it). A new subscription needs it,
+    /// unless it has --format or its URL ends in .ics
     #[arg(long, value_name = "KIND", value_parser = ["webhook", "feed"], hide_possible_values = true)]
     pub kind: Option<String>,
     /// For a synced calendar: both (the default), send (import nothing) or receive (never write to it)
@@ -64,9 +65,10 @@ pub struct SystemArgs {
     /// Treat the target as this room's calendar: it receives the room's bookings, and events created there book the room
     #[arg(long, value_name = "NAME", conflicts_with = "approved")]
     pub room: Option<String>,
-    /// The starting point: now, beginning (all events), or changes since a UTC date or date-time
-    #[arg(long, default_value = "now", value_name = "WHEN")]
-    pub from: Moment,
+    /// The existing events to deliver: now (none), beginning (all), or those changed since a UTC date or date-time. The default is
+    /// all that have not ended, and now for mail
+    #[arg(long, value_name = "WHEN")]
+    pub from: Option<Moment>,
     /// Sign with this secret (whsec_...) instead of a generated one; - reads it from standard input
     #[arg(long, value_name = "SECRET")]
     pub secret: Option<Secret>,
@@ -81,11 +83,11 @@ pub struct SystemArgs {
 pub enum SystemCall {
     /// Add a subscription
     ///
-    /// The node delivers each event's latest state at least once, and retries until the system confirms it. For a
-    /// webhook, the command prints the signing secret once.
+    /// The system gets every event that has not ended, and then each change. A webhook or broker gets a policy's adopted terms
+    /// only. The node retries until the system confirms. For a webhook, the command prints the signing secret once.
     ///
     ///   fasti subscription add CRM https://crm.example.org/fasti --kind webhook
-    ///   fasti subscription add Rooms https://rooms.example.org/hook --kind webhook --calendars rooms --from beginning
+    ///   fasti subscription add Rooms https://rooms.example.org/hook --kind webhook --calendars rooms --from now
     #[command(verbatim_doc_comment)]
     Add(Box<SystemArgs>),
     /// List this office's subscriptions and their status
@@ -96,6 +98,8 @@ pub enum SystemCall {
         name: String,
     },
     /// Change a subscription's name, URL, filters or options
+    ///
+    /// Options and credentials that are not given stay as they are. --option NAME=null removes one.
     Edit {
         /// The subscription's name or ID
         name: String,
@@ -111,8 +115,11 @@ pub enum SystemCall {
         /// Whether to deliver only approved versions of policies
         #[arg(long, value_name = "BOOL")]
         approved: Option<bool>,
-        /// Change only the given options and credentials; --option NAME=null removes one
-        #[arg(long)]
+        /// The existing events to deliver after a change of URL, recipient, filter or version, as for add
+        #[arg(long, value_name = "WHEN")]
+        from: Option<Moment>,
+        /// Has no effect, because an edit always keeps the other options
+        #[arg(long, hide = true)]
         keep_options: bool,
     },
     /// Pause delivery; changes stay queued
@@ -131,6 +138,8 @@ pub enum SystemCall {
         name: String,
     },
     /// Send a test message and show the response
+    ///
+    /// If a webhook rejects the message, which has no policy, the node repeats a real delivery instead.
     Test {
         /// The subscription's name or ID
         name: String,
@@ -218,7 +227,7 @@ pub enum Status {
     Pending,
     /// Confirmed by the system
     Confirmed,
-    /// No longer retried; waiting for a replay
+    /// Failing for five days, and still retried hourly
     Dead,
     /// Being retried because the system reported an older version
     Behind,

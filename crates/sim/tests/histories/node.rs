@@ -239,10 +239,6 @@ impl Targets for Connectors {
         self.0.problem(subscription)
     }
 
-    fn serves_calendar(&self, _: Target) -> Pending<bool> {
-        Box::pin(async { false })
-    }
-
     fn test(&self, _: Arc<Subscription>) -> Pending<Result<String, ServiceError>> {
         Box::pin(async { Err("histories send no tests".into()) })
     }

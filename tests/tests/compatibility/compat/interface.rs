@@ -31,7 +31,8 @@ impl Interface {
         node.stop().unwrap();
         node.run_with(&["--http", "127.0.0.1:0", "--backup-dir", backups.path().to_str().unwrap()]);
         node.start().unwrap();
-        node.call(&["system", "add", "CRM", &receiver.url]).unwrap();
+        let webhook = serde_json::json!({ "name": "CRM", "callback_url": receiver.url });
+        node.api().send("POST", "/v1/subscriptions", &webhook).unwrap();
         let is_ready = || {
             let status = node.api().get("/v1/status")?;
             Ok(!status["clock"].is_null() && !status["backups"]["last"].is_null())

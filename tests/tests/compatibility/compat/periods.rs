@@ -140,7 +140,10 @@ fn network(binary: &Fasti) -> (Cluster, [WebhookSink; 2]) {
     does(&cluster.nodes[0], "policy four-eyes off");
     let systems = [1, 2].map(|nth| {
         let system = WebhookSink::start().unwrap();
-        does(&cluster.nodes[nth], &format!("subscription add Rota {}", system.url()));
+        does(
+            &cluster.nodes[nth],
+            &format!("subscription add Rota {} --kind webhook", system.url()),
+        );
         system
     });
     (cluster, systems)

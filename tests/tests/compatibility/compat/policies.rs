@@ -26,7 +26,8 @@ const HOLDS: [(&str, &str); 3] = [
 /// Adds an unfiltered webhook named ERP.
 pub(crate) fn subscribe(node: &Node) -> WebhookSink {
     let sink = WebhookSink::start().unwrap();
-    does(node, &format!("system add ERP {}", sink.url()));
+    let webhook = json!({ "name": "ERP", "callback_url": sink.url() });
+    node.api().send("POST", "/v1/subscriptions", &webhook).unwrap();
     sink
 }
 
@@ -82,7 +83,7 @@ pub(crate) fn write_records(cluster: &Cluster) {
         ("Approved", "--approved"),
     ];
     for (name, flags) in variants {
-        does(admin, &format!("system add {name} {} {flags}", other.url()));
+        does(admin, &format!("system add {name} {} --kind webhook {flags}", other.url()));
     }
     publish_and_decide(cluster);
     for node in &cluster.nodes {

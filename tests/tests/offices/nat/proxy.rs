@@ -142,8 +142,8 @@ fn webhooks_feeds_connectors_and_sign_on_use_the_proxy() {
     let office = found(office, &args);
     let add = |args: &[&str]| office.call(&[&["system", "add"], args].concat()).unwrap();
 
-    add(&["Secure", "https://web.test/hook/secure"]);
-    add(&["Plain", &format!("http://{}/hook/plain", site.server.1)]);
+    add(&["Secure", "https://web.test/hook/secure", "--kind", "webhook"]);
+    add(&["Plain", &format!("http://{}/hook/plain", site.server.1), "--kind", "webhook"]);
     office.publish("DELIVERED");
     site.wait_for_request(&["https POST web.test/hook/secure"]);
     site.wait_for_request(&["http POST", "/hook/plain"]);

@@ -151,7 +151,7 @@ fn a_restore_delivers_nothing_to_a_former_recipient() {
         ("Types", "--types policy_end"),
         ("Calendars", "--calendars default"),
         ("Offices", "--offices Denver"),
-        ("Effective", "--keep-options --option effective=true"),
+        ("Effective", "--option effective=true"),
     ];
     let names =
         ["Removed", "Moved", "Held", "Rotated"].into_iter().chain(narrowings.map(|(name, _)| name));
@@ -159,7 +159,7 @@ fn a_restore_delivers_nothing_to_a_former_recipient() {
         run(
             denver,
             &format!(
-                "system add {name} {}?{name} --kind webhook --secret {}",
+                "system add {name} {}?{name} --kind webhook --option effective=false --secret {}",
                 system.url,
                 system.secret()
             ),

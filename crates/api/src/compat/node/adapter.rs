@@ -279,11 +279,6 @@ impl Targets for Adapter {
         self.0.target_problem(subscription)
     }
 
-    // `Node` predates feed detection.
-    fn serves_calendar(&self, _: Target) -> Pending<bool> {
-        Box::pin(async { false })
-    }
-
     fn test(&self, subscription: Arc<Subscription>) -> Pending<Result<String, ServiceError>> {
         let test = self.0.target_tested(subscription);
         Box::pin(async { Ok(test.await?) })

@@ -1,8 +1,6 @@
 //! Edits, pauses or resumes a subscription. Absent fields keep their values.
 //!
-//! The core replaces a target or a filter as a whole, so this module merges the request into the stored ones. An HTTP target is
-//! a webhook or a feed, so a probe fetches its URL to see whether it serves a calendar. The target's kind stays *unchecked* if
-//! the URL did not answer.
+//! The core replaces a target or a filter as a whole, so this module merges the request into the stored ones.
 
 use std::collections::BTreeSet;
 
@@ -17,7 +15,7 @@ use serde_json::{Map, Value, json};
 use super::filter::FilterNames;
 use super::kind::{self, Kind};
 use super::target::{TargetFields, is_read_only, stored_types};
-use super::{NAME, NO_CHANGES, Subscription, advice, counts, destination, ownership, shown};
+use super::{NAME, NO_CHANGES, Subscription, destination, ownership, parse_start, shown};
 use crate::guard::audit::{self, Did};
 use crate::http::extract::Id;
 use crate::http::json::JsonObject;
@@ -33,20 +31,32 @@ pub(crate) struct EditSubscriptionBody {
     callback_url: Option<String>,
     kind: Option<Kind>,
     direction: Option<Direction>,
-    /// Replaces all options.
+    /// Changes these options and keeps the others, also within `headers`. Null removes an option or a header.
     options: Option<Map<String, Value>>,
-    /// Changes these options and keeps the others. A key is a name or a path such as `headers/X-Key`. Null removes the option.
+    /// Like `options`, but a key can be a path such as `oauth/client_secret`, and a value for `headers` replaces all of them.
     set_options: Option<Map<String, Value>>,
     types: Option<BTreeSet<String>>,
     calendars: Option<BTreeSet<String>>,
     offices: Option<BTreeSet<OfficeId>>,
     approved: Option<bool>,
     format: Option<Format>,
+    /// The existing events to deliver, if the edit has another recipient, filter or version of policies.
+    start: Option<String>,
     /// Changes stay queued while delivery is paused.
     paused: Option<bool>,
 }
 
-const NEW_VERSION: &str = "the subscription now gets other versions of policies, but the system keeps those that it has; send the new ones with `fasti subscription replay NAME --since beginning`";
+/// A new value for one option. Null removes it.
+struct OptionChange<'a> {
+    /// The request's field that has it.
+    field: &'static str,
+    /// `NAME` or `NAME/KEY`.
+    path: String,
+    value: &'a Value,
+}
+
+const KIND_NEEDED: &str = "this URL could be a webhook or a feed. Set the kind to \"webhook\" to send this office's events to it \
+                           (--kind webhook), or to \"feed\" to import its events (--kind feed)";
 
 pub(crate) const EDIT: Doc =
     Doc::new("editSubscription", "Edit, pause or resume a subscription").path(NAME).errors(&[404]);
@@ -60,7 +70,7 @@ pub(crate) async fn edit(
     let before = app.handle.ask(command::Target { system: system.clone() }).await?;
 
     let mut new_target = if body.changes_target() {
-        Some(edited_target(&app, &before.target, &body).await?)
+        Some(edited_target(&app, &before.target, &body)?)
     } else {
         None
     };
@@ -73,29 +83,24 @@ pub(crate) async fn edit(
         names.resolve_option(target, name, Some(&before.target))?;
     }
 
-    let target = new_target.as_ref().unwrap_or(&before.target).clone();
-    let mut warnings = names.warnings(&filter, &target, name);
-    warnings.extend(edit_warnings(&before, &target, &filter, body.options.is_some()));
+    let warnings = names.warnings(&filter, new_target.as_ref().unwrap_or(&before.target), name);
 
     let sets_target = new_target.is_some();
-    let may_miss_policies = sets_target || filter != before.filter;
     let edit = SubscriptionEdit {
         name: body.name,
         target: new_target,
         filter: Some(filter),
         paused: body.paused,
-        ..SubscriptionEdit::default()
+        start: parse_start(body.start.as_deref())?,
+        secret: None,
     };
     let done = audit::did(describe_edit(&before, &edit));
     let view = app.handle.ask(EditSubscription { system, edit }).await?;
-    // The stored filter has the types that its format implies.
-    warnings.extend(advice::edit_warnings(&before, &view.filter, &target));
 
     if sets_target {
         app.people.note_set_up(app.handle.viewer.name(), view.id.to_string()).await;
     }
-    let missing = if may_miss_policies { counts::missing(&app, &view).await? } else { None };
-    Ok((done, Json(Subscription { warnings, missing, ..shown(&app, view).await? })))
+    Ok((done, Json(Subscription { warnings, ..shown(&app, view).await? })))
 }
 
 impl EditSubscriptionBody {
@@ -107,22 +112,35 @@ impl EditSubscriptionBody {
             || self.direction.is_some()
             || self.format.is_some()
     }
+
+    fn option_changes(&self) -> Vec<OptionChange<'_>> {
+        let mut changes = Vec::new();
+        for (name, value) in self.options.iter().flatten() {
+            let change = |path, value| OptionChange { field: "options", path, value };
+            match value {
+                // Each header is an option of its own. The members of `oauth` belong together.
+                Value::Object(headers) if name == "headers" => changes.extend(
+                    headers.iter().map(|(key, value)| change(format!("headers/{key}"), value)),
+                ),
+                _ => changes.push(change(name.clone(), value)),
+            }
+        }
+        for (path, value) in self.set_options.iter().flatten() {
+            changes.push(OptionChange { field: "set_options", path: path.clone(), value });
+        }
+        changes
+    }
 }
 
-async fn edited_target(
+fn edited_target(
     app: &AppState,
     old: &Target,
     body: &EditSubscriptionBody,
 ) -> Result<Target, Problem> {
     let url = body.callback_url.clone().unwrap_or_else(|| old.url.clone());
     let is_same_url = url == old.url;
-    let options = edited_options(old, &url, body)?;
-
-    // A feed that moves stays a feed. Any other new URL is treated as in `add`.
-    let old_kind = Kind::of(old);
-    let stays_feed = old_kind == Some(Kind::Feed) && kind::is_http(&url);
-    let inherited_kind = if is_same_url || stays_feed { old_kind } else { None };
-    let kind = body.kind.or(inherited_kind);
+    let options = edited_options(app, old, &url, body)?;
+    let kind = edited_kind(old, &url, body)?;
 
     // A stored URL stays valid, even if an `@` in its path now looks like the end of a password.
     let url_to_check = if is_same_url { with_encoded_path(&url) } else { url.clone() };
@@ -133,18 +151,31 @@ async fn edited_target(
         kind,
         direction: body.direction,
     };
-    let mut target = Target { url, ..fields.into_target(app)? };
+    Ok(Target { url, ..fields.into_target(app)? })
+}
 
-    if kind.is_none() {
-        kind::probe(app, &mut target).await?;
-    } else if body.kind.is_none() && old.is_unchecked() {
-        kind::mark_unchecked(&mut target);
+/// The kind after an edit. A new URL alone never makes a webhook of another target, because it may be a feed's.
+fn edited_kind(
+    old: &Target,
+    url: &str,
+    body: &EditSubscriptionBody,
+) -> Result<Option<Kind>, Problem> {
+    if body.kind.is_some() || !kind::is_http(url) {
+        return Ok(body.kind);
     }
-    Ok(target)
+    let kind = match (Kind::of(old), Kind::of_url(url)) {
+        (Some(kind), _) if url == old.url => kind,
+        (Some(Kind::Feed), _) | (_, Some(Kind::Feed)) => Kind::Feed,
+        (Some(Kind::Webhook), _) => Kind::Webhook,
+        (None, _) if body.format.is_some() => Kind::Webhook,
+        (None, _) => return Err(invalid("kind", KIND_NEEDED)),
+    };
+    Ok(Some(kind))
 }
 
 /// The stored options with a request's changes. They lack the kind, which [`TargetFields::into_target`] adds again.
 fn edited_options(
+    app: &AppState,
     old: &Target,
     url: &str,
     body: &EditSubscriptionBody,
@@ -155,15 +186,23 @@ fn edited_options(
         options.shift_remove("direction");
     }
 
-    if let Some(replacement) = &body.options {
-        // New options must not silently change the format or the owner, or make a one-way sync two-way.
-        options.retain(|name, _| matches!(name.as_str(), "format" | "direction" | "token"));
-        options.extend(replacement.clone());
-    }
-    for (path, value) in body.set_options.iter().flatten() {
-        set_option(&mut options, path, value.clone())?;
+    for OptionChange { field, path, value } in body.option_changes() {
+        let is_applied = match value {
+            // A misspelled name must not pass for a removal.
+            Value::Null => remove_option(&mut options, &path) || is_option_of(app, old, &path),
+            value => set_option(&mut options, &path, value.clone()),
+        };
+        if !is_applied {
+            return Err(invalid(field, format!("the subscription has no option {path:?}")));
+        }
     }
     Ok(options)
+}
+
+/// Whether the target takes this option, even if it is not set.
+fn is_option_of(app: &AppState, target: &Target, name: &str) -> bool {
+    let is_common = target.kind().is_some_and(|kind| kind.capabilities().options.contains(&name));
+    is_common || app.handle.services().targets.describe(target).get(name).is_some()
 }
 
 /// The filter after an edit, for the subscription's new `target`.
@@ -187,37 +226,6 @@ fn edited_filter(
         approved: body.approved.unwrap_or(old.approved),
         room: old.room,
     }
-}
-
-/// Warns of a new URL whose kind is unknown, of lost options, and of a switch to other versions of policies.
-fn edit_warnings(
-    before: &outbox::Subscription,
-    target: &Target,
-    filter: &Filter,
-    replaces_options: bool,
-) -> Vec<String> {
-    let mut warnings = Vec::new();
-    if target.url != before.target.url {
-        warnings.extend(kind::warning(target));
-    }
-
-    let old: Value = serde_json::from_str(&before.target.options).unwrap_or_default();
-    let new: Value = serde_json::from_str(&target.options).unwrap_or_default();
-    let is_lost = |name: &&str| !old[*name].is_null() && new[*name].is_null();
-    let lost = Vec::from_iter(["effective", "proposals", "two_way"].into_iter().filter(is_lost));
-    if replaces_options && !lost.is_empty() {
-        warnings.push(format!(
-            "the new options removed {}; to keep other options, use --keep-options or set_options",
-            lost.join(", ")
-        ));
-    }
-
-    // These two options, and the filter's `approved`, select the version of a policy that is delivered.
-    let version = |options: &Value| (options["effective"] == true, options["proposals"] == false);
-    if version(&old) != version(&new) || filter.approved != before.filter.approved {
-        warnings.push(NEW_VERSION.into());
-    }
-    warnings
 }
 
 /// An edit's action for the audit log.
@@ -246,19 +254,22 @@ fn with_encoded_path(url: &str) -> String {
     url[..url.len() - tail.len()].to_owned() + &tail.replace('@', "%40")
 }
 
-/// Sets `NAME` or `NAME/KEY`, or removes it if the value is null.
-fn set_option(options: &mut Map<String, Value>, path: &str, value: Value) -> Result<(), Problem> {
-    let (options, name) = match path.split_once('/') {
+/// Sets `NAME` or `NAME/KEY`. Returns false if `NAME` cannot have keys.
+fn set_option(options: &mut Map<String, Value>, path: &str, value: Value) -> bool {
+    let (parent, name) = match path.split_once('/') {
         Some((parent, key)) => (options.entry(parent).or_insert(json!({})).as_object_mut(), key),
         None => (Some(options), path),
     };
+    let Some(parent) = parent else { return false };
+    parent.insert(name.to_owned(), value);
+    true
+}
 
-    let missing = || invalid("set_options", format!("the subscription has no option {path:?}"));
-    let options = options.ok_or_else(missing)?;
-    if value.is_null() {
-        // A misspelled name must not pass for a removal.
-        return options.shift_remove(name).map(drop).ok_or_else(missing);
-    }
-    options.insert(name.to_owned(), value);
-    Ok(())
+/// Removes `NAME` or `NAME/KEY`. Returns whether it was set.
+fn remove_option(options: &mut Map<String, Value>, path: &str) -> bool {
+    let (parent, name) = match path.split_once('/') {
+        Some((parent, key)) => (options.get_mut(parent).and_then(Value::as_object_mut), key),
+        None => (Some(options), path),
+    };
+    parent.and_then(|parent| parent.shift_remove(name)).is_some()
 }

@@ -18,7 +18,7 @@ use crate::http::problem::{Problem, invalid};
 use crate::http::response::Accepted;
 use crate::state::AppState;
 
-/// Selects deliveries by `uid` or by `since`. Without either, it selects dead-lettered deliveries, and those that await a retry.
+/// Selects deliveries by `uid` or by `since`. Without either, it retries the failed deliveries at once.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ReplayBody {

@@ -131,7 +131,7 @@ impl Target {
     }
 
     /// Whether the `proposals` option is off, so that the system gets a policy only once it is adopted.
-    pub(crate) fn omits_proposals(&self) -> bool {
+    pub fn omits_proposals(&self) -> bool {
         self.common().proposals == Some(false)
     }
 

@@ -10,6 +10,7 @@ use std::fmt::Write as _;
 use anyhow::{Context as _, anyhow, bail};
 use fasti_api::path_segment;
 use fasti_core::command::{PlannedAction, PlannedChange, SyncPreview};
+use fasti_core::outbox::{Target, TargetKind};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -34,11 +35,9 @@ pub(crate) fn call(client: &Client, call: SystemCall, json: bool) -> anyhow::Res
         SystemCall::Replay(args) => deliveries::replay(client, &args, json),
         SystemCall::Resolve { name, keep, dry_run } => resolve(client, &name, &keep, dry_run, json),
         SystemCall::Show { name } => render(&client.get(&path(&name))?, json, Subscription::card),
-        SystemCall::Edit { name, new_name, url, filter, approved, keep_options } => {
+        SystemCall::Edit { name, new_name, url, filter, approved, from, keep_options: _ } => {
             let mut patch = request_body(client, &filter)?;
-            if keep_options {
-                keep_other_options(&mut patch, &filter);
-            }
+            address_options_by_path(&mut patch, &filter);
             if let Some(new_name) = new_name {
                 patch.insert("name".into(), json!(new_name));
             }
@@ -47,6 +46,9 @@ pub(crate) fn call(client: &Client, call: SystemCall, json: bool) -> anyhow::Res
             }
             if let Some(approved) = approved {
                 patch.insert("approved".into(), json!(approved));
+            }
+            if let Some(from) = from {
+                patch.insert("start".into(), json!(from.as_str()));
             }
             edit(client, &name, &Value::Object(patch), json)
         }
@@ -64,12 +66,15 @@ fn path(name: &str) -> String {
 }
 
 fn add(client: &Client, args: SystemArgs, json: bool) -> anyhow::Result<String> {
+    check_kind(&args)?;
     let mut body = request_body(client, &args.filter)?;
     body.insert("name".into(), json!(args.name));
     body.insert("callback_url".into(), json!(args.url));
     body.insert("approved".into(), json!(args.approved));
     body.insert("room".into(), json!(args.room));
-    body.insert("start".into(), json!(args.from.as_str()));
+    if let Some(from) = &args.from {
+        body.insert("start".into(), json!(from.as_str()));
+    }
     if let Some(Secret(secret)) = args.secret {
         let secret = if secret == "-" { ask::line()?.trim().to_owned() } else { secret };
         body.insert("secret".into(), json!(secret));
@@ -83,6 +88,18 @@ fn add(client: &Client, args: SystemArgs, json: bool) -> anyhow::Result<String> 
     let response = client.post("/v1/subscriptions", &body)?;
     warnings(&response);
     render(&response, json, Subscription::with_secret)
+}
+
+/// Refuses an HTTP URL that could be a feed's, because the API takes a `callback_url` for a webhook and sends it events.
+fn check_kind(args: &SystemArgs) -> anyhow::Result<()> {
+    let bare = Target { url: args.url.clone(), options: "{}".into() };
+    let is_declared = args.filter.kind.is_some() || args.filter.format.is_some();
+    if bare.kind() == Some(TargetKind::Webhook) && !is_declared {
+        bail!(
+            "this URL could be a webhook or a feed; add --kind webhook to send this office's events to it, or --kind feed to import its events"
+        );
+    }
+    Ok(())
 }
 
 /// The changes that the first sync with a calendar would make.
@@ -157,8 +174,8 @@ fn options(args: &FilterArgs) -> anyhow::Result<Value> {
     Ok(options)
 }
 
-/// Turns a patch's `options`, which replace all options, into `set_options`, which change only the named ones.
-fn keep_other_options(patch: &mut Map<String, Value>, args: &FilterArgs) {
+/// Turns a patch's `options` into `set_options`, whose keys can be paths.
+fn address_options_by_path(patch: &mut Map<String, Value>, args: &FilterArgs) {
     let Some(Value::Object(mut options)) = patch.remove("options") else { return };
 
     // A nested option is sent as a path, such as `headers/X-Key`, so that setting one header keeps the others.

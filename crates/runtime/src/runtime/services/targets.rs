@@ -2,9 +2,11 @@
 
 use std::sync::Arc;
 
-use fasti_api::services::{CheckStep, InvalidTarget, Pending, ServiceError, Targets};
+use fasti_api::services::{CheckStep, InvalidTarget, Pending, RejectedTest, ServiceError, Targets};
 use fasti_core::command::SyncPreview;
-use fasti_core::outbox::{AttemptRecord, Delivery, Subscription, SubscriptionId, Target};
+use fasti_core::outbox::{
+    AttemptRecord, Delivery, Subscription, SubscriptionId, Target, TargetKind,
+};
 use fasti_delivery::Deliverer;
 use serde_json::Value;
 use tokio::sync::mpsc;
@@ -45,19 +47,17 @@ impl Targets for TargetService {
         chains.iter().filter_map(|pem| certificate::first_expiry(pem.as_str()?)).min()
     }
 
-    fn probe(&self, target: Target) -> Pending<Option<bool>> {
-        let deliverer = self.0.clone();
-        Box::pin(async move { deliverer.probe(&target).await })
-    }
-
-    fn serves_calendar(&self, target: Target) -> Pending<bool> {
-        let deliverer = self.0.clone();
-        Box::pin(async move { deliverer.serves_calendar(&target).await })
-    }
-
     fn test(&self, subscription: Arc<Subscription>) -> Pending<Result<String, ServiceError>> {
         let deliverer = self.0.clone();
-        Box::pin(async move { Ok(deliverer.send_test(&subscription).await?) })
+        let is_webhook = subscription.target.kind() == Some(TargetKind::Webhook);
+        Box::pin(async move {
+            deliverer.send_test(&subscription).await.map_err(|error| -> ServiceError {
+                match is_webhook && error.may_concern_message() {
+                    true => Box::new(RejectedTest(error.into())),
+                    false => error.into(),
+                }
+            })
+        })
     }
 
     fn check(&self, subscription: Arc<Subscription>) -> Pending<Vec<CheckStep>> {

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use fasti_api::path_segment;
 use fasti_core::OfficeId;
 use fasti_core::command::{DatedPolicy, NodeSummary, SkippedSystem, SystemStatus};
-use fasti_core::internal::{MissingSystem, WebPageReply};
+use fasti_core::internal::MissingSystem;
 use serde::Deserialize;
 
 use super::isolation;
@@ -40,8 +40,6 @@ struct Reach {
     missing: Vec<SystemToReplay>,
     #[serde(default)]
     skipped: Vec<SkippedSystem>,
-    #[serde(default)]
-    web_pages: Vec<WebPageReply>,
 }
 
 #[derive(Deserialize)]
@@ -60,7 +58,7 @@ struct System {
     since: Option<i64>,
 }
 
-/// A system for which the node has stopped retrying a delivery.
+/// A system with a delivery that has failed for five days.
 #[derive(Deserialize)]
 struct DeadDelivery {
     system: String,
@@ -193,16 +191,10 @@ fn confirmation(system: &System, office: OfficeId, reach: &Reach, status: &Statu
         is_own && reach.dead.iter().any(|dead| dead.certain && dead.system == system.name);
     let counts = if is_own { None } else { status.systems.dead_counts(office, &system.name) };
 
-    let is_web_page =
-        reach.web_pages.iter().any(|reply| reply.office == office && reply.system == system.name);
-
     let queued = since(system.since);
     match (system.status.known(), counts) {
-        (Some(SystemStatus::Confirmed), _) if is_web_page => {
-            styled("yes, but with a web page, which may be a login form or an error", YELLOW)
-        }
         (Some(SystemStatus::Confirmed), _) => styled("yes", GREEN),
-        _ if is_dead => styled("dead, needs a replay", RED),
+        _ if is_dead => styled("dead, retried hourly", RED),
         (Some(SystemStatus::Pending), Some(counts)) => {
             styled(format!("pending or dead, queued {queued} ({counts})"), RED)
         }

@@ -1,5 +1,4 @@
-//! `fasti subscription deliveries` and `fasti subscription replay`: list deliveries, and send them again, for example dead
-//! ones.
+//! `fasti subscription deliveries` and `fasti subscription replay`: list deliveries, and send them again.
 
 use std::fmt::Write as _;
 
@@ -182,7 +181,7 @@ struct EventCount {
 pub(super) fn replay(client: &Client, args: &ReplayArgs, json: bool) -> anyhow::Result<String> {
     anyhow::ensure!(
         args.from.as_ref().is_none_or(|from| from.as_str() != "beginning"),
-        "--from selects dead deliveries by time; to deliver all events again, use --since beginning"
+        "--from selects failed deliveries by time; to deliver all events again, use --since beginning"
     );
 
     let mut body = Map::new();

@@ -33,7 +33,7 @@ pub(super) struct Subscription {
     problem: Option<String>,
     /// The deliveries that the system has yet to confirm.
     pub(super) pending: u64,
-    /// The deliveries that the node has stopped retrying.
+    /// The deliveries that have failed for five days.
     pub(super) dead: u64,
     unconfirmed_since: Option<i64>,
     backlog: bool,
@@ -43,20 +43,12 @@ pub(super) struct Subscription {
     secret: Option<String>,
     /// Only after rotating its secret.
     pub(super) old_secret_until: Option<i64>,
-    /// Only after adding or editing it.
-    missing: Option<MissingPolicies>,
-}
-
-/// The policies that a new or edited subscription does not get.
-#[derive(Deserialize)]
-struct MissingPolicies {
-    message: String,
 }
 
 impl Subscriptions {
     pub(super) fn table(self) -> String {
         if self.subscriptions.is_empty() {
-            return "no subscriptions at this office; add one with fasti subscription add NAME URL\n"
+            return "no subscriptions at this office; add one with fasti subscription add NAME URL --kind webhook\n"
                 .into();
         }
         let columns = ["NAME", "STATE", "PENDING", "DEAD", "UNCONFIRMED", "URL", "DIRECTION", ""];
@@ -94,7 +86,7 @@ impl Subscription {
         if let Some(problem) = &self.problem {
             facts.push(("problem", styled(problem, YELLOW)));
         }
-        card(&self.name, facts) + &self.missing_note()
+        card(&self.name, facts)
     }
 
     /// A summary with the secret that signs its deliveries.
@@ -105,7 +97,6 @@ impl Subscription {
             let calendars = Vec::from_iter(self.filter.calendars.iter().map(String::as_str));
             let _ = writeln!(out, "calendars: {}", clean(&calendars.join(", ")));
         }
-        out.push_str(&self.missing_note());
 
         // Other systems have credentials of their own, and check no signatures.
         let is_http = TargetKind::from_scheme(&self.url) == Some(TargetKind::Webhook);
@@ -145,19 +136,11 @@ impl Subscription {
             return "approved versions only";
         }
         let target = Target { url: self.url.clone(), options: self.options.to_string() };
-        let omits_proposals = self.options.get("proposals") == Some(&Value::Bool(false));
-        match (target.shows_effective(), omits_proposals) {
+        match (target.shows_effective(), target.omits_proposals()) {
             (true, true) => "adopted terms only",
             (true, false) => "effective versions and first proposals",
             (false, true) => "every edit of adopted policies, approved or not",
             (false, false) => "every edit, approved or not",
-        }
-    }
-
-    fn missing_note(&self) -> String {
-        match &self.missing {
-            Some(missing) => format!("{YELLOW}{}{YELLOW:#}\n", clean(&missing.message)),
-            None => String::new(),
         }
     }
 }
