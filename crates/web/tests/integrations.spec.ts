@@ -107,20 +107,15 @@ test('a CalDAV server takes an ordinary address, user name and password', async 
   await reconnect('Town', () => fill('Password', decodeURIComponent(password)), 'Active');
 });
 
-test('a feed is followed, and is not mistaken for a webhook', async () => {
+test('a feed is followed, although its URL does not end in .ics', async () => {
   const lines = ['BEGIN:VCALENDAR', 'VERSION:2.0', 'BEGIN:VEVENT', 'UID:july', 'SUMMARY:Fireworks', 'DTSTART;VALUE=DATE:20310704', 'END:VEVENT', 'END:VCALENDAR', ''];
   const server = createServer((_, response) => response.setHeader('content-type', 'text/calendar').end(lines.join('\r\n')));
   await new Promise<void>((done) => server.listen(0, '127.0.0.1', done));
-  const add = async (service: RegExp) => {
-    await choose(service);
+  try {
+    await choose(/^Calendar feed/);
     await fill('URL', `http://127.0.0.1:${(server.address() as AddressInfo).port}/holidays`);
     await fill('Name', 'Holidays');
     await core.button('Connect').click();
-  };
-  try {
-    await add(/^Webhook/);
-    await expect(core.page.getByRole('alert')).toContainText('feed');
-    await add(/^Calendar feed/);
     await core.calendar('Day', '2031-07-04');
     await expect(core.event('Fireworks')).toBeVisible();
   } finally {

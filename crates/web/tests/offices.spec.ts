@@ -73,10 +73,9 @@ test('a mistyped webhook shows its failed test, and keeps its secret when it is 
     await page.getByRole('button', { name: /^Webhook/ }).click();
     await page.getByLabel('URL').fill(`${origin}/hok?key=1`);
     await page.getByLabel('Name', { exact: true }).fill('CRM');
-    await page.getByLabel('Include existing events').uncheck();
+    await page.getByLabel('Include current and upcoming events').uncheck();
     await page.getByLabel('Fasti calendar').selectOption('default');
     await denver.button('Connect').click();
-    await expect(page.getByText('CRM keeps its earlier version')).toBeVisible();
     const secret = await page.locator('code.secret').innerText();
     const card = page.getByRole('article', { name: 'CRM' });
     await expect(card).toContainText(/Test failed.*404/s);
@@ -106,7 +105,7 @@ test('a mistyped webhook shows its failed test, and keeps its secret when it is 
     await denver.choose('Save');
     await page.getByRole('article', { name: 'CRM 2' }).getByRole('button', { name: 'Test' }).click();
     await denver.dismiss('CRM 2 is connected.');
-    expect(await denver.get('/v1/subscriptions/CRM%202')).toMatchObject({ calendars: ['policies'], options: { effective: true } });
+    expect(await denver.get('/v1/subscriptions/CRM%202')).toMatchObject({ calendars: ['policies'], kind: 'webhook' });
   } finally {
     receiver.close();
   }
@@ -154,9 +153,9 @@ test('a policy names a late integration until everything is resent', async () =>
     await page.getByRole('button', { name: /^Webhook/ }).click();
     await page.getByLabel('URL').fill(`http://127.0.0.1:${(receiver.address() as AddressInfo).port}/`);
     await page.getByLabel('Name', { exact: true }).fill('Payroll');
-    await page.getByLabel('Include existing events').uncheck();
+    await page.getByLabel('Include current and upcoming events').uncheck();
     await denver.button('Connect').click();
-    await expect(page.getByText(/Payroll will not get \d+ current polic/)).toBeVisible();
+    await expect(page.getByText('Payroll is connected.')).toBeVisible();
 
     await core.logIn();
     await core.go('policies/TRAVEL');

@@ -573,10 +573,10 @@ test('a system that was down is delivered to again when somebody asks for it', a
     await page.getByRole('button', { name: /^Webhook/ }).click();
     await page.getByLabel('Name').fill('CRM');
     await page.getByLabel('URL').fill(`http://127.0.0.1:${(system.address() as AddressInfo).port}/`);
-    await expect(page.getByLabel('Include existing events')).toBeChecked();
+    await expect(page.getByLabel('Include current and upcoming events')).toBeChecked();
     await page.getByRole('button', { name: 'Connect' }).click();
     await expect(page.locator('code.secret')).toContainText('whsec_');
-    expect(await core.get('/v1/subscriptions/CRM')).toMatchObject({ options: { effective: true } });
+    expect(await core.get('/v1/subscriptions/CRM')).not.toHaveProperty('options.effective');
     // The next one is asked about anew.
     await page.getByRole('button', { name: /^Webhook/ }).click();
     await expect(page.getByLabel('URL')).toHaveValue('');
@@ -603,7 +603,7 @@ test('a system that was down is delivered to again when somebody asks for it', a
     await again.getByRole('button', { name: 'Resend' }).click();
     await expect(again).toBeHidden();
     await expect.poll(() => taken).toContain('owed');
-    // Nothing was given up: unless told otherwise, it gets what is new.
+    // No delivery is dead: unless told otherwise, it gets what is new.
     taken.length = 0;
     await crm.getByRole('button', { name: 'Resend…' }).click();
     await again.getByRole('button', { name: 'Resend' }).click();

@@ -1,4 +1,4 @@
-<!-- The integrations that should have a policy and were not sent it, each with the remedy, and those whose confirmation is doubtful. -->
+<!-- The integrations that should have a policy and were not sent it, each with the remedy. -->
 <script lang="ts">
   import type { Status } from '../lib/answers';
   import { t } from '../lib/texts';
@@ -11,7 +11,4 @@
     <strong>{t.systems[missing.outdated ? 'outdated' : 'missing'](missing.system, missing.office_name)}</strong>
     {t.systems.missingRemedy(missing.office_name, [t.menu.systems, t.systems.again, t.systems.whatAll].join(' › '))}
   </p>
-{/each}
-{#each status.policy?.web_pages ?? [] as reply, index (index)}
-  <p class="note">{t.systems.webPage(reply.system, reply.office_name)}</p>
 {/each}

@@ -21,7 +21,6 @@
   let problem = $state<string | null>(null);
   let isBusy = $state(false);
   let added = $state.raw<Subscription | null>(null);
-  let getsUnapproved = $state(false);
   /** Null once a later test has outdated it. */
   let testResult = $state<string | null>('');
   /** A preview counts only for the request that it was made for. */
@@ -57,7 +56,6 @@
       const created = await post<Subscription>('/v1/subscriptions', request);
       const path = `/v1/subscriptions/${created.id}`;
       added = { ...created, secret: service === 'webhook' ? created.secret : undefined };
-      getsUnapproved = service === 'webhook' && setup.isWorkingCopy;
       [service, setup, previewed, testResult] = [null, emptySetup(), null, ''];
       // Removing a calendar or a feed would not undo what it has synced.
       notices.tell(t.systems.added(created.name), !added.secret ? undefined : async () => (await ask('DELETE', path), (added = null), true));
@@ -141,7 +139,7 @@
       {/if}
       {#if service === 'feed' || (isSynced(service) && setup.direction !== 'send')}<p class="note">{t.setup.shared}</p>{/if}
       {#if service === 'webhook'}
-        <label><input type="checkbox" bind:checked={setup.includesExisting} /> {t.systems.fromBeginning}</label>
+        <label><input type="checkbox" bind:checked={setup.includesExisting} /> {t.systems.includeCurrent}</label>
         <label><input type="checkbox" bind:checked={setup.isApprovedOnly} disabled={setup.isWorkingCopy} /> {t.systems.approved}</label>
         <label><input type="checkbox" bind:checked={setup.isWorkingCopy} disabled={setup.isApprovedOnly} /> {t.systems.workingCopy}</label>
       {:else if service === 'outlook' || service === 'google'}
@@ -163,9 +161,6 @@
 <div role="status">
   {#if added}
     {#if testResult !== null}<p>{testResult || t.setup.connecting}</p>{/if}
-    {#if getsUnapproved}<p class="note">{t.systems.getsUnapproved(added.name, t.systems.workingCopy)}</p>{/if}
-    {#if added.warnings?.some((text) => text.includes('outdated version'))}<p class="note">{t.systems.keepsMoved(added.name)}</p>{/if}
-    {#if added.missing}<p class="note">{t.systems.missesPolicies(added.name, added.missing.count, t.systems.again)}</p>{/if}
     {#if added.secret}<p>{t.systems.signed}</p><ToCopy name={t.systems.secret} text={added.secret} />{/if}
   {/if}
 </div>

@@ -17,6 +17,8 @@
   const setup = $state({ ...before });
   const isMoved = $derived(setup.url !== before.url || setup.account !== before.account);
   const isOffered = $derived(['', 'policies', ...directory.calendars.map((calendar) => calendar.id)].includes(before.calendar));
+  /** An earlier release stored such a URL without a kind. It stays paused until it has one. */
+  const needsKind = system.kind === null && /^https?:/i.test(system.url);
   let problem = $state<string | null>(null);
   let isBusy = $state(false);
 
@@ -33,8 +35,7 @@
     [problem, isBusy] = [null, true];
     try {
       const { body } = await ask<Subscription>('PATCH', `/v1/subscriptions/${system.id}`, changes);
-      const missing = body.missing ? [t.systems.missesPolicies(body.name, body.missing.count, t.systems.again)] : [];
-      notices.tell([t.event.saved(body.name), ...(body.warnings ?? []), ...missing].join(' '));
+      notices.tell([t.event.saved(body.name), ...(body.warnings ?? [])].join(' '));
       saved(body, 'callback_url' in changes || 'set_options' in changes);
       close();
     } catch (error) {
@@ -56,6 +57,11 @@
       <label for="{id}-url">{service === 'caldav' ? t.apps.address : 'URL'}</label>
       <input id="{id}-url" inputmode="url" required aria-describedby={service === 'caldav' ? undefined : `${id}-hidden`} bind:value={setup.url} autocomplete="off" autocapitalize="none" spellcheck="false" />
       {#if service !== 'caldav'}<p class="quiet" id="{id}-hidden">{t.editing.hidden}</p>{/if}
+    {/if}
+    {#if needsKind}
+      {#each ['webhook', 'feed'] as const as kind (kind)}
+        <label><input type="radio" name="{id}-kind" required value={kind} bind:group={setup.kind} /> {t.setup.services[kind]} <span class="quiet">{t.setup.purposes[kind]}</span></label>
+      {/each}
     {/if}
     {#if service === 'caldav'}
       <label for="{id}-account">{t.login.name}</label>

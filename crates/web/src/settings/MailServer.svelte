@@ -30,7 +30,7 @@
   async function write(): Promise<Subscription> {
     const credentials = account.user.trim() && `${segment(account.user.trim())}${account.password && `:${segment(account.password)}`}@`;
     const callback_url = `${account.scheme}://${credentials}${account.host.trim()}`;
-    if (!server) return post('/v1/subscriptions', { name: t.menu.mail, callback_url, start: 'now', options: shown });
+    if (!server) return post('/v1/subscriptions', { name: t.menu.mail, callback_url, options: shown });
     if (replacesAccount || Object.keys(edited).length > 0) await ask('PATCH', pathOf(server), { set_options: edited, ...(replacesAccount && { callback_url }) });
     return server;
   }

@@ -1,4 +1,4 @@
-<!-- What to deliver again to a system: what was given up, or everything since a day. -->
+<!-- What to deliver again to a system: its failed deliveries, or everything since a day. -->
 <script lang="ts">
   import type { ReplayResult } from '../lib/answers';
   import { explain, post, segment } from '../lib/api';

@@ -13,6 +13,8 @@ type GoogleKey = JsonObject & { client_email: string };
 export const emptySetup = () => ({
   name: '',
   url: '',
+  /** The choice for a stored HTTP URL that has no kind. */
+  kind: null as Subscription['kind'],
   /** The mailbox, calendar ID or user name. */
   account: '',
   secret: '',
@@ -58,7 +60,7 @@ export function requestOf(service: Service, setup: Setup): JsonObject {
   const [name, url, account] = [setup.name.trim(), setup.url.trim(), setup.account.trim()];
   const calendars = setup.calendar === '' ? [] : [setup.calendar];
   const synced = (callback_url: string, options: JsonObject) =>
-    ({ name, callback_url, calendars, direction: setup.direction, start: 'beginning', options: { calendar: calendars[0], ...options } });
+    ({ name, callback_url, calendars, direction: setup.direction, options: { calendar: calendars[0], ...options } });
   switch (service) {
     case 'outlook': {
       const oauth = { tenant: given(setup.tenant), client_id: given(setup.clientId), client_secret: given(setup.secret), token_uri: given(setup.tokenUrl), scope: given(setup.scope) };
@@ -70,9 +72,12 @@ export function requestOf(service: Service, setup: Setup): JsonObject {
       return synced(caldavUrl(setup), { name: given(setup.remoteName), address: given(setup.owner) });
     case 'feed':
       return { name, callback_url: url, kind: 'feed' };
-    case 'webhook':
-      // Without a kind, the node checks that the URL is not a calendar feed, which must not be sent events.
-      return { name, callback_url: url, calendars, approved: setup.isApprovedOnly, start: setup.includesExisting ? 'beginning' : 'now', options: { effective: !setup.isWorkingCopy } };
+    case 'webhook': {
+      // The node has the defaults, so the request names only what the user opted for.
+      const start = setup.includesExisting ? undefined : 'now';
+      const options = setup.isWorkingCopy ? { effective: false } : undefined;
+      return { name, callback_url: url, kind: 'webhook', calendars, approved: setup.isApprovedOnly, start, options };
+    }
   }
 }
 
@@ -84,7 +89,7 @@ export const serviceOf = ({ kind, url }: Subscription): Service | null => kind ?
 /** The form for editing. The node returns no credentials, so those fields are empty. */
 export function setupOf(system: Subscription): Setup {
   const { name, url, calendars, direction, approved, options } = system;
-  const isWorkingCopy = !approved && !(isObject(options) && options.effective === true);
+  const isWorkingCopy = !approved && isObject(options) && options.effective === false;
   const setup = { ...emptySetup(), name, url, calendar: calendars.join('/'), direction, isApprovedOnly: approved, isWorkingCopy };
   const [, secure, user = '', rest] = /^caldav(s?):\/\/(?:([^/]*)@)?(.*)$/i.exec(url) ?? [];
   // Unlike `decodeURIComponent`, this accepts a stray percent sign.
@@ -102,9 +107,10 @@ export function changesOf(system: Subscription, setup: Setup): JsonObject {
   else if (differs('url')) changes.callback_url = setup.url.trim();
   if (service === 'outlook' && differs('secret')) changes.set_options = { 'oauth/client_secret': setup.secret.trim() };
   if (differs('key')) changes.set_options = { oauth: setup.key };
+  if (differs('kind')) changes.kind = setup.kind;
   if (differs('direction')) changes.direction = setup.direction;
   if (differs('calendar')) changes.calendars = setup.calendar === '' ? [] : [setup.calendar];
-  if (differs('isApprovedOnly', 'isWorkingCopy')) Object.assign(changes, { approved: setup.isApprovedOnly, set_options: { effective: !setup.isWorkingCopy } });
+  if (differs('isApprovedOnly', 'isWorkingCopy')) Object.assign(changes, { approved: setup.isApprovedOnly, set_options: { effective: setup.isWorkingCopy ? false : null } });
   return changes;
 }
 
