@@ -56,8 +56,8 @@ groups:
         expr: last_over_time(fasti_deliveries_dead[10m]) > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value }} deliveries to {{ $labels.system }} were dead-lettered"
-          description: "Fix the external system, then run `fasti subscription replay {{ $labels.system }}`."
+          summary: "{{ $value }} deliveries to {{ $labels.system }} have been failing for five days"
+          description: "Run `fasti subscription deliveries` to see the error, and fix the external system. The node keeps retrying."
       - alert: FastiMemberAway
         expr: last_over_time(fasti_member_connected[10m]) == 0
         for: 1h
