@@ -129,7 +129,7 @@ pub use self::outcomes::{FieldOutcome, OutcomeKind};
 pub use self::paragraphs::ChangedParagraph;
 #[doc(hidden)]
 pub use self::parts::family as part_family;
-pub use self::payload::{amended_fields, name_in_payload, payload, published};
+pub use self::payload::{amended_fields, has_blank_end, name_in_payload, payload, published};
 #[doc(hidden)]
 pub use self::skips::{current_meeting, skip_meetings};
 #[doc(hidden)]
@@ -177,8 +177,7 @@ pub struct PolicyEvent {
     pub terms: Box<Object>,
     /// Whether the publication states that the policy has no end, which removes an earlier end date.
     pub open_ended: bool,
-    /// A merge patch for `fasti:policy/verbatim`, which lets subscribers get nulls and
-    /// placeholders back as they were published.
+    /// A merge patch for `fasti:policy/verbatim`, which lets subscribers get a cleared field as null.
     pub verbatim: Object,
     /// Probable mistakes that do not prevent the publication.
     pub warnings: Vec<String>,

@@ -7,14 +7,14 @@ use fasti_base::error::Object;
 use fasti_events::policy_terms::Policy;
 use serde_json::Value;
 
-use super::fields::{TERMS, Term, optional};
+use super::fields::{END, Kind, TERMS, Term, optional};
 use super::{STATUS, text};
 
 /// The member of `fasti:policy` that records published values which the event cannot represent.
-/// It mirrors the payload: `true` stands for null, and a string stands for itself.
+/// It mirrors the payload: `true` stands for null, and a string is the published value.
 pub(super) const VERBATIM: &str = "verbatim";
 
-/// The fields published so far, exactly as published, or `None` for an ordinary event.
+/// The fields published so far, or `None` for an ordinary event. They are as published, but a cleared last day is null.
 pub fn payload(event: &Object) -> Option<Object> {
     let policy = event.get(Policy::FIELD)?.as_object()?;
     let mut payload = published(event)?;
@@ -39,7 +39,9 @@ pub fn published(event: &Object) -> Option<Object> {
         fields.extend(value.map(|value| (term.name.to_owned(), value.clone())));
     }
     for (name, value) in policy.get("payload").and_then(Value::as_object).into_iter().flatten() {
-        fields.entry(name).or_insert_with(|| value.clone());
+        if !is_blank_term(name, value) {
+            fields.entry(name).or_insert_with(|| value.clone());
+        }
     }
     if fields.get(text::FIELD).is_none_or(Value::is_string) {
         fields.extend(text::of(event).map(|text| (text::FIELD.to_owned(), text.into())));
@@ -48,6 +50,18 @@ pub fn published(event: &Object) -> Option<Object> {
     fields.shift_remove(STATUS);
     fields.shift_remove(super::BASE);
     Some(fields)
+}
+
+/// Whether the last day was cleared with an empty string, which its [`payload`] has as null.
+pub fn has_blank_end(event: &Object) -> bool {
+    let verbatim = event.get(Policy::FIELD).and_then(|policy| policy.get(VERBATIM));
+    let is_blank = verbatim.is_some_and(|verbatim| verbatim[END.name] == "");
+    is_blank && END.value(event).is_none()
+}
+
+/// Whether a custom field is an empty string under the name of a term that is not a text. In SQL, that sorts before every date.
+fn is_blank_term(name: &str, value: &Value) -> bool {
+    value == "" && Term::named(name).is_some_and(|term| term.kind != Kind::Text)
 }
 
 /// Moves the optional terms out of a payload, into a merge patch for `fasti:policy`.
@@ -86,13 +100,12 @@ pub(super) fn null_marks(payload: &Object) -> Object {
     payload.iter().map(|(name, value)| (name.clone(), mark(value))).collect()
 }
 
-/// Adds the nulls and placeholders that [`VERBATIM`] records, where the payload has no value.
+/// Adds a null for each field that [`VERBATIM`] records, where the payload has no value.
 fn restore(payload: &mut Object, verbatim: &Object) {
     for (name, mark) in verbatim {
-        let value = payload.entry(name).or_insert_with(|| match (name.as_str(), mark) {
-            (_, Value::Object(_)) => Value::Object(Object::new()),
+        let value = payload.entry(name).or_insert_with(|| match mark {
+            Value::Object(_) => Value::Object(Object::new()),
             // Approvers are not shown this member, so it must not be able to supply content.
-            ("end_date", Value::String(text)) if text.is_empty() => mark.clone(),
             _ => Value::Null,
         });
         if let (Value::Object(inner), Value::Object(marks)) = (value, mark) {

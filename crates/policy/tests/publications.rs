@@ -94,3 +94,16 @@ fn only_a_start_creates_or_reinstates_a_policy() {
         assert_eq!(status != Status::Canceled, starts, "{kind}");
     }
 }
+
+#[test]
+fn a_stored_empty_string_is_no_last_day() {
+    // Release 0.8 stored the first for a cleared last day. A patch of the event can store the second.
+    for member in ["verbatim", "payload"] {
+        let mut event = policy(&json!({ "note": "" }));
+        event["fasti:policy"][member]["end_date"] = json!("");
+
+        let payload = json!(fasti_policy::payload(&event));
+        assert_eq!([&payload["end_date"], &payload["note"]], [&json!(null), &json!("")]);
+        assert_eq!(fasti_policy::published(&event).unwrap().get("end_date"), None);
+    }
+}

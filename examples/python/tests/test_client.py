@@ -153,7 +153,7 @@ class ClientTest(NodeTest):
             }
             engine.publish_event(event_type="policy_start", payload=payload)
             self.assertEqual(engine.wait_for_delivery(policy_id).confirmed, 1)
-            self.assertEqual(payloads.get_nowait(), payload)
+            self.assertEqual(payloads.get_nowait(), payload | {"end_date": None})
         self.assertTrue(payloads.empty())
 
     def test_only_a_new_subscription_defaults_to_the_effective_version(self):

@@ -118,6 +118,10 @@ pub(super) fn digests(current: &Current<'_>, interest: Interest<'_>) -> Digests 
     if current.awaits_booking && interest.filter.approved && !interest.is_plain {
         facts = json!([facts, "booking"]);
     }
+    // Release 0.8 delivered this last day as an empty string, so such a copy needs a correction.
+    if !interest.is_calendar && policy::has_blank_end(current.terms_for(interest).object()) {
+        facts = json!([facts, "null end"]);
+    }
     Digests { revision: Sha256::digest(facts.to_string()).into(), content }
 }
 

@@ -217,7 +217,7 @@ fn payloads_come_back_as_published() {
         json!({}),
         json!({"title": "YSP", "end_date": "9999-12-31"}),
         json!({"title": null, "end_date": null, "a": {"b": null}, "c": {}, "d/~": [null, 1.5]}),
-        json!({"end_date": "", "approval": "granted", "state": "Colorado", "version": 2}),
+        json!({"note": "", "approval": "granted", "state": "Colorado", "version": 2}),
     ] {
         let (mut world, denver, boston) = two_offices();
         subscribe(&mut world, boston, PLAIN, Filter::default(), Start::Now);
