@@ -120,16 +120,17 @@ impl Outbox {
         }
     }
 
-    /// Sends parts along with their policy to the subscriptions that lack them, because they are newer than that policy.
+    /// Sends parts along with their policy to the subscriptions that lack them, or whose filter left out their last change.
     fn queue_missing_parts(&mut self, policy: &Current<'_>, now: Now) {
         let Current { log, calendars, uid, .. } = policy;
         for part in calendars.projection().parts_of(uid) {
             let state = self.watch.finality(&part);
             let current = LazyCell::new(|| Current::of(log, calendars, &part, state));
             let lacking = self.ids(|queue| {
+                let may_lack = || missing::may_lack(&self.pages, queue.subscription.id, &part);
                 queue.slots.contains_key(uid)
                     && !queue.slots.contains_key(&part)
-                    && missing::may_lack(&self.pages, queue.subscription.id, &part)
+                    && (queue.has_outdated_copy(&part) || may_lack())
                     && self.select(queue, &current, None).is_some()
             });
 

@@ -8,6 +8,7 @@ mod formats;
 mod holders;
 mod marks;
 mod missing;
+mod parts;
 mod proposals;
 mod replays;
 mod restores;

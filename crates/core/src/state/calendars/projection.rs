@@ -30,7 +30,7 @@ use super::rows::{
     place_key, uid_key,
 };
 use super::working_copy::WorkingCopy;
-use crate::model::Rsvp;
+use crate::model::{ApprovalStatus, Rsvp};
 
 /// In [`Table::Meta`]: the release that last checked all effective versions, and for which office.
 const EFFECTIVE_CHECKED: &[u8] = b"dated effective versions checked";
@@ -156,10 +156,14 @@ impl Projection {
         EffectiveRow::read(&self.pages, uid).parts
     }
 
+    /// A policy's approval status, as of the last step.
+    pub(crate) fn approval(&self, uid: &str) -> Option<ApprovalStatus> {
+        EffectiveRow::read(&self.pages, uid).approval
+    }
+
     /// Whether a policy was disputed or had a pending change, as of the last step.
     pub(crate) fn is_contested(&self, uid: &str) -> bool {
-        let approval = EffectiveRow::read(&self.pages, uid).approval;
-        approval.is_some_and(|status| status.changed || status.disputed)
+        self.approval(uid).is_some_and(|status| status.changed || status.disputed)
     }
 
     /// Returns whether all effective versions must be checked, and records the check as done. That is the case if another release

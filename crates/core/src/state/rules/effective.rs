@@ -76,6 +76,7 @@ fn derive(record: &PolicyRecord<'_>) -> Effective {
         Cow::Owned(event) => Some(event),
     };
     stamp_decisions(record, event.as_mut(), &mut parts);
+    keep_unchanged_parts(record, approval, &mut parts);
 
     let parts = parts.into_iter().map(|(uid, part)| WorkingCopy::new(&uid, working.creator, part));
     Effective {
@@ -354,6 +355,35 @@ fn stamp_decisions(
             set_updated(part, last_approval);
         } else {
             advance_updated(part, last_statement);
+        }
+    }
+}
+
+/// Gives each part that shows nothing new its stored `updated`, so that it keeps its ETag and is not delivered again.
+///
+/// That time can differ between nodes. One that receives two edits at once dates a part by the second, even if only the first changed it.
+fn keep_unchanged_parts(
+    record: &PolicyRecord<'_>,
+    approval: Option<ApprovalStatus>,
+    parts: &mut [(String, Object)],
+) {
+    let projection = record.scope.calendars.projection();
+    // A part's delivery says whether its policy is approved, and some subscriptions get it only then.
+    let is_approved = |status: Option<ApprovalStatus>| {
+        status.is_some_and(|status| status.state == PolicyState::Approved)
+    };
+    if parts.is_empty() || is_approved(approval) != is_approved(projection.approval(&record.uid)) {
+        return;
+    }
+
+    for (uid, part) in parts {
+        let Some(stored) = projection.working_copy(uid) else { continue };
+        let Some(updated) = stored.event.object().get("updated") else { continue };
+
+        let mut with_stored_time = part.clone();
+        with_stored_time.insert("updated".into(), updated.clone());
+        if event::etag(&with_stored_time) == stored.etag {
+            *part = with_stored_time;
         }
     }
 }
