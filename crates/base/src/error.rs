@@ -172,9 +172,9 @@ pub enum CommandError {
     /// The node is shutting down or overloaded, or cannot read its database.
     #[error("the node is not available: {0}")]
     Unavailable(String),
-    /// The node was restored and does not know its later bookings yet.
+    /// The node was restored and may still lack the entries that the request depends on.
     #[error(
-        "this node was restored from a backup and cannot book its resources until it catches up with another office"
+        "this node was restored from a backup and cannot accept this request until it catches up with another office"
     )]
     CatchingUp,
     /// The idempotency key belongs to another request.

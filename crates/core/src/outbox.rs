@@ -45,6 +45,7 @@ pub(crate) mod flags;
 mod former;
 mod held_periods;
 mod interest;
+mod lost_bases;
 mod mailed_terms;
 pub(crate) mod mailer;
 pub(crate) mod missing;

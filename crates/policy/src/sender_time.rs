@@ -105,6 +105,11 @@ impl Sender {
         *latest = time.max(*latest);
     }
 
+    /// Whether the same source has set a path before, in a publication with a time.
+    pub(super) fn has_recorded(&self, path: &str) -> bool {
+        self.tag(path).is_some_and(|tag| self.times.fields.contains_key(&tag))
+    }
+
     /// Whether a later publication of the same source has set a field.
     fn is_superseded(&self, paths: &[String]) -> bool {
         let is_later = |path: &str| {

@@ -24,6 +24,7 @@ mod fingerprint;
 mod ignored;
 mod merger;
 mod periods;
+mod repeats;
 mod undos;
 mod values;
 
@@ -102,6 +103,7 @@ pub fn merge(
     let payload = payload_of(salt, delivered, request)?;
     let mut record = paths::flatten(payload.clone())?;
     undos::respell(salt, delivered, &mut record, history);
+    let possible_repeats = repeats::remove(salt, delivered, &mut record, working_copy, today);
 
     // Find the system's changes.
     let mut after = held.clone();
@@ -119,6 +121,7 @@ pub fn merge(
     let returned =
         ignored::Returned { salt, delivered, held, record: &record, changes: &plan.changes };
     plan.outcomes = returned.outcomes(request.kind, &payload, working_copy);
+    plan.outcomes.extend(possible_repeats);
 
     // Drop those that must not be written.
     let periods = Periods::of(salt, held, &plan.changes);
@@ -134,6 +137,11 @@ pub fn merge(
         stored: record_in(&periods, working_copy),
         history,
     };
+    // After a newer delivery, a return to a delivered value may be an old copy of the record. Times rule that out.
+    let is_ordered = delivered.age == Age::Replaced && merger.has_timed_predecessor(sender);
+    if is_ordered {
+        plan.undone.clear();
+    }
     merger.report_stale_undos(&mut plan);
     merger.drop_superseded(&mut plan, sender);
     plan.drop_unclearable();
@@ -142,7 +150,7 @@ pub fn merge(
     // Compare the rest with the changes in Fasti.
     merger.find_collisions(&mut plan, sender, today);
     if history.merges_parts() {
-        if delivered.age == Age::Replaced && is_repeat {
+        if delivered.age == Age::Replaced && is_repeat && !is_ordered {
             merger.find_partial_undos(&mut plan);
         }
         merger.merge_collisions(&mut plan, sender);

@@ -69,6 +69,11 @@ impl Publisher<'_> {
         request: &PolicyEvent,
         token: DeliveryToken,
     ) -> Result<Written, CommandError> {
+        // A restored node may still lack the version that the sender edited, and the changes that its edit must be merged with.
+        if tx.is_catching_up() {
+            return Err(CommandError::CatchingUp);
+        }
+
         let uid = request.uid();
         let sender = token.subscription;
         meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid)?;
@@ -118,8 +123,8 @@ impl Publisher<'_> {
         let uid = request.uid();
         let first_new = tx.log().graph().len();
 
-        let StoredBases { salt, delivered, latest: old_record, read_only_copies } =
-            token.load(tx.log(), tx.calendars(), self.outbox.pages(), &uid)?;
+        let StoredBases { token, salt, delivered, latest: old_record, read_only_copies, is_guess } =
+            token.load(tx.log(), tx.calendars(), self.outbox.pages(), request)?;
         let delivery =
             EditedDelivery { salt, version: token.version, delivered, latest: old_record.clone() };
         let is_senders_entry = |entry: &EntryHash| token.wrote(self.outbox.pages(), entry);
@@ -152,7 +157,9 @@ impl Publisher<'_> {
             record_differs = !new_record.matches(&expected);
         }
 
-        let needs_correction = record_differs || has_unexpected_result || !warnings.is_empty();
+        // A guessed base does not show what the sender's record has.
+        let needs_correction =
+            is_guess || record_differs || has_unexpected_result || !warnings.is_empty();
         written.warnings.extend(warnings);
         Ok(Applied { written, needs_correction })
     }

@@ -7,7 +7,8 @@
 //! second write-back is compared with the *latest* record, the system's record after the first, so only the date counts as edited.
 //!
 //! [`issue`] makes the token and its row before a delivery is sent. When the token returns, [`DeliveryToken::parse`] checks it,
-//! [`DeliveryToken::load`] reads the records, and [`DeliveryToken::store_latest`] stores the system's new one.
+//! [`DeliveryToken::load`] reads the records, and [`DeliveryToken::store_latest`] stores the system's new one. Without the row,
+//! [`lost_bases`](super::lost_bases) rebuilds the delivered record from the log.
 //!
 //! A [`Base`] has a digest of each field of a record. Its `schedule` and `listed` describe the policy's amendments. Serde skips those
 //! two, so they are stored apart, and a row of release 0.3.0 has neither.
@@ -19,6 +20,7 @@
 //!               "base/" entry hash (32) "p"                          -> the subscription that wrote this pending edit back
 //!               "base/" subscription (8) tag of the UID (12)         -> the newest version that the system has edited
 //! Token, in hex         row hash (16) subscription (8) version (8) checksum (4)
+//! Row hash              digest of the record (8) hash of the whole row (8)
 //! ```
 //!
 //! Backups include the rows. They hold only salted digests, so erasure has nothing to remove.
@@ -27,25 +29,31 @@ use fasti_base::disk::{Pages, Table};
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::EntryHash;
 use fasti_base::person::Tag;
-use fasti_policy::BASE;
 use fasti_policy::write_back::{Age, Base, Copies, Salt, Schedule};
+use fasti_policy::{BASE, PolicyEvent};
 use fasti_replication::replica::Replica;
 use fasti_replication::replica::erasures::is_erased;
 use sha2::{Digest as _, Sha256};
 
 use super::current::Current;
 use super::delivery;
+use super::lost_bases::{Candidates, Rebuilt};
 use super::row::Row;
 use crate::model::systems::{Delivery, Subscription, SubscriptionId};
 use crate::state::CalendarState;
 use crate::state::rules::history;
 
 const ROWS: &[u8] = b"base/";
+/// The length of [`Base::digest`], with which a row's hash begins.
+const RECORD_DIGEST_BYTES: usize = 8;
+
+const ERASED: &str = "the version that this base names was erased. Nothing was changed; repeat the edit on a newer delivery";
+const UNKNOWN_POLICY: &str = "unknown base: this node has no version of the policy from the time of that delivery. Nothing was changed";
 
 /// Names one delivery of a policy. A delivery with the same content has another token, and so no earlier write-backs.
 #[derive(Clone, Copy)]
 pub(crate) struct DeliveryToken {
-    /// The start of the hash of the delivered record.
+    /// The hash of the row with the delivered record.
     row: [u8; 16],
     pub(crate) subscription: SubscriptionId,
     pub(crate) version: u64,
@@ -53,6 +61,8 @@ pub(crate) struct DeliveryToken {
 
 /// The stored records of one delivery.
 pub(crate) struct StoredBases {
+    /// The token under which the system's next record is stored.
+    pub(crate) token: DeliveryToken,
     /// The salt of all their digests.
     pub(crate) salt: Salt,
     /// The record as it was sent.
@@ -61,6 +71,14 @@ pub(crate) struct StoredBases {
     pub(crate) latest: Base,
     /// The digests of the delivery's read-only fields, so that an edit of those gets a warning. `None` if the row lacks them.
     pub(crate) read_only_copies: Option<Copies>,
+    /// Whether the delivered record is unknown, so that `delivered` is only the likeliest one.
+    pub(crate) is_guess: bool,
+}
+
+/// A delivered record, as it is stored.
+struct EncodedRow {
+    hash: [u8; 16],
+    bytes: Vec<u8>,
 }
 
 /// Adds a token to a policy's delivery. Returns the key and the value of its base, to be stored before it is sent.
@@ -76,9 +94,8 @@ pub(super) fn issue(
 
     // An erased policy gets a token without a row, so that an echo of its cancellation is refused.
     let row = delivered_row(current, subscription, delivery);
-    let hash = Sha256::digest(row.as_deref().unwrap_or_default());
     let token = DeliveryToken {
-        row: std::array::from_fn(|at| hash[at]),
+        row: row.as_ref().map(|row| row.hash).unwrap_or_default(),
         subscription: subscription.id,
         version: delivery.version,
     };
@@ -89,7 +106,7 @@ pub(super) fn issue(
             fields.insert(BASE.into(), text.as_str().into());
         }
     }
-    Some(([ROWS, &token.row].concat(), row?))
+    Some(([ROWS, &token.row].concat(), row?.bytes))
 }
 
 /// Encodes a delivered record, salted by the policy's last edit. `None` if that edit was erased.
@@ -97,7 +114,7 @@ fn delivered_row(
     current: &Current<'_>,
     subscription: &Subscription,
     delivery: &Delivery,
-) -> Option<Vec<u8>> {
+) -> Option<EncodedRow> {
     let graph = current.log.graph();
     let heads = history::heads(current.log, current.calendars, &current.uid);
     let entry = heads.first()?;
@@ -105,7 +122,16 @@ fn delivered_row(
 
     let base = Base::new(salt, delivery::delivered(current, subscription.into(), &delivery.kind));
     let copies = Copies::of(salt, &delivery.event);
-    postcard::to_stdvec(&(entry, &base, copies, &base.schedule)).ok()
+    let bytes = postcard::to_stdvec(&(entry, &base, copies, &base.schedule)).ok()?;
+
+    let digests = [&base.digest()[..], &Sha256::digest(&bytes)[..]].concat();
+    Some(EncodedRow { hash: *digests.first_chunk()?, bytes })
+}
+
+/// The salt of a policy's first edit, which stays the same when other edits arrive.
+fn first_salt(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Salt> {
+    let first = *history::edits(log, calendars, uid).first()?;
+    Some(Salt(log.graph().body(first)?.salt))
 }
 
 impl DeliveryToken {
@@ -129,24 +155,40 @@ impl DeliveryToken {
         })
     }
 
-    /// Reads the records with which a write-back of this token's delivery is compared.
+    /// Reads the records with which a write-back of this token's delivery is compared, or else rebuilds them.
     pub(crate) fn load(
         self,
         log: &Replica,
         calendars: &CalendarState,
         pages: &Pages,
-        uid: &str,
+        request: &PolicyEvent,
     ) -> Result<StoredBases, CommandError> {
-        self.read(log, calendars, pages, uid).ok_or_else(|| {
-            let problem = match history::was_erased(log, calendars, uid) {
-                true => "the version that this base names was erased",
-                false => "unknown base: another node delivered it, or this node was restored from an earlier backup",
-            };
-            invalid(BASE, format!("{problem}. Nothing was changed; repeat the edit on a newer delivery"))
-        })
+        let uid = request.uid();
+        if let Some(stored) = self.read(log, calendars, pages, &uid) {
+            return Ok(stored);
+        }
+
+        // A delivery's version follows the clock.
+        let time = (self.version / 1000).cast_signed();
+        let candidates = Candidates::at(log, calendars, &uid, time);
+        if let Some(Rebuilt { salt, base }) = candidates.find(&self.row[..RECORD_DIGEST_BYTES]) {
+            return Ok(self.with_latest(pages, &uid, salt, base));
+        }
+
+        // The record's erased values would count as edits, and so return.
+        if history::was_erased(log, calendars, &uid) {
+            return Err(invalid(BASE, ERASED));
+        }
+        let guess =
+            first_salt(log, calendars, &uid).and_then(|salt| candidates.guess(salt, request));
+        let Rebuilt { salt, base } = guess.ok_or_else(|| invalid(BASE, UNKNOWN_POLICY))?;
+
+        // The delivered record may still be found later, and has another salt. So a guess's write-backs are stored apart.
+        let token = Self { row: self.row.map(|byte| !byte), ..self };
+        Ok(StoredBases { is_guess: true, ..token.with_latest(pages, &uid, salt, base) })
     }
 
-    /// Like [`Self::load`]. `None` if the row is missing, or its version was erased.
+    /// `None` if the row is missing, or its version was erased.
     fn read(
         self,
         log: &Replica,
@@ -172,9 +214,22 @@ impl DeliveryToken {
             return None;
         }
 
+        let salt = Salt(graph.body(at)?.salt);
+        Some(StoredBases { read_only_copies, ..self.with_latest(pages, uid, salt, delivered) })
+    }
+
+    /// Adds what this node knows of the system's record since the delivery.
+    fn with_latest(self, pages: &Pages, uid: &str, salt: Salt, mut delivered: Base) -> StoredBases {
         delivered.age = self.age(pages, uid);
         let latest = self.read_latest(pages, delivered.age).unwrap_or_else(|| delivered.clone());
-        Some(StoredBases { salt: Salt(graph.body(at)?.salt), delivered, latest, read_only_copies })
+        StoredBases {
+            token: self,
+            salt,
+            delivered,
+            latest,
+            read_only_copies: None,
+            is_guess: false,
+        }
     }
 
     /// The system's record after its write-backs. `None` if it has made none on this delivery.

@@ -12,6 +12,7 @@ use fasti_events::event::{Flat, Leaf, join};
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use sha2::{Digest as _, Sha256};
 
 use super::fingerprint::{Digest, Fingerprint, Salt};
 use crate::fields::{AMENDMENTS, END};
@@ -59,6 +60,9 @@ pub struct Base {
     /// new to an amendment started from those.
     #[serde(skip)]
     pub terms_on: BTreeMap<String, Base>,
+    /// If the delivered record is unknown, and this is only the likeliest one: the others that it may have been.
+    #[serde(skip)]
+    pub alternatives: Vec<Base>,
 }
 
 /// How a returned delivery relates to the later ones of the same policy.
@@ -131,6 +135,14 @@ impl Base {
         self.fields == other.fields
             && self.is_ended == other.is_ended
             && self.amendments().eq(other.amendments())
+    }
+
+    /// A digest that is the same for the records that [match](Self::matches). It is salted, because their digests are.
+    pub fn digest(&self) -> [u8; 8] {
+        let amendments: Vec<_> = self.amendments().collect();
+        let record = postcard::to_stdvec(&(&self.fields, self.is_ended, amendments));
+        let hash = Sha256::digest(record.unwrap_or_default());
+        std::array::from_fn(|at| hash[at])
     }
 
     /// Whether the system reinstated the record `before`, although its `subscribed` version is still canceled.

@@ -60,6 +60,11 @@ pub(super) struct Merger<'a> {
 }
 
 impl Merger<'_> {
+    /// Whether this write-back and another one of the same delivery both have a time, so that their order is known.
+    pub(super) fn has_timed_predecessor(&self, sender: &Sender) -> bool {
+        self.record.keys().any(|path| sender.has_recorded(&self.in_delivery(path)))
+    }
+
     /// Forgets the undos that would change nothing in Fasti, and reports those that a stale record does not write.
     pub(super) fn report_stale_undos(&self, plan: &mut PlannedWrite) {
         plan.undone.retain(|path| {

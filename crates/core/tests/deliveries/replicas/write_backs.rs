@@ -1,5 +1,6 @@
 //! Systems that publish the records that they were delivered.
 
+mod lost;
 mod publishers;
 mod stale;
 mod times;
@@ -86,6 +87,28 @@ fn an_echo_of_any_delivery_writes_nothing() {
     }
     assert_eq!(network.run([]), []);
     assert_eq!(network.world.status(network.branch).entries, entries);
+}
+
+#[test]
+fn a_cleared_last_day_is_delivered_as_null_and_returns_as_no_edit() {
+    let clears: [fn(&mut Network, &Delivery); 3] = [
+        |network, _| network.write([update(json!({"end_date": ""}))]),
+        |network, base| drop(network.write_back(base, json!({"end_date": ""}))),
+        |network, base| drop(network.write_back(base, json!({"end_date": null}))),
+    ];
+    for clear in clears {
+        let (mut network, base) = delivered(json!({"end_date": "2090-12-31"}));
+        clear(&mut network, &base);
+        let cleared = network.run([]).pop().unwrap();
+        assert_eq!(cleared.payload.as_ref().unwrap().get("end_date"), Some(&Value::Null));
+        assert_eq!(cleared.policy.as_ref().unwrap().get("end_date"), None);
+
+        network.run([update(json!({"end_date": "2091-12-31"}))]);
+        for spelling in [Value::Null, json!("")] {
+            network.write_back(&cleared, json!({"end_date": spelling}));
+            assert_eq!(network.stored()["end_date"], "2091-12-31");
+        }
+    }
 }
 
 #[test]

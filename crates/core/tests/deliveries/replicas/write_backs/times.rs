@@ -10,10 +10,10 @@ use sha2::{Digest as _, Sha256};
 
 use super::{Network, approve, delivered, publish, update};
 
-const HOUR: i64 = 3_600_000;
+pub(super) const HOUR: i64 = 3_600_000;
 
 impl Network {
-    fn now(&self) -> i64 {
+    pub(super) fn now(&self) -> i64 {
         self.world.wall()
     }
 
@@ -25,14 +25,19 @@ impl Network {
         self.world.ask(self.branch, WithEffects(event.unwrap())).unwrap()
     }
 
-    fn write_back_at(&mut self, time: i64, base: &Delivery, changes: Value) -> Outcome<Written> {
+    pub(super) fn write_back_at(
+        &mut self,
+        time: i64,
+        base: &Delivery,
+        changes: Value,
+    ) -> Outcome<Written> {
         let mut record = base.payload.clone().unwrap();
         record.extend(changes.as_object().unwrap().clone());
         self.send_at(time, &base.kind, record.into())
     }
 }
 
-fn outcomes(result: &Outcome<Written>) -> Value {
+pub(super) fn outcomes(result: &Outcome<Written>) -> Value {
     result.outcomes.iter().map(|one| (one.field.clone(), json!(one.outcome))).collect()
 }
 
@@ -248,4 +253,38 @@ fn erasing_a_policy_removes_its_times() {
     network.run([Erase { uids: ["policy-A".into()].into(), keep: false }.into()]);
     network.world.settle_for(30);
     assert!(!has_times(&network));
+}
+
+#[test]
+fn the_later_of_two_queued_edits_of_one_base_wins_without_a_conflict() {
+    let texts = ["Pay 5. Ask HR.", "Pay 6. Ask HR.", "Pay 5. Ask IT."].map(Value::from);
+    for (name, [old, first, second]) in [
+        ("start_date", ["2020-04-01", "2020-05-01", "2020-04-01"].map(Value::from)),
+        ("start_date", ["2020-04-01", "2020-05-01", "2020-06-01"].map(Value::from)),
+        ("end_date", [Value::Null, json!("2090-01-01"), Value::Null]),
+        ("description", texts),
+    ] {
+        for order in [[0, 1], [1, 0]] {
+            let (mut network, base) = delivered(json!({ name: old }));
+            network.world.pass(3 * HOUR);
+            let edits = [(network.now() - 2 * HOUR, &first), (network.now() - HOUR, &second)];
+            for (time, value) in order.map(|nth| edits[nth]) {
+                network.write_back_at(time, &base, json!({ name: value }));
+                // The system confirms the result before it sends the other edit.
+                network.run([]);
+            }
+            assert_eq!(json!([network.stored()[name], network.disputed()]), json!([second, []]));
+        }
+    }
+}
+
+#[test]
+fn a_clerks_second_edit_still_conflicts_with_a_colleagues() {
+    let (mut network, base) = delivered(json!({"budget": 1}));
+    network.world.pass(HOUR);
+    network.write_back_at(network.now(), &base, json!({"budget": 2}));
+    network.run([]);
+    network.run([update(json!({"budget": 3}))]);
+    network.write_back_at(network.now(), &base, json!({"budget": 1}));
+    assert_eq!(network.disputed(), json!([[1, 3]]));
 }
