@@ -69,12 +69,9 @@ pub mod internal {
     pub use crate::model::command::call::{Call, Response};
     pub use crate::model::network_document::{JoinEntries, NetworkPlan, PlanNetworkDocument};
     pub use crate::model::read_cache::{Basis, CachedText, TextCache};
-    pub use crate::model::systems::narrowing::loses_changes;
-    pub use crate::model::systems::owed::WEB_PAGE;
     pub use crate::model::{ApproveSide, ApprovedSide};
     pub use crate::model::{
-        CheckReadiness, CountMissing, CountReplay, MissingSystem, MissingSystems, PartialCount,
-        PolicyReadiness, WebPageReplies, WebPageReply,
+        CheckReadiness, CountReplay, MissingSystem, MissingSystems, PartialCount, PolicyReadiness,
     };
     pub use crate::model::{
         DraftEdit, DraftEntries, DraftSearch, DraftVersion, FindDraftEntries, KeptValue,

@@ -9,16 +9,17 @@
 //!   `desired` state, without knowing why the event was selected.
 //! - Each subscription has at most one attempt in flight for an event, so that no state overtakes another (`attempts`).
 //! - The wait grows with each failure of a delivery. A target that fails every delivery backs off as a whole (`results`).
+//! - A webhook's attempt without an answer may commit late, so `repeats` sends the newer state again.
 //! - An event's `finality` can change without a new entry, so tentative events are under a `watch`.
 //! - A copy that a filter leaves outdated gets one of the `remarks`, which statuses show.
-//! - A new subscription or a replay queues existing events from its `backlog`.
+//! - A `backlog` visits the existing events: for a replay, or to `reconcile` a new system, URL or filter with the schedule.
 //!
 //! `Outbox::advance` runs at the end of each step. `Outbox`'s methods manage the subscriptions and their queues. Other jobs,
 //! such as answering a query or signing a confirmation, are functions of their modules:
 //!
 //! | Job | Modules |
 //! |---|---|
-//! | Select events | `changed`, `backlog`, `replay`, `rooms`, `watch`, `finality` |
+//! | Select events | `changed`, `backlog`, `reconcile`, `replay`, `repeats`, `rooms`, `watch`, `finality` |
 //! | Read an event | `current`, `recent`, `step_cache`, `revision`, `transitions` |
 //! | Decide what a system needs | `compare`, `desired`, `plan`, `interest`, `concern`, `mailer` |
 //! | Build and send it | `queue`, `attempts`, `delivery`, `mailed_terms`, `results` |
@@ -48,7 +49,7 @@ mod interest;
 mod lost_bases;
 mod mailed_terms;
 pub(crate) mod mailer;
-pub(crate) mod missing;
+mod missing;
 mod origin;
 mod plan;
 pub(crate) mod preview;
@@ -58,8 +59,10 @@ pub(crate) mod reach;
 pub(crate) mod readiness;
 mod receipts;
 pub(crate) mod recent;
+mod reconcile;
 pub(crate) mod refresh_tokens;
 mod remarks;
+mod repeats;
 mod replay;
 mod restored;
 mod results;
@@ -93,6 +96,7 @@ pub use self::failed_tests::has_failed_test;
 pub use self::progress::{receipts_since, sync_token};
 use self::queue::{Queue, QueuedDelivery};
 use self::recent::RecentPolicies;
+use self::reconcile::Extent;
 pub use self::refresh_tokens::rotated_refresh_token;
 pub use self::row::Mailing;
 use self::row::{Row, key};
@@ -116,7 +120,7 @@ pub use crate::state::calendars::copies::edit_notes;
 const VERSION: &[u8] = b"version";
 /// The number of a backlog's events that one step examines.
 const BACKLOG_STEP: usize = 128;
-/// The interval between searches for deliveries to give up.
+/// The interval between searches for dead deliveries.
 const SWEEP_EVERY: u64 = 3600 * SECOND;
 /// The longest wait for a retry that is loaded from the disk, because the clock may have been set back.
 const WAIT_MAX: u64 = 3600 * SECOND;
@@ -141,7 +145,7 @@ pub(crate) struct Outbox {
     /// The highest version that a delivery was given.
     version: u64,
     watch: Watch,
-    /// When expired deliveries are next given up.
+    /// When dead deliveries are next searched for.
     sweep_due: Instant,
     rng: Rng,
     /// Warnings for the operator.
@@ -194,12 +198,16 @@ impl Outbox {
         };
 
         for ((subscription, uid), owed) in rows::all::<_, Owed>(disk, Table::Owed, row::split)? {
-            let due = due_after_restart(&owed, now);
+            let due = due_after_restart(owed.next, now);
             if let Some(queue) = outbox.queues.get_mut(&subscription) {
                 queue.put(&uid, owed, due);
+                queue.defer(&uid);
             }
         }
         for (id, queue) in &mut outbox.queues {
+            resume_retries(queue, &outbox.pages, now);
+            queue.repeats.load(&mut outbox.pages, now);
+            queue.gets_unended = reconcile::gets_unended(&outbox.pages, *id) == Some(true);
             queue.failed_test = read(disk, Table::Meta, &progress::FAILED_TEST.key(*id))?;
             queue.remarks = remarks::load(disk, *id)?;
 
@@ -208,7 +216,7 @@ impl Outbox {
             queue.outdated_search_after = stored.unwrap_or_else(|| Some(String::new()));
         }
 
-        upgrade::resume(&mut outbox);
+        upgrade::resume(&mut outbox, now);
         Ok(outbox)
     }
 
@@ -259,14 +267,13 @@ impl Outbox {
             missing::forget_recipient(self, cx, id);
         }
 
-        // Continue the work that spans steps. Two of its checks wait while rows may have an older release's digests.
+        // Continue the work that spans steps. It waits while rows may have an older release's digests.
         if !self.upgrade.is_reviewing() {
             self.check_watched(cx, &mut cache);
-        }
-        self.take_backlogs(cx);
-        if !self.upgrade.is_reviewing() {
+            self.take_backlogs(cx);
             remarks::find_outdated_by_older_releases(self, cx);
         }
+        repeats::queue_due(self, cx);
 
         // This comes last, so that a delivery can start in the step that queued it.
         let attempts = self.start_attempts(cx, is_paused, &mut cache);
@@ -274,7 +281,7 @@ impl Outbox {
         attempts
     }
 
-    /// Gives up the expired deliveries, and starts those that are due.
+    /// Labels the dead deliveries, and starts those that are due.
     fn start_attempts<'a>(
         &mut self,
         cx: StepContext<'a>,
@@ -283,8 +290,6 @@ impl Outbox {
     ) -> Vec<Attempt> {
         let now = cx.now;
         if is_paused {
-            // Time spent waiting must not expire deliveries before their first attempt.
-            self.sweep_due = now.monotonic.after(SWEEP_EVERY);
             return Vec::new();
         }
         if self.sweep_due <= now.monotonic {
@@ -294,16 +299,27 @@ impl Outbox {
         self.launch(cx, cache)
     }
 
-    /// Records the first entry whose changes each new subscription needs. Other subscriptions keep their values.
+    /// Records the first entry whose changes each new or restored subscription needs. Other subscriptions keep their values.
     fn begin_progress(&mut self, first_new: Index, now: Now) {
-        for (id, queue) in &self.queues {
-            let backlog = queue.subscription.backlog.as_ref();
-            let wants_all = backlog.is_some_and(|backlog| backlog.since == backlog::BEGINNING);
-            let start = if wants_all { 0 } else { first_new };
-            progress::START.begin(&mut self.pages, *id, &start);
+        for id in self.ids(|_| true) {
+            let Queue { subscription, gets_unended, .. } = &self.queues[&id];
+            if subscription.target.is_mail() {
+                progress::RECEIPTS_SINCE.begin(&mut self.pages, id, &now.wall);
+            }
+            if progress::START.get(&self.pages, id).is_some() {
+                continue;
+            }
 
-            if queue.subscription.target.is_mail() {
-                progress::RECEIPTS_SINCE.begin(&mut self.pages, *id, &now.wall);
+            let backlog = subscription.backlog.as_ref();
+            let is_from_beginning =
+                backlog.is_some_and(|backlog| backlog.since == backlog::BEGINNING);
+            let start = if is_from_beginning || *gets_unended { 0 } else { first_new };
+            progress::START.set(&mut self.pages, id, &start);
+
+            // A new subscription has begun its reconciliation already. Backups omit that row too.
+            let is_restored = progress::RECONCILING.get(&self.pages, id).is_none();
+            if *gets_unended && is_restored {
+                self.begin_reconciliation(id, Extent::Restored);
             }
         }
     }
@@ -335,7 +351,7 @@ impl Outbox {
 
     fn dequeue(&mut self, id: SubscriptionId, uid: &str) {
         if let Some(queue) = self.queues.get_mut(&id) {
-            queue.take(uid);
+            queue.remove(uid);
         }
         self.pages.remove(Table::Owed, &key(id, uid));
         self.exchanged.insert((id, uid.to_owned()));
@@ -346,6 +362,14 @@ impl Outbox {
     fn renew(&mut self, id: SubscriptionId, uid: &str, now: Now) {
         if let Some(QueuedDelivery { owed, due, .. }) = self.queues[&id].slots.get(uid) {
             self.enqueue(id, uid, Owed { version: self.next_version(now), ..owed.clone() }, *due);
+        }
+    }
+
+    /// Gives all of a subscription's queued deliveries new versions.
+    fn renew_all(&mut self, id: SubscriptionId, now: Now) {
+        let uids: Vec<String> = self.queues[&id].slots.keys().cloned().collect();
+        for uid in uids {
+            self.renew(id, &uid, now);
         }
     }
 
@@ -391,12 +415,13 @@ impl Outbox {
         }
 
         let attempts = self.queues.values().filter_map(Queue::next_due);
+        let repeats = self.queues.values().filter_map(|queue| queue.repeats.next_due());
         let backlogs = self.queues.values().filter(|queue| queue.wants_backlog());
-        let deliveries = attempts.chain(backlogs.map(|_| Instant::default()));
+        let deliveries = attempts.chain(repeats).chain(backlogs.map(|_| Instant::default()));
 
         let deliveries = deliveries.map(|due| (due, "a delivery is due"));
         let watch = self.watch.due().map(|due| (due, "look whether events are final"));
-        let sweep = Some((self.sweep_due, "give up deliveries"));
+        let sweep = Some((self.sweep_due, "label dead deliveries"));
         deliveries.chain(watch).chain(sweep).min_by_key(|(due, _)| *due)
     }
 
@@ -418,9 +443,31 @@ impl Outbox {
     }
 }
 
-/// Converts the stored time of a delivery's next attempt from the wall clock to the monotonic one.
-fn due_after_restart(owed: &Owed, now: Now) -> Instant {
-    let wait_millis = u64::try_from(owed.next.saturating_sub(now.wall)).unwrap_or(0);
+/// Restores what a queue had learned of its target: the pause that it asked for, and the deliveries that it singled out.
+fn resume_retries(queue: &mut Queue, pages: &Pages, now: Now) {
+    let id = queue.subscription.id;
+    if let Some(until) = progress::RETRY_AFTER.get(pages, id) {
+        queue.retry_after = due_after_restart(until, now);
+    }
+
+    let Some(singled_out_at) = progress::SINGLED_OUT_AT.get(pages, id) else { return };
+    let had_failed =
+        |slot: &QueuedDelivery| slot.owed.attempts > 0 && slot.owed.made <= singled_out_at;
+    let failed = queue.slots.iter().filter(|(_, slot)| had_failed(slot));
+    let uids: Vec<String> = failed.map(|(uid, _)| uid.clone()).collect();
+    for uid in uids {
+        queue.single_out(&uid);
+    }
+}
+
+/// The time to store for the end of a wait in microseconds (Unix milliseconds).
+fn wall_time_after(wait: u64, now: Now) -> i64 {
+    now.wall.saturating_add((wait / MILLISECOND) as i64)
+}
+
+/// Converts a stored time from the wall clock to the monotonic one.
+fn due_after_restart(wall: i64, now: Now) -> Instant {
+    let wait_millis = u64::try_from(wall.saturating_sub(now.wall)).unwrap_or(0);
     let wait = wait_millis.saturating_mul(MILLISECOND).min(WAIT_MAX);
     now.monotonic.after(wait)
 }

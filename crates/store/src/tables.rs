@@ -14,7 +14,7 @@ use crate::pages::{META_FORMAT, PageFile, Tables};
 
 /// The version of the store format that this release writes. It increases whenever an older release would misread the
 /// rows or leave them inconsistent.
-pub const FORMAT: u32 = 11;
+pub const FORMAT: u32 = 12;
 
 /// The format of Fasti 0.1 and 0.2. All formats since have the same tables, and the first write raises them to [`FORMAT`].
 pub(crate) const OLDEST_FORMAT: u32 = 7;

@@ -10,6 +10,7 @@ mod network_document;
 mod periods;
 pub(crate) mod policies;
 mod release;
+mod subscriptions;
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -34,6 +35,11 @@ fn resume_deliveries(archive: &Path) {
     let answers: Value = serde_json::from_slice(&fs::read(path("answers.json")).unwrap()).unwrap();
     // A backup has no delivery state, so a restored node sends everything again.
     for (name, resends) in [("denver", false), ("restored", true)] {
+        // The receiver checks signatures against the secret that the old release stored.
+        let receiver = System::start(0).unwrap();
+        subscriptions::move_receivers(&path(name), |system| {
+            (system == "CRM").then(|| receiver.url.clone())
+        });
         let mut node = Node::new(&fasti(), name, &path(name));
         node.start().unwrap();
         if resends {
@@ -44,9 +50,6 @@ fn resume_deliveries(archive: &Path) {
             let confirmed = node.api().get(upgrade::CONFIRMED).unwrap();
             upgrade::still_says(&answers[upgrade::CONFIRMED], &confirmed, "confirmed");
         }
-        // The receiver checks signatures against the secret that the old release stored.
-        let receiver = System::start(0).unwrap();
-        node.call(&["system", "edit", "CRM", "--url", &receiver.url]).unwrap();
         node.call(&["system", "resume", "CRM"]).unwrap();
         deliveries::drain(&node, "CRM");
         assert!(receiver.has("policy-PENDING"), "{name}");
@@ -216,7 +219,7 @@ fn the_interface_fixtures_match_the_previous_releases() {
 #[test]
 #[ignore = "needs the releases' binaries; run .ci/compat"]
 fn previous_releases_refuse_a_directory_that_this_one_has_run() {
-    for release in Release::all().filter(Release::has_older_format) {
+    for release in Release::all() {
         let (home, old) = (tempfile::tempdir().unwrap(), release.binary());
         let dir = &home.path().join("node");
         let [before, after] =

@@ -44,6 +44,7 @@ const LOCAL_ROWS: &[&[u8]] = &[
     b"refresh-token/",
     b"seen-addresses/",
     b"sent/",
+    b"unended/",
     b"version",
 ];
 

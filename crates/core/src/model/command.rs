@@ -43,8 +43,7 @@ use crate::model::access::{AccessStatus, CheckAccess, SetAccess};
 use crate::model::bookings::{ResourceZones, ShiftedBookings};
 use crate::model::collisions::{OfficeSchedule, OfficeSchedules};
 use crate::model::deliveries::{
-    CheckReadiness, CountMissing, CountReplay, MissingSystem, MissingSystems, PartialCount,
-    PolicyReadiness, WebPageReplies, WebPageReply,
+    CheckReadiness, CountReplay, MissingSystem, MissingSystems, PartialCount, PolicyReadiness,
 };
 use crate::model::evidence::Evidence;
 use crate::model::lists::{Batch, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page};
@@ -400,10 +399,9 @@ commands! {
     DeadSystems(Vec<String>) for DeadSystems;
     SkippedSystems(Vec<SkippedSystem>) for SkippedSystems;
     MissingSystems(Vec<MissingSystem>) for MissingSystems;
-    WebPageReplies(Vec<WebPageReply>) for WebPageReplies;
     /// In the order of the request.
     Readiness(Vec<PolicyReadiness>) for CheckReadiness;
-    PartialCount(PartialCount) for CountMissing, CountReplay;
+    PartialCount(PartialCount) for CountReplay;
     AwaitsApproval(bool) for AwaitsApproval;
     MayApprove(bool) for MayApprove;
     IsDeadlocked(bool) for IsDeadlocked;

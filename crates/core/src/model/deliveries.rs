@@ -82,22 +82,10 @@ requests! {
         /// The policy's event.
         uid: String,
     } for Anyone, query = true;
-    /// The systems that confirmed a policy with a web page.
-    WebPageReplies {
-        /// The policy's event.
-        uid: String,
-    } for Anyone, query = true;
     /// The present state of policies' systems and rooms.
     CheckReadiness {
         /// The policies' events. Writes wait for the response, so ask for a few dozen at a time.
         uids: Vec<String>,
-    } for Anyone, query = true;
-    /// Count the policies that bind this office, and that a subscription selects but is not sent.
-    CountMissing {
-        /// The subscription's name or ID.
-        system: String,
-        /// Only policies with a greater UID.
-        after: String,
     } for Anyone, query = true;
     /// Count the events that a replay since a time sends.
     CountReplay {
@@ -453,18 +441,6 @@ pub struct MissingSystem {
     /// Absent if its subscription, URL or filter is newer than the last change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub outdated: Option<String>,
-}
-
-/// A system that confirmed a policy with a web page or a feed. That response may have come from a login form or a proxy.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[non_exhaustive]
-pub struct WebPageReply {
-    /// The public key of the office at whose node it is registered.
-    pub office: OfficeId,
-    /// That office's name.
-    pub office_name: String,
-    /// The system's name.
-    pub system: String,
 }
 
 /// The present state of a policy's systems and room.

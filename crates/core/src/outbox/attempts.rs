@@ -24,7 +24,9 @@ use super::queue::{Flight, Queue};
 use super::row::Row;
 use super::step_cache::StepCache;
 use super::{Outbox, StepContext, bases, delivery, mailed_terms, revision};
-use crate::model::systems::{Attempt, Delivery, DeliveryState, Format, Owed, Subscription};
+use crate::model::systems::{
+    Attempt, Delivery, DeliveryState, Format, Owed, Subscription, TargetKind,
+};
 use crate::state::calendars::copies;
 use crate::state::rules::{effective, history};
 
@@ -64,7 +66,7 @@ impl Outbox {
         // A resend, and a delivery that an older release queued, can carry entries that no comparison recorded.
         let mut row = input.known.row;
         let has_unrecorded_entries = row.sent.history.map(|(last, _)| last) != desired.last_entry();
-        let is_row_changed = has_unrecorded_entries && desired.note_sent(&mut row, &planned);
+        let is_row_changed = has_unrecorded_entries && desired.note_sent(&mut row);
 
         current.is_recalled = planned.is_recall;
         let kind = match planned.after_start {
@@ -165,6 +167,9 @@ impl Outbox {
         let number = self.rng.next();
         let flight = flight(number, subscription, &current, &delivery, after_start);
         if let Some(queue) = self.queues.get_mut(id) {
+            if flight.is_webhook {
+                queue.repeats.started(&mut self.pages, uid, flight.version, now);
+            }
             queue.launch(uid, flight);
         }
 
@@ -205,6 +210,7 @@ fn flight(
         cursor: after_start.or_else(|| moves_cursor.then(|| current.log.graph().len())),
         end_follows: after_start.is_some(),
         holding: revision::holding(current, subscription.into(), &delivery.kind),
+        is_webhook: subscription.target.kind() == Some(TargetKind::Webhook),
     }
 }
 

@@ -1,8 +1,8 @@
-//! Selects and queues existing events, for a new subscription or a replay since a time.
+//! Selects and queues existing events, for a reconciliation, a subscription that starts in the past, or a replay since a time.
 //!
 //! The events that remain are the subscription's *backlog*. Each step takes one batch of them, in the order of their UIDs.
 //!
-//! A new subscription gets the events that were edited or decided on since its start. A replay also gets every event that
+//! A subscription gets the events that were edited or decided on since its start. A replay also gets every event that
 //! the system confirmed since then, whatever caused that delivery. For example, an offline office's edit from Monday can
 //! arrive on Wednesday, so a backup from Tuesday lacks it.
 
@@ -10,13 +10,14 @@ use std::collections::BTreeSet;
 
 use fasti_base::disk::Pages;
 use fasti_base::error::CommandError;
+use fasti_base::time::Now;
 
 use super::current::Current;
 use super::desired::desired;
 use super::plan::plan;
 use super::queue::Queue;
 use super::row::Row;
-use super::{BACKLOG_STEP, Outbox, StepContext, former, progress, rows};
+use super::{BACKLOG_STEP, Outbox, StepContext, former, progress, reconcile, rows};
 use crate::model::systems::{Backlog, DeliveryState, Subscription, SubscriptionId};
 use crate::model::{CountReplay, PartialCount};
 
@@ -52,6 +53,9 @@ impl Outbox {
             self.queue_batch(cx, id, &uids, backlog.since);
 
             let rest = uids.pop_last().map(|after| Backlog { after, ..backlog });
+            if rest.is_none() {
+                progress::RECONCILING.remove(&mut self.pages, id);
+            }
             self.change(id, |subscription| subscription.backlog = rest);
         }
     }
@@ -66,24 +70,40 @@ impl Outbox {
     ) {
         let is_replay = progress::REPLAYED.get(&self.pages, id).is_some();
         let resends_mail = progress::MAIL_REPLAY.get(&self.pages, id).is_some();
+        let extent = progress::RECONCILING.get(&self.pages, id);
 
         for current in self.watch.with_announced_finality(&mut self.pages, cx, uids) {
+            let lacking =
+                extent.and_then(|extent| reconcile::visit(self, cx, id, &current, extent));
+
             let queue = &self.queues[&id];
             let is_pending =
                 queue.slots.get(&current.uid).is_some_and(|slot| slot.owed.dead.is_none());
-            if is_pending && !resends_mail {
-                continue;
-            }
-
-            let start = match is_replay {
+            let resent = match is_replay {
+                _ if is_pending && !resends_mail => None,
                 true => replay_start(self, queue, &current, since),
                 false => self.select(queue, &current, Some(since)).map(|_| since),
             };
-            let Some(start) = start else { continue };
-            self.force_delivery(id, &current, start, cx.now);
+
+            let Some(start) = lacking.into_iter().chain(resent).min() else { continue };
+            self.queue_behind_changes(id, &current, start, cx.now);
             if resends_mail {
                 self.mark_mail_replay(id, &current.uid);
             }
+        }
+    }
+
+    /// Like [`Self::force_delivery`], but new changes overtake the delivery.
+    pub(super) fn queue_behind_changes(
+        &mut self,
+        id: SubscriptionId,
+        current: &Current<'_>,
+        since: i64,
+        now: Now,
+    ) {
+        self.force_delivery(id, current, since, now);
+        if let Some(queue) = self.queues.get_mut(&id) {
+            queue.defer(&current.uid);
         }
     }
 }
@@ -125,9 +145,7 @@ fn next_batch(
 /// The time from which a replay repeats an event's changes. `None` if it leaves the event out.
 fn replay_start(outbox: &Outbox, queue: &Queue, current: &Current<'_>, since: i64) -> Option<i64> {
     if queue.has_outdated_copy(&current.uid) && since == BEGINNING {
-        // The event of another calendar is sent only on a request for that one event.
-        let is_elsewhere = desired(&queue.subscription, current).is_outside_calendars();
-        return (!is_elsewhere).then_some(BEGINNING);
+        return Some(BEGINNING);
     }
     if may_have_received(&outbox.pages, queue, current, since) {
         // Only the last delivery is recorded, so the system may have lost the earlier ones too.
@@ -170,7 +188,7 @@ fn wants_again(outbox: &Outbox, queue: &Queue, current: &Current<'_>) -> bool {
 }
 
 /// Whether a new day may have changed a policy, because an amendment or a successor began.
-fn has_changed_without_entry(current: &Current<'_>) -> bool {
+pub(super) fn has_changed_without_entry(current: &Current<'_>) -> bool {
     let Some(record) = &current.record else { return false };
     let timeline = record.shown_timeline();
     timeline.amended_on(current.calendars.today()).is_some() || !timeline.successors.is_empty()

@@ -12,6 +12,7 @@
 
 use std::sync::Arc;
 
+use fasti_base::disk::Pages;
 use fasti_base::time::Now;
 use fasti_replication::log::graph::Index;
 
@@ -21,7 +22,7 @@ use super::plan::{Input, Known, Presence, QueueState, is_news, plan};
 use super::queue::{Flight, Queue, QueuedDelivery};
 use super::row::Row;
 use super::{Outbox, former, origin, progress, remarks, restored, revision};
-use crate::model::systems::{Format, Owed, SubscriptionId};
+use crate::model::systems::{DeliveryState, Format, Owed, Subscription, SubscriptionId};
 
 impl Outbox {
     /// Queues an event under `version` if a system's copy is outdated. Returns whether it did.
@@ -64,16 +65,12 @@ impl Outbox {
         let mut owed = Owed::new(version, kind, now.wall);
         if let Some(queued) = queued {
             owed.since = queued.since;
-            // Only a change that the filter selects revives a dead delivery.
-            if planned.kind.is_none() {
-                owed.dead = queued.dead;
-            }
         }
         // Even if the attempt in flight suffices, the change needs the new version: if that attempt fails, its retry has
         // newer content.
         let is_covered = slot.is_some_and(|slot| is_covered_by_flight(slot, &desired, &mut input));
 
-        if desired.note_sent(&mut input.known.row, &planned) {
+        if desired.note_sent(&mut input.known.row) {
             input.known.row.store(&mut self.pages, id, uid);
         }
         if is_covered && let Some(queue) = self.queues.get_mut(&id) {
@@ -104,7 +101,7 @@ impl Outbox {
             input.known.row.cursor = Some(input.known.cursor);
         }
         let planned = plan(&input);
-        if desired.note_sent(&mut input.known.row, &planned) || rewinds {
+        if desired.note_sent(&mut input.known.row) || rewinds {
             input.known.row.store(&mut self.pages, id, uid);
         }
 
@@ -168,17 +165,16 @@ impl Outbox {
             None if has_cursor => progress::START.get(pages, subscription.id),
             own => own,
         };
-        let is_live = desired.presence == Presence::Live;
-        let needs_origin = !is_live || desired.is_outside_calendars();
+        let version = desired.version(&row.sent);
+        let is_elsewhere = version.selection.is_outside_calendars;
+        let needs_origin = version.presence != Presence::Live || is_elsewhere;
         let origin =
             if needs_origin { origin::of(pages, subscription.id, &current.uid) } else { None };
-        let is_forgotten = match (is_live, &row.confirmed) {
-            (false, None) => {
-                restored::may_hold(pages, subscription, current)
-                    || former::may_hold(pages, subscription, &current.uid)
-            }
-            _ => false,
-        };
+
+        let may_need_cancellation = needs_origin || version.state == DeliveryState::Cancelled;
+        let is_forgotten = may_need_cancellation
+            && row.confirmed.is_none()
+            && may_hold_unrecorded(pages, subscription, current, is_elsewhere);
 
         let known = Known {
             cursor: cursor.unwrap_or(Index::MAX),
@@ -188,8 +184,22 @@ impl Outbox {
             is_history_changed: desired.has_other_history_than(&row.sent),
             row,
         };
-        Input { system: desired.system(), version: desired.version(&known.row.sent), known }
+        Input { system: desired.system(), version, known }
     }
+}
+
+/// Whether a system may hold an event from before a restore, or from a removed subscription.
+fn may_hold_unrecorded(
+    pages: &Pages,
+    subscription: &Subscription,
+    current: &Current<'_>,
+    is_outside_calendars: bool,
+) -> bool {
+    let is_from_before_restore = match is_outside_calendars {
+        true => restored::was_in_calendars(pages, subscription, current),
+        false => restored::may_hold(pages, subscription, current),
+    };
+    is_from_before_restore || former::may_hold(pages, subscription, &current.uid)
 }
 
 /// Whether an older release chose not to mail this state. Only a later change or a replay mails it, so that an upgrade does not.

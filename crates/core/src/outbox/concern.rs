@@ -21,6 +21,7 @@ use super::current::Current;
 use super::finality;
 use super::interest::Interest;
 use super::status::is_mail;
+use super::transitions::is_canceled;
 use crate::model::systems::{DeliveryState, Filter, System, mailed};
 use crate::state::CalendarState;
 use crate::state::approvals::StatementKind;
@@ -94,6 +95,11 @@ impl<'a> Concern<'a> {
             }
         }
         causes
+    }
+
+    /// Whether the event is over or canceled.
+    pub(super) fn has_ended(&self) -> bool {
+        self.is_over || is_canceled(self.current.effective_terms())
     }
 
     /// Whether an office is in neither the adopted nor the pending audience.

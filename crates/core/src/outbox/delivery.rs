@@ -10,6 +10,7 @@ use fasti_base::error::Object;
 use fasti_base::person::{SYSTEM_PREFIX, Tag};
 use fasti_events::meeting::Meeting;
 use fasti_events::origin::is_invited_elsewhere;
+use fasti_events::policy_terms::Policy;
 use fasti_events::privacy::Privacy;
 use fasti_policy::write_back::Delivered;
 use fasti_policy::{self as policy, PolicyKind, STATUS, readable, text};
@@ -118,15 +119,20 @@ fn misses_note_changes(current: &Current<'_>, interest: Interest<'_>) -> bool {
 /// The type of a delivery of which the filter selects no change now.
 fn queued_kind<'a>(current: &Current<'_>, interest: Interest<'_>, owed: &'a Owed) -> &'a str {
     let filter = interest.filter;
-    // The queued type may predate the filter, and so may be unapproved.
-    let is_outdated = filter.approved || current.is_ended(interest) || !filter.accepts(&owed.kind);
-    if !is_outdated {
-        &owed.kind
-    } else if current.is_ended(interest) || !current.is_policy() {
-        current.kind_for(interest)
-    } else {
-        accepted_kind(filter, interest.is_plain, current.kind_for(interest))
+    let newest = current.kind_for(interest);
+    if !current.is_policy() {
+        return newest;
     }
+
+    let has_last_day = current.terms_for(interest).policy().and_then(Policy::end).is_some();
+    let is_still_true = match owed.kind.parse() {
+        Ok(PolicyKind::Start | PolicyKind::Update) => newest != PolicyKind::Cancel.as_str(),
+        Ok(PolicyKind::End) => newest != PolicyKind::Cancel.as_str() && has_last_day,
+        _ => owed.kind == newest,
+    };
+    // The queued type may predate the filter, and so may be unapproved.
+    let is_selected = !filter.approved && filter.accepts(&owed.kind);
+    if is_still_true && is_selected { &owed.kind } else { accepted_kind(filter, newest) }
 }
 
 /// Adds the status to a policy's published fields. A cancellation without fields still gets the policy's ID.

@@ -14,7 +14,7 @@ use fasti_replication::log::graph::Index;
 
 use super::current::Current;
 use super::interest::Interest;
-use super::plan::{DeliveryPlan, Digests, Presence, Selection, System, Version};
+use super::plan::{Digests, Presence, Selection, System, Version};
 use super::revision;
 use super::row::{Row, Sent};
 use crate::model::systems::subscription::Facts;
@@ -125,7 +125,6 @@ impl<'a> Desired<'a> {
             state: current.state_for(interest),
             selection,
             is_policy,
-            is_ended: current.is_ended(interest),
             arrives_late: kind == PolicyKind::Update.as_str() && current.arrives_late(interest),
             is_retyped: !is_ordinary && current.is_retyped(),
             is_approved_as_is: current.is_approved_as_is(),
@@ -178,15 +177,11 @@ impl<'a> Desired<'a> {
     }
 
     /// Records in the row that this state may arrive. Returns whether that changed it.
-    pub(super) fn note_sent(&self, row: &mut Row, plan: &DeliveryPlan) -> bool {
+    pub(super) fn note_sent(&self, row: &mut Row) -> bool {
         let sent = Sent {
             revision: self.revision(),
             decision: self.current.last_decision(),
-            history: match plan.is_recall {
-                // A recall stays in effect, also for retries, until the event enters the filter's calendars.
-                true => row.sent.history,
-                false => self.last_entry().map(|last| (last, self.count_discarded(last))),
-            },
+            history: self.last_entry().map(|last| (last, self.count_discarded(last))),
             erased_before: self.erased_before(&row.sent),
             policy: self.policy(&row.sent).cloned(),
         };

@@ -39,7 +39,7 @@ impl Outbox {
         };
         match &problem {
             Some(problem) => progress::FAILED_TEST.set(&mut self.pages, id, problem),
-            None => self.pages.remove(Table::Meta, &progress::FAILED_TEST.key(id)),
+            None => progress::FAILED_TEST.remove(&mut self.pages, id),
         }
         queue.failed_test = problem;
         self.status_changed = true;

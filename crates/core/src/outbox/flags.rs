@@ -14,8 +14,6 @@ use crate::model::systems::{Filter, Systems};
 
 /// The maximum number of flags in a notice.
 const FLAGS_MAX: usize = 256;
-/// A system that responded with more web pages than this gets one flag for all policies.
-const WEB_PAGES_MAX: usize = 16;
 
 /// A statement about one system.
 #[derive(Clone, Copy)]
@@ -24,12 +22,10 @@ pub(super) enum Flag<'a> {
     Outdated(&'a str),
     /// It keeps no others, although its filter can leave out changes.
     NoOtherOutdated,
-    /// It confirmed the policy with this UID with a web page.
-    WebPage(&'a str),
-    /// It usually responds with web pages.
-    WebPages,
     /// It is only read, but keeps some outdated policies from the time when it was sent them.
     FormerRecipient,
+    /// It also gets the unended policies that predate its subscription.
+    GetsUnended,
 }
 
 impl Flag<'_> {
@@ -41,9 +37,9 @@ impl Flag<'_> {
         let (tag, uid) = match self {
             Self::Outdated(uid) => (0, uid),
             Self::NoOtherOutdated => (1, ""),
-            Self::WebPage(uid) => (2, uid),
-            Self::WebPages => (3, ""),
+            // Offices on release 0.8 use 2 and 3.
             Self::FormerRecipient => (4, ""),
+            Self::GetsUnended => (5, ""),
         };
         let digest = Sha256::new().chain_update(b"fasti/system-flag/1\0").chain_update([tag]);
         EntryHash(digest.chain_update(system).chain_update([0]).chain_update(uid).finalize().into())
@@ -64,21 +60,20 @@ pub(super) fn of_queues<'a>(
 
 /// [`Flag::NoOtherOutdated`] is last, so a truncated list lacks it.
 fn of_queue(queue: &Queue) -> Vec<EntryHash> {
-    let uids = |wanted: Remark| {
-        let remarks = queue.remarks.iter().filter(move |(_, remark)| **remark == wanted);
+    let outdated_policies = || {
+        let remarks = queue.remarks.iter().filter(|(_, remark)| **remark == Remark::OutdatedPolicy);
         remarks.map(|(uid, _)| uid.as_str())
     };
 
-    let mut flags: Vec<Flag<'_>> =
-        uids(Remark::WebPage).map(Flag::WebPage).take(WEB_PAGES_MAX + 1).collect();
-    if flags.len() > WEB_PAGES_MAX {
-        flags = vec![Flag::WebPages];
+    let mut flags = Vec::new();
+    if queue.gets_unended {
+        flags.push(Flag::GetsUnended);
     }
     let is_only_read = queue.subscription.target.is_import_only();
-    if is_only_read && uids(Remark::OutdatedPolicy).next().is_some() {
+    if is_only_read && outdated_policies().next().is_some() {
         flags.push(Flag::FormerRecipient);
     }
-    flags.extend(uids(Remark::OutdatedPolicy).map(Flag::Outdated).take(FLAGS_MAX));
+    flags.extend(outdated_policies().map(Flag::Outdated).take(FLAGS_MAX));
     if omits_policy_changes(&queue.subscription.filter) {
         flags.push(Flag::NoOtherOutdated);
     }

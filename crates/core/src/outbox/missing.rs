@@ -1,21 +1,17 @@
 //! The policies that this node's systems lack, although their filters select them.
 //!
-//! A subscription covers the changes since a time: its start, a new filter or a new recipient. It misses older policies
-//! until they change or are replayed. Other offices know only that time, but this node has the record of each delivery.
+//! A subscription covers the changes since a time: its start, a new filter or a new recipient. If its user opted out of the
+//! existing events, it misses older policies until they change or are replayed. Other offices know only that time, but this node has the record of each delivery.
 
 use fasti_base::disk::Pages;
-use fasti_base::error::CommandError;
 
 use super::backlog::BEGINNING;
 use super::current::Current;
 use super::queue::Queue;
-use super::remarks::Remark;
 use super::row::Row;
-use super::status::gets_policies;
-use super::{BACKLOG_STEP, Outbox, StepContext, progress, revision, rows};
+use super::{Outbox, StepContext, progress, revision, rows};
+use crate::model::SystemStatus;
 use crate::model::systems::SubscriptionId;
-use crate::model::{CountMissing, PartialCount, SystemStatus};
-use crate::state::rules::policies;
 
 /// The state of a policy at one of this node's systems.
 #[derive(Clone, Copy, PartialEq)]
@@ -26,28 +22,6 @@ pub(super) enum Possession {
     Missing,
     /// Even a replay would not send it.
     Unwanted,
-}
-
-/// Counts the policies that bind this office and that a system is missing, among the next batch.
-pub(crate) fn count_missing(
-    outbox: &Outbox,
-    cx: StepContext<'_>,
-    query: &CountMissing,
-) -> Result<PartialCount, CommandError> {
-    let StepContext { log, calendars, .. } = cx;
-    let queue = &outbox.queues[&outbox.find(&query.system)?];
-    let status = queue.status(&outbox.pages);
-    if status.since == BEGINNING || !gets_policies(&status) {
-        return Ok(PartialCount { count: 0, next: None });
-    }
-
-    let mut uids = policies::uids_after(log, calendars, &query.after, BACKLOG_STEP);
-    let missing = uids.iter().filter(|uid| {
-        let current = outbox.watch.current(log, calendars, uid);
-        binds_this_office(&current)
-            && possession(outbox, &query.system, &current) == Possession::Missing
-    });
-    Ok(PartialCount { count: missing.count() as u64, next: uids.pop_last() })
 }
 
 /// Whether one of this node's systems, given by its name or ID, has a policy's present version.
@@ -70,9 +44,9 @@ pub(super) fn possession(outbox: &Outbox, system: &str, policy: &Current<'_>) ->
     }
 }
 
-/// The remark on one of this node's systems, given by its name or ID, for an event.
-pub(super) fn remark(outbox: &Outbox, system: &str, uid: &str) -> Option<Remark> {
-    outbox.queues[&outbox.find(system).ok()?].remarks.get(uid).copied()
+/// Whether one of this node's systems, given by its name or ID, keeps an outdated copy of an event.
+pub(super) fn has_outdated_copy(outbox: &Outbox, system: &str, uid: &str) -> bool {
+    outbox.find(system).is_ok_and(|id| outbox.queues[&id].has_outdated_copy(uid))
 }
 
 /// Whether an event has no confirmation since the subscription got its present filter and recipient.
@@ -88,8 +62,8 @@ fn is_in_backlog(outbox: &Outbox, queue: &Queue, policy: &Current<'_>) -> bool {
 
 /// Stops counting on the confirmations of a subscription's former recipient.
 ///
-/// The subscription then covers only the changes after the last one that went there. So an operator who corrects a URL
-/// that never worked needs no replay: all deliveries are still queued.
+/// The subscription then covers only the changes after the last one that went there. So a corrected URL that never worked
+/// misses nothing: all deliveries are still queued.
 pub(super) fn forget_recipient(outbox: &mut Outbox, cx: StepContext<'_>, id: SubscriptionId) {
     let Some(queue) = outbox.queues.get_mut(&id) else { return };
     queue.abandon_attempts();
@@ -136,10 +110,4 @@ fn last_entry_time(cx: StepContext<'_>, uid: &str) -> Option<i64> {
     let mut entries = cx.calendars.documents().latest(graph, uid);
     entries.extend(cx.calendars.approvals().last(uid));
     entries.into_iter().map(|at| graph.node(at).time).max()
-}
-
-/// Whether a policy is in force or upcoming here.
-fn binds_this_office(policy: &Current<'_>) -> bool {
-    let Some(record) = &policy.record else { return false };
-    record.timeline().standing(&policy.log.origin(), policy.calendars.today()).binds()
 }

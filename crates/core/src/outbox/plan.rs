@@ -10,7 +10,7 @@
 //!
 //! | Case | Type |
 //! |---|---|
-//! | The event is recalled | A cancellation, unless the system has confirmed one |
+//! | The event is recalled | A cancellation, if the system may hold a live copy |
 //! | It is withheld or gone | The version's own, if the system may know the event or need to drop it |
 //! | The filter selects the newest change, or an undelivered transition | See [`kind_by_filter`] |
 //! | It has a new ruling or a discarded change | See [`kind_despite_filter`] |
@@ -31,6 +31,7 @@
 //!   no accepted edit.
 //! - Validation can discard a change that it had accepted, as after its author's removal.
 //! - A *recall* makes a system drop an event that is outside its filter's calendars, without sending its content.
+//! - A filter can leave a change out, but a delivery's type is always true. A canceled event arrives only as a cancellation.
 
 mod input;
 #[cfg(test)]
@@ -73,9 +74,9 @@ pub(super) fn plan(input: &Input<'_>) -> DeliveryPlan {
     DeliveryPlan { kind, is_recall, after_start }
 }
 
-/// The type of the cancellation that recalls an event. `None` if the system has confirmed one.
+/// The type of the cancellation that recalls an event. `None` if the system has nothing to drop.
 fn recall_kind(Input { known, version, .. }: &Input<'_>) -> Option<&'static str> {
-    if known.row.confirmed_copy() == ConfirmedCopy::Canceled {
+    if !may_hold_live_copy(known) {
         return None;
     }
     Some(if version.is_policy { CANCEL } else { "event_cancel" })
@@ -180,20 +181,22 @@ fn predates_subscription(input: &Input<'_>) -> bool {
         && undelivered(input).next().is_none()
 }
 
-/// Whether a system must drop its copy of an event that is outside its filter's calendars.
+/// Whether an event is outside a system's calendars, so that it may get at most a cancellation without content.
 ///
-/// It must if the delivery rested on a change that was discarded since, or if Fasti made the copy and the event is canceled.
-/// Guests and the calendar that the event came from get its current state instead.
+/// Guests and the calendar that the event came from keep their copies.
 fn is_recalled(Input { system, known, version }: &Input<'_>) -> bool {
-    if !version.selection.is_outside_calendars || known.origin == Some(CopyOrigin::Original) {
-        return false;
-    }
+    let keeps_copy = system.keeps_copies || known.origin == Some(CopyOrigin::Original);
+    version.selection.is_outside_calendars && !keeps_copy
+}
 
-    let rests_on_discarded = known.is_history_changed && !system.keeps_copies;
-    let is_own_copy =
-        known.origin == Some(CopyOrigin::Copy) && !system.is_mail && !version.has_versions();
-    let is_canceled_copy = is_own_copy && version.state == DeliveryState::Cancelled;
-    rests_on_discarded || is_canceled_copy
+/// Whether a system has confirmed a live copy, or may have one without a confirmation.
+fn may_hold_live_copy(known: &Known<'_>) -> bool {
+    let is_queued = known.queue_state != QueueState::Absent;
+    match known.row.confirmed_copy() {
+        ConfirmedCopy::Live => true,
+        ConfirmedCopy::Canceled => is_queued,
+        ConfirmedCopy::None => is_queued || known.is_forgotten || known.origin.is_some(),
+    }
 }
 
 /// The type for an event that the system may have. `None` if it needs no delivery.
@@ -209,10 +212,13 @@ fn live_kind(input: &Input<'_>) -> Option<&'static str> {
     }
 
     let kind = kind_by_filter(input).or_else(|| kind_despite_filter(input))?;
-    let is_live_policy = version.is_policy && newest != CANCEL;
-    if !is_live_policy {
-        // A plain callback learns only from the type that it must drop the event.
-        return Some(if system.is_plain && version.is_ended { newest } else { kind });
+    if !version.is_policy {
+        return Some(newest);
+    }
+    // For example, a filter selects the start of a policy that has been canceled since. That start must not arrive.
+    if newest == CANCEL {
+        let is_wanted = system.filter.accepts(CANCEL) || may_hold_live_copy(known);
+        return is_wanted.then_some(CANCEL);
     }
 
     // A plain callback keeps its end even if the policy also starts again: `DeliveryPlan::after_start` sends that start first.
@@ -248,7 +254,14 @@ fn kind_by_filter(input: &Input<'_>) -> Option<&'static str> {
     // An end that was moved or removed since must not end the policy at the receiver.
     let is_boundary = |found: &Transition| found.is_boundary(*end);
     // A start or end ranks first, and a cancellation last. Among equals, the latest wins.
+    // Its type must still be true: a policy that is back in force gets no cancellation, and one without a last day no end.
+    let is_true = |found: &&Transition| match found.kind {
+        PolicyKind::Cancel => *newest == CANCEL,
+        PolicyKind::End => end.is_some(),
+        _ => true,
+    };
     let best = undelivered(input)
+        .filter(is_true)
         .max_by_key(|found| (is_boundary(found), found.kind != PolicyKind::Cancel, found.at));
     let Some(best) = best else { return matched };
 
@@ -267,15 +280,14 @@ fn kind_despite_filter(Input { system, known, version }: &Input<'_>) -> Option<&
     }
 
     Some(match version.is_policy {
-        true => accepted_kind(system.filter, system.is_plain, version.kind),
+        true => accepted_kind(system.filter, version.kind),
         false => version.kind,
     })
 }
 
 /// The type for a policy that is delivered although the filter selects none of its changes.
-pub(super) fn accepted_kind(filter: &Filter, is_plain: bool, newest: &'static str) -> &'static str {
-    // A plain callback learns of a cancellation only from the type.
-    if is_plain && newest == CANCEL {
+pub(super) fn accepted_kind(filter: &Filter, newest: &'static str) -> &'static str {
+    if newest == CANCEL {
         return CANCEL;
     }
     [newest, UPDATE, START].into_iter().find(|kind| filter.accepts(kind)).unwrap_or(newest)

@@ -3,11 +3,10 @@
 use fasti_base::error::CommandError;
 
 use super::current::Current;
+use super::reconcile::{self, Extent};
 use super::{BACKLOG_STEP, Outbox, Queue, StepContext, delivery};
 use crate::model::systems::subscription::check;
-use crate::model::systems::{
-    Backlog, Delivery, DeliveryState, NewSubscription, Owed, SubscriptionId,
-};
+use crate::model::systems::{Delivery, DeliveryState, NewSubscription, Owed, SubscriptionId};
 
 /// Real IDs have 48 bits, so no stored row belongs to this one.
 const UNUSED_ID: SubscriptionId = SubscriptionId(u64::MAX);
@@ -20,15 +19,19 @@ pub(crate) fn first_deliveries(
     after: &str,
 ) -> Result<(Vec<Delivery>, Option<String>), CommandError> {
     check(&new.name, &new.filter)?;
-    let queue = Queue::new(new.into_subscription(UNUSED_ID, cx.now.wall));
-    let Some(Backlog { since, .. }) = queue.subscription.backlog else {
+    let gets_unended = new.start.includes_unended(&new.target);
+    let since = new.start.since();
+    if since.is_none() && !gets_unended {
         return Ok((Vec::new(), None));
-    };
+    }
+    let queue = Queue::new(new.into_subscription(UNUSED_ID, cx.now.wall));
 
     let uids = cx.calendars.projection().events_after(after, BACKLOG_STEP);
     let deliveries = uids.iter().filter_map(|uid| {
         let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Settled);
-        let kind = outbox.select(&queue, &current, Some(since))?;
+        let lacking =
+            || reconcile::missed_since(outbox, &queue, &current, Extent::Events, cx.now.wall);
+        let kind = outbox.select(&queue, &current, Some(since.or_else(lacking)?))?;
         let owed = Owed::new(0, kind, cx.now.wall);
         Some(delivery::build(&current, &queue.subscription, &owed, Some(kind)))
     });

@@ -11,6 +11,7 @@ use fasti_replication::log::graph::Index;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use super::reconcile::Extent;
 use crate::model::systems::{PROGRESS_ROWS, SubscriptionId};
 
 /// The first entry whose changes the subscription needs. An event's row can have a cursor of its own.
@@ -19,7 +20,13 @@ pub(super) const START: Progress<Index> = Progress("c", PhantomData);
 pub(super) const UPGRADED: Progress<Index> = Progress("o", PhantomData);
 /// Set by a requested replay of all mail. A subscription's first backlog, and the first after a restore, are no replays.
 pub(super) const MAIL_REPLAY: Progress<u64> = Progress("p", PhantomData);
-/// Set by a requested replay since a time. Every later backlog is a replay too.
+/// Set while the backlog is a reconciliation.
+pub(super) const RECONCILING: Progress<Extent> = Progress("n", PhantomData);
+/// The time until which the target asked for no attempts, with `Retry-After` (Unix milliseconds).
+pub(super) const RETRY_AFTER: Progress<i64> = Progress("e", PhantomData);
+/// The last time at which the target confirmed a delivery while another had failed (Unix milliseconds).
+pub(super) const SINGLED_OUT_AT: Progress<i64> = Progress("g", PhantomData);
+/// Set if the backlog is a requested replay since a time.
 pub(super) const REPLAYED: Progress<bool> = Progress("y", PhantomData);
 /// The time since which changes have gone through the present filter to the present recipient.
 pub(super) const COVERED_SINCE: Progress<i64> = Progress("s", PhantomData);
@@ -65,6 +72,10 @@ impl<T: Serialize + DeserializeOwned> Progress<T> {
 
     pub(super) fn set(&self, pages: &mut Pages, id: SubscriptionId, value: &T) {
         pages.put_as(Table::Meta, &self.key(id), value);
+    }
+
+    pub(super) fn remove(&self, pages: &mut Pages, id: SubscriptionId) {
+        pages.remove(Table::Meta, &self.key(id));
     }
 
     /// Sets the value, unless it is set.

@@ -1,7 +1,12 @@
 //! One subscription's queue of deliveries, in memory. The outbox stores each delivery as well, and rebuilds the queue at a start.
 //!
-//! A [`Queue`] has at most one delivery (a [`QueuedDelivery`]) for each event. A delivery waits for its next attempt, is *in
-//! flight* during one, or is dead.
+//! A [`Queue`] has at most one delivery (a [`QueuedDelivery`]) for each event. A delivery waits in a [`Lane`] for its next attempt,
+//! or is *in flight* during one. No delivery starves another:
+//!
+//! - A new change goes before any backlog or retry, and has some attempts in flight to itself.
+//! - The breaker delays only retries, so every delivery gets a first attempt, however many others the target rejects.
+//! - A delivery that fails while the target confirms others is *singled out*. It counts neither for the breaker nor against the
+//!   backlog.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -11,6 +16,7 @@ use fasti_base::time::{Instant, Now};
 use fasti_replication::log::graph::Index;
 
 use super::remarks::Remark;
+use super::repeats::Repeats;
 use super::row::Holding;
 use crate::model::systems::owed::Breaker;
 use crate::model::systems::{DeliveryState, Owed, Subscription};
@@ -18,16 +24,30 @@ use crate::model::systems::{DeliveryState, Owed, Subscription};
 /// The maximum number of attempts in flight for one subscription. It keeps a fast receiver busy while the disk syncs, and
 /// does not overload a slow one.
 const IN_FLIGHT_MAX: usize = 32;
+/// This many of those are only for new changes, because retries can each take a whole timeout.
+const IN_FLIGHT_RESERVED: usize = 4;
 /// A backlog adds deliveries only to a queue that is shorter than this. Its other events need no memory while they wait.
 const BACKLOG_OWED_MAX: usize = 1000;
+
+/// The reason that a delivery waits for an attempt.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Lane {
+    /// The event has changed.
+    Change,
+    /// It has not changed, but the system lacks it or gets it again.
+    Backlog,
+    /// An attempt has failed.
+    Retry,
+}
 
 /// The queued delivery of one event.
 #[derive(Clone)]
 pub(super) struct QueuedDelivery {
     /// The part that is stored: the delivery's version, type and failures.
     pub(super) owed: Owed,
-    /// The time of the next attempt, unless the delivery is dead.
+    /// The time of the next attempt.
     pub(super) due: Instant,
+    pub(super) lane: Lane,
     /// It can carry an older version than `owed`, if the event has changed since it started.
     pub(super) in_flight: Option<Flight>,
 }
@@ -49,6 +69,8 @@ pub(super) struct Flight {
     pub(super) end_follows: bool,
     /// The version of a policy that the system has once it confirms. `None` for an ordinary event without approvals.
     pub(super) holding: Option<Holding>,
+    /// Whether it goes to a webhook, whose attempts can stay open.
+    pub(super) is_webhook: bool,
 }
 
 /// A subscription with its unconfirmed deliveries.
@@ -57,16 +79,25 @@ pub(super) struct Queue {
     pub(super) subscription: Arc<Subscription>,
     /// By the event's UID.
     pub(super) slots: BTreeMap<String, QueuedDelivery>,
-    /// The due time and UID of each slot that is neither in flight nor dead.
-    pub(super) ready: BTreeSet<(Instant, String)>,
+    /// The lane, due time and UID of each slot that is not in flight.
+    ready: BTreeSet<(Lane, Instant, String)>,
+    /// The deliveries that have failed since the target last confirmed one.
+    failed_lately: BTreeSet<String>,
+    /// The deliveries that failed before that.
+    singled_out: BTreeSet<String>,
+    pub(super) repeats: Repeats,
+    /// Whether the system gets the unended events that predate its subscription.
+    pub(super) gets_unended: bool,
     /// The number of slots in flight.
     pub(super) in_flight: usize,
     /// The number of dead slots.
     pub(super) dead: u64,
     /// Opens after many consecutive failures, which limits the queue to one attempt at a time.
     pub(super) breaker: Breaker,
-    /// No attempt starts before this time.
+    /// No retry starts before this time, which the breaker sets.
     pub(super) backoff_until: Instant,
+    /// No attempt at all starts before this time, which the target asked for.
+    pub(super) retry_after: Instant,
     /// The last error. A success clears it.
     pub(super) problem: String,
     /// See [`super::progress::FAILED_TEST`].
@@ -84,13 +115,18 @@ pub(super) struct Queue {
 impl Queue {
     pub(super) fn new(subscription: Subscription) -> Self {
         Self {
+            repeats: Repeats::new(subscription.id),
             subscription: Arc::new(subscription),
             slots: BTreeMap::new(),
             ready: BTreeSet::new(),
+            failed_lately: BTreeSet::new(),
+            singled_out: BTreeSet::new(),
+            gets_unended: false,
             in_flight: 0,
             dead: 0,
             breaker: Breaker::default(),
             backoff_until: Instant::default(),
+            retry_after: Instant::default(),
             problem: String::new(),
             failed_test: None,
             remarks: BTreeMap::new(),
@@ -101,37 +137,68 @@ impl Queue {
     }
 
     pub(super) fn has_outdated_copy(&self, uid: &str) -> bool {
-        self.remarks.get(uid).is_some_and(|remark| remark.is_outdated())
+        self.remarks.contains_key(uid)
     }
 
     /// Replaces an event's delivery. An attempt in flight continues, and the new delivery waits for its result.
     pub(super) fn put(&mut self, uid: &str, owed: Owed, due: Instant) {
-        let in_flight = self.take(uid).and_then(|slot| slot.in_flight);
-        if owed.dead.is_some() {
-            self.dead += 1;
-        } else if in_flight.is_none() || is(Mutation::Overtake) {
-            self.ready.insert((due, uid.to_owned()));
+        if owed.attempts == 0 {
+            self.forget_failures(uid);
+            self.place(uid, owed, due, Lane::Change);
+            return;
         }
 
-        self.in_flight += usize::from(in_flight.is_some());
-        self.slots.insert(uid.to_owned(), QueuedDelivery { owed, due, in_flight });
+        if !self.is_singled_out(uid) {
+            self.failed_lately.insert(uid.to_owned());
+        }
+        self.place(uid, owed, due, Lane::Retry);
+    }
+
+    /// Lets new changes overtake a delivery that has had no attempt.
+    pub(super) fn defer(&mut self, uid: &str) {
+        if let Some(QueuedDelivery { owed, due, lane: Lane::Change, .. }) = self.slots.get(uid) {
+            self.place(uid, owed.clone(), *due, Lane::Backlog);
+        }
     }
 
     /// Removes an event's delivery.
-    pub(super) fn take(&mut self, uid: &str) -> Option<QueuedDelivery> {
+    pub(super) fn remove(&mut self, uid: &str) {
+        self.forget_failures(uid);
+        self.take(uid);
+    }
+
+    fn place(&mut self, uid: &str, owed: Owed, due: Instant, lane: Lane) {
+        let in_flight = self.take(uid).and_then(|slot| slot.in_flight);
+        if in_flight.is_none() || is(Mutation::Overtake) {
+            self.ready.insert((lane, due, uid.to_owned()));
+        }
+
+        self.dead += u64::from(owed.dead.is_some());
+        self.in_flight += usize::from(in_flight.is_some());
+        self.slots.insert(uid.to_owned(), QueuedDelivery { owed, due, lane, in_flight });
+    }
+
+    fn take(&mut self, uid: &str) -> Option<QueuedDelivery> {
         let (uid, slot) = self.slots.remove_entry(uid)?;
         self.dead -= u64::from(slot.owed.dead.is_some());
         self.in_flight -= usize::from(slot.in_flight.is_some());
-        self.ready.remove(&(slot.due, uid));
+        self.ready.remove(&(slot.lane, slot.due, uid));
         Some(slot)
+    }
+
+    fn forget_failures(&mut self, uid: &str) {
+        self.failed_lately.remove(uid);
+        self.singled_out.remove(uid);
     }
 
     /// Takes the next due delivery out of `ready`. The caller must launch it, put it back or remove it.
     pub(super) fn next(&mut self, now: Now) -> Option<(String, Owed)> {
-        if self.next_due()? > now.monotonic {
-            return None;
-        }
-        let (_, uid) = self.ready.pop_first()?;
+        let startable = self.first_in_lanes().filter(|(start, _)| *start <= now.monotonic);
+        // After the changes, a backlog and retries take turns by their due times.
+        let (_, first) =
+            startable.min_by_key(|(_, (lane, due, _))| (*lane != Lane::Change, *due))?;
+
+        let (_, _, uid) = self.ready.take(&first.clone())?;
         let owed = self.slots.get(&uid)?.owed.clone();
         Some((uid, owed))
     }
@@ -162,32 +229,90 @@ impl Queue {
 
     /// Forgets past failures, so that no delivery waits for its next attempt.
     pub(super) fn retry_now(&mut self, now: Now) {
-        self.breaker.succeeded();
-        self.backoff_until = Instant::default();
-        self.problem.clear();
-        for (due, uid) in self.ready.clone() {
-            self.put(&uid, self.slots[&uid].owed.clone(), due.min(now.monotonic));
+        self.close_breaker();
+        self.failed_lately.append(&mut self.singled_out);
+        for uid in self.failed_lately.clone() {
+            self.make_due(&uid, now);
         }
     }
 
-    /// Whether a policy's meeting or deadline with this UID prefix is pending or dead.
+    /// Records that the target has taken a delivery. Returns whether that singles out others.
+    ///
+    /// Those that failed since its last success may have met an outage, so they are retried at once. If they fail again, the
+    /// target rejects them.
+    pub(super) fn target_works(&mut self, uid: &str, now: Now) -> bool {
+        self.forget_failures(uid);
+        if self.breaker.is_open() {
+            self.failed_lately.append(&mut self.singled_out);
+        }
+        self.close_breaker();
+
+        let failed = std::mem::take(&mut self.failed_lately);
+        let has_failed = !failed.is_empty();
+        for uid in failed {
+            self.make_due(&uid, now);
+            self.single_out(&uid);
+        }
+        has_failed
+    }
+
+    pub(super) fn single_out(&mut self, uid: &str) {
+        self.failed_lately.remove(uid);
+        self.singled_out.insert(uid.to_owned());
+    }
+
+    pub(super) fn is_singled_out(&self, uid: &str) -> bool {
+        self.singled_out.contains(uid)
+    }
+
+    fn close_breaker(&mut self) {
+        self.breaker.succeeded();
+        self.backoff_until = Instant::default();
+        self.problem.clear();
+    }
+
+    fn make_due(&mut self, uid: &str, now: Now) {
+        if let Some(QueuedDelivery { owed, due, lane, .. }) = self.slots.get(uid) {
+            self.place(uid, owed.clone(), now.monotonic.min(*due), *lane);
+        }
+    }
+
+    /// Whether a policy's meeting or deadline with this UID prefix is queued.
     pub(super) fn owes_parts(&self, family: &str) -> bool {
         self.slots.range(family.to_owned()..).next().is_some_and(|(uid, _)| uid.starts_with(family))
     }
 
     /// When the next attempt can start. `None` if no delivery is ready, or the queue is paused or at its limit.
     pub(super) fn next_due(&self) -> Option<Instant> {
-        let limit = if self.breaker.is_open() { 1 } else { IN_FLIGHT_MAX };
-        if self.subscription.pause.is_some() || self.in_flight >= limit {
-            return None;
+        self.first_in_lanes().map(|(start, _)| start).min()
+    }
+
+    /// The first delivery of each lane that may start another attempt, with the time at which it can.
+    fn first_in_lanes(&self) -> impl Iterator<Item = (Instant, &(Lane, Instant, String))> {
+        [Lane::Change, Lane::Backlog, Lane::Retry].into_iter().filter_map(|lane| {
+            if self.subscription.pause.is_some() || self.in_flight >= self.in_flight_max(lane) {
+                return None;
+            }
+            let mut from_lane = self.ready.range((lane, Instant::default(), String::new())..);
+            let first @ (_, due, _) = from_lane.next().filter(|(found, ..)| *found == lane)?;
+
+            let start = self.retry_after.max(*due);
+            Some((if lane == Lane::Retry { start.max(self.backoff_until) } else { start }, first))
+        })
+    }
+
+    fn in_flight_max(&self, lane: Lane) -> usize {
+        match lane {
+            _ if self.breaker.is_open() => 1,
+            Lane::Change => IN_FLIGHT_MAX,
+            Lane::Backlog | Lane::Retry => IN_FLIGHT_MAX - IN_FLIGHT_RESERVED,
         }
-        let (due, _) = self.ready.first()?;
-        Some(self.backoff_until.max(*due))
     }
 
     /// Whether the subscription has existing events left to queue, and can take more now.
     pub(super) fn wants_backlog(&self) -> bool {
         let Subscription { backlog, pause, .. } = &*self.subscription;
-        backlog.is_some() && pause.is_none() && self.slots.len() < BACKLOG_OWED_MAX
+        let counted = self.slots.len() - self.singled_out.len();
+        backlog.is_some() && pause.is_none() && counted < BACKLOG_OWED_MAX
     }
 }

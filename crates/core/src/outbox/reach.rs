@@ -19,12 +19,11 @@ use fasti_replication::statement::Role;
 use super::concern::{Concern, Coverage};
 use super::flags::Flag;
 use super::missing::{self, Possession};
-use super::remarks::Remark;
 use super::status::{self, gets_policies};
 use super::{Outbox, StepContext};
 use crate::model::systems::{System, Systems};
 use crate::model::{
-    MissingSystem, OfficeReach, ReachView, SystemReach, SystemStatus, UnconfirmedView, WebPageReply,
+    MissingSystem, OfficeReach, ReachView, SystemReach, SystemStatus, UnconfirmedView,
 };
 use crate::outbox;
 use crate::query::viewer::Context;
@@ -198,7 +197,7 @@ pub(super) fn systems_of(
         }
 
         let is_outdated = |uid: &&String| match is_own {
-            true => missing::remark(outbox, &system.name, uid).is_some_and(Remark::is_outdated),
+            true => missing::has_outdated_copy(outbox, &system.name, uid),
             false => Flag::Outdated(uid).is_in(status, &system.name),
         };
         let outdated = |uid: &str, certain| MissingSystem {
@@ -229,7 +228,8 @@ pub(super) fn systems_of(
                 }
             }
             Coverage::Missed if concern.current.has_versions() && gets_policies(system) => {
-                systems.add_latecomer(concern, outbox, office, reach);
+                let gets_unended = Flag::GetsUnended.is_in(status, &system.name);
+                systems.add_latecomer(concern, outbox, office, reach, gets_unended);
             }
             Coverage::Missed | Coverage::None => {}
         }
@@ -237,42 +237,21 @@ pub(super) fn systems_of(
     systems
 }
 
-/// The systems of all offices that confirmed a policy's last delivery with a web page.
-pub(crate) fn web_page_replies(
-    cx: StepContext<'_>,
-    outbox: &Outbox,
-    uid: &str,
-) -> Vec<WebPageReply> {
-    let mut replies = Vec::new();
-    for (office, member) in cx.log.roster().members_in_use() {
-        let Some(status) = latest_systems(cx.gossip, office) else { continue };
-        let has_web_page = |name: &&String| match cx.log.is_own_key(office) {
-            true => missing::remark(outbox, name, uid) == Some(Remark::WebPage),
-            false => {
-                [Flag::WebPage(uid), Flag::WebPages].iter().any(|flag| flag.is_in(&status, name))
-            }
-        };
-
-        let names = status.systems.iter().map(|system| &system.name);
-        replies.extend(names.filter(has_web_page).map(|name| WebPageReply {
-            office: *office,
-            office_name: member.name.clone(),
-            system: name.clone(),
-        }));
-    }
-    replies
-}
-
 impl OfficeSystems {
-    /// Adds a system that subscribed after the policy's last change. Only its own office knows if it got the policy anyway,
-    /// as by a replay of that one event.
+    /// Adds a system that subscribed after the policy's last change. If it opted out of the unended policies, only its
+    /// own office knows whether it got this one anyway, as by a replay.
     fn add_latecomer(
         &mut self,
         concern: &Concern<'_>,
         outbox: &Outbox,
         office: &OfficeId,
         reach: SystemReach,
+        gets_unended: bool,
     ) {
+        if gets_unended && !concern.has_ended() {
+            return self.listed.push(reach);
+        }
+
         let log = concern.current.log;
         let is_own = log.is_own_key(office);
         let possession = match is_own {
@@ -282,6 +261,7 @@ impl OfficeSystems {
 
         match possession {
             Possession::Sent(status) => self.listed.push(SystemReach { status, ..reach }),
+            Possession::Missing if gets_unended => {}
             Possession::Missing => self.missing.push(MissingSystem {
                 office: *office,
                 office_name: log.name_of(office),

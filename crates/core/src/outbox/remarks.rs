@@ -28,13 +28,20 @@ use crate::state::rules::history;
 const TAG: &str = "b";
 
 /// Stored by position.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Remark {
     /// The system keeps an earlier version of an ordinary event.
     OutdatedEvent,
     /// It keeps an earlier version of a policy, or of its meeting or a deadline.
     OutdatedPolicy,
-    /// It confirmed a policy with a web page. That may have come from a login form or a proxy, and not from the receiver.
+}
+
+/// A [`Remark`] of any store format.
+#[derive(Deserialize)]
+enum StoredRemark {
+    OutdatedEvent,
+    OutdatedPolicy,
+    /// Up to format 11, a web page confirmed a policy. It may have come from a login form, and not from the receiver.
     WebPage,
 }
 
@@ -42,10 +49,6 @@ impl Remark {
     fn outdated(uid: &str, has_versions: bool) -> Self {
         let is_of_policy = has_versions || parts::is_part(uid);
         if is_of_policy { Self::OutdatedPolicy } else { Self::OutdatedEvent }
-    }
-
-    pub(super) fn is_outdated(self) -> bool {
-        self != Self::WebPage
     }
 }
 
@@ -56,7 +59,11 @@ pub(super) fn load(
 ) -> Result<BTreeMap<String, Remark>, DiskError> {
     let mut remarks = BTreeMap::new();
     scan(disk, Table::Meta, &progress::row(id, TAG), &[], |uid, row| {
-        remarks.insert(key_text(uid), decoded(Table::Meta, row)?);
+        let remark = match decoded(Table::Meta, row)? {
+            StoredRemark::OutdatedEvent => Remark::OutdatedEvent,
+            StoredRemark::OutdatedPolicy | StoredRemark::WebPage => Remark::OutdatedPolicy,
+        };
+        remarks.insert(key_text(uid), remark);
         Ok(true)
     })?;
     Ok(remarks)
@@ -77,7 +84,8 @@ pub(super) fn is_outdated(
     let confirmed = row.confirmed.as_ref()?;
 
     let is_canceled = current.state_for(*interest) == DeliveryState::Cancelled;
-    if is_canceled && row.confirmed_copy() == ConfirmedCopy::Canceled {
+    let needs_no_copy = is_canceled || desired.is_outside_calendars();
+    if needs_no_copy && row.confirmed_copy() == ConfirmedCopy::Canceled {
         return Some(false);
     }
     match (&row.holding, desired.digests()) {

@@ -33,9 +33,7 @@ impl Outbox {
     ) -> Result<u64, CommandError> {
         let id = self.find(&replay.system)?;
         // The receiver may have been repaired, so one attempt need not wait for the pause after its failures.
-        if let Some(queue) = self.queues.get_mut(&id) {
-            queue.backoff_until = queue.backoff_until.min(cx.now.monotonic);
-        }
+        self.end_backoff(id);
 
         match replay.what {
             Replayed::Event(uid) => self.replay_one(cx, id, &uid).map(u64::from),
@@ -83,6 +81,9 @@ impl Outbox {
         let count = failed.len() as u64;
         for (uid, owed) in failed {
             self.enqueue(id, &uid, owed, now.monotonic);
+            if let Some(queue) = self.queues.get_mut(&id) {
+                queue.defer(&uid);
+            }
         }
         count
     }
@@ -185,7 +186,7 @@ fn is_unknown(StepContext { log, calendars, .. }: StepContext<'_>, uid: &str) ->
     calendars.event(log, uid).is_none() && history::edits(log, calendars, uid).is_empty()
 }
 
-/// The same delivery, due at once and without its failures. A dead one gets the whole retry period again.
+/// The same delivery, due at once and without its failures. A dead one loses that label for another five days.
 fn revived(owed: &Owed, now: Now) -> Owed {
     let since = if owed.dead.is_some() { now.wall } else { owed.since };
     Owed { dead: None, attempts: 0, next: now.wall, since, ..owed.clone() }

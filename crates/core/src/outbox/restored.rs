@@ -109,14 +109,11 @@ pub(super) fn may_hold_earlier(
     }
     let Some((first, caught_up_at)) = CATCH_UP.get(pages, *id) else { return false };
 
-    let Current { log, calendars, source, uid, .. } = current;
+    let Current { log, calendars, source, .. } = current;
     let facts = current.facts(subscription.into());
     let was_selected = |edit: Index| {
-        let may_have_moved = source == uid && !filter.calendars.is_empty();
-        let earlier_calendar = may_have_moved.then(|| calendar_after(current, edit));
-        let calendar = earlier_calendar.as_deref().unwrap_or(facts.calendar);
         let office = log.graph().author(edit);
-        filter.matches(&Facts { kind: "event_update", office, calendar, ..facts })
+        filter.matches(&Facts { kind: "event_update", office, ..facts })
     };
 
     let mut earlier = history::edits(log, calendars, source);
@@ -124,10 +121,27 @@ pub(super) fn may_hold_earlier(
     earlier.into_iter().filter(|edit| (first..caught_up_at).contains(edit)).any(was_selected)
 }
 
+/// Whether an event that is outside a filter's calendars was in one of them before a restore, so that the system may hold it.
+pub(super) fn was_in_calendars(
+    pages: &Pages,
+    subscription: &Subscription,
+    current: &Current<'_>,
+) -> bool {
+    let Some((_, caught_up_at)) = CATCH_UP.get(pages, subscription.id) else { return false };
+    let Current { log, calendars, source, .. } = current;
+    let footprints = calendars.documents().footprints(log.graph(), source);
+    let first_edit = footprints.matching(|entry| entry.is_edit).into_iter().next();
+    let moves = footprints.matching(|edit| edit.writes(CALENDAR));
+
+    let mut placements = first_edit.into_iter().chain(moves).filter(|edit| *edit < caught_up_at);
+    placements.any(|edit| subscription.filter.calendars.contains(&calendar_after(current, edit)))
+}
+
 /// The calendar that an event was in after one of its edits.
 fn calendar_after(current: &Current<'_>, edit: Index) -> String {
-    let Current { log, calendars, uid, .. } = current;
-    let fields = history::fields_at(log, calendars, uid, |at| log.graph().is_ancestor(at, &[edit]));
+    let Current { log, calendars, source, .. } = current;
+    let fields =
+        history::fields_at(log, calendars, source, |at| log.graph().is_ancestor(at, &[edit]));
     let event = unflatten(&fields.unwrap_or_default());
     event.get(CALENDAR).and_then(Value::as_str).unwrap_or(DEFAULT_CALENDAR).to_owned()
 }

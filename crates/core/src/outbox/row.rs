@@ -130,6 +130,11 @@ impl Holding {
         self.content = Default::default();
         self.entries.clear();
     }
+
+    /// False after [`Self::forget_content`].
+    pub(super) fn has_content(&self) -> bool {
+        self.content != [0; 32]
+    }
 }
 
 impl NotBinding {

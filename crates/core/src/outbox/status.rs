@@ -20,7 +20,7 @@ const NAMED_MAX: usize = 32;
 impl Queue {
     pub(super) fn state(&self) -> SystemState {
         match self.subscription.pause {
-            Some(Pause::Asked) => SystemState::Paused,
+            Some(Pause::Asked | Pause::UnknownKind) => SystemState::Paused,
             Some(Pause::Gone(_)) => SystemState::Gone,
             None if self.breaker.is_open() || self.failed_test.is_some() => SystemState::Failing,
             None => SystemState::Active,
@@ -65,7 +65,7 @@ impl Queue {
     }
 }
 
-/// The names of the systems whose delivery of a policy, or of its meeting or deadlines, was given up.
+/// The names of the systems whose delivery of a policy, or of its meeting or deadlines, is dead.
 pub(crate) fn dead_systems(outbox: &Outbox, uid: &str) -> Vec<String> {
     let family = parts::family(uid);
     let has_dead = |queue: &&Queue| {

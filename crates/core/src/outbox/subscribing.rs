@@ -9,6 +9,7 @@ use fasti_base::disk::Table;
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::time::Now;
 
+use super::reconcile::{self, Extent};
 use super::refresh_tokens::RefreshTokens;
 use super::row::key;
 use super::{
@@ -18,9 +19,15 @@ use super::{
 use crate::model::SubscriptionView;
 use crate::model::systems::narrowing::has_other_recipient;
 use crate::model::systems::subscription::filter_with_defaults;
-use crate::model::systems::subscription::{self, NewSubscription, Pause, SubscriptionEdit, Target};
+use crate::model::systems::subscription::{
+    self, NewSubscription, Pause, Start, SubscriptionEdit, Target,
+};
 use crate::state::CalendarState;
 use crate::state::calendars::copies;
+
+/// The problem of a subscription with [`Pause::UnknownKind`].
+const NEEDS_KIND: &str =
+    "this URL may be a webhook or a feed; edit the subscription with --kind webhook or --kind feed";
 
 impl Outbox {
     /// Finds a subscription by its name or its ID.
@@ -78,10 +85,15 @@ impl Outbox {
             id = SubscriptionId(self.rng.next() >> 16);
         }
 
+        let gets_unended = new.start.includes_unended(&new.target);
         self.queues.insert(id, Queue::new(new.into_subscription(id, now.wall)));
         progress::OUTDATED_SEARCH_AFTER.set(&mut self.pages, id, &None);
         // An empty change stores the subscription.
         self.change(id, |_| {});
+        self.set_gets_unended(id, gets_unended);
+        if gets_unended {
+            self.begin_reconciliation(id, Extent::Events);
+        }
         Ok(view(&self.queues[&id]))
     }
 
@@ -111,15 +123,14 @@ impl Outbox {
         let retries_now = edit.target.is_some() || edit.paused == Some(false);
         let target = edit.target.unwrap_or_else(|| before.target.clone());
         let filter = filter_with_defaults(filter, &target);
-        self.adapt_deliveries(&before, &target, &filter, now);
+        let pause = pause_after_edit(&before, &target, edit.paused)?;
+        let gets_other_events = self.adapt_deliveries(&before, &target, &filter, now);
 
         self.change(id, |subscription| {
             subscription.name = name;
             subscription.target = target;
             subscription.filter = filter;
-            if let Some(paused) = edit.paused {
-                subscription.pause = paused.then_some(Pause::Asked);
-            }
+            subscription.pause = pause;
             if let Some((secret, until)) = edit.secret {
                 // The previous secret stays valid until the rotation ends.
                 subscription.secrets.insert(0, secret);
@@ -129,24 +140,46 @@ impl Outbox {
         });
         RefreshTokens::of(self).release(&before.target);
 
+        if gets_other_events {
+            self.restart(id, edit.start);
+        }
         if retries_now && let Some(queue) = self.queues.get_mut(&id) {
             queue.retry_now(now);
+            self.end_backoff(id);
         }
         Ok(view(&self.queues[&id]))
     }
 
-    /// Updates the delivery state that a subscription's new target or filter outdates.
+    /// Sends the existing events that a subscription needs after it got another recipient, filter or version.
+    fn restart(&mut self, id: SubscriptionId, start: Start) {
+        let target = &self.queues[&id].subscription.target;
+        let gets_unended = start.includes_unended(target);
+        let gets_corrections = Start::Unended.includes_unended(target);
+
+        self.set_gets_unended(id, gets_unended);
+        if gets_corrections {
+            let extent = if gets_unended { Extent::Events } else { Extent::Corrections };
+            self.begin_reconciliation(id, extent);
+        }
+        if let Some(since) = start.since() {
+            self.begin_replay(id, since);
+        }
+    }
+
+    /// Updates the delivery state that a subscription's new target or filter outdates. Returns whether it has another recipient,
+    /// filter or version.
     fn adapt_deliveries(
         &mut self,
         before: &Subscription,
         target: &Target,
         filter: &Filter,
         now: Now,
-    ) {
+    ) -> bool {
         let id = before.id;
         let has_new_view = has_other_view(&before.target, target);
         // Earlier confirmations say nothing about the events that only the new settings select.
-        if has_new_view || *filter != before.filter {
+        let has_new_selection = has_new_view || *filter != before.filter;
+        if has_new_selection {
             progress::COVERED_SINCE.set(&mut self.pages, id, &now.wall);
         }
 
@@ -155,17 +188,17 @@ impl Outbox {
             || filter.room != before.filter.room
             || filter.calendars != before.filter.calendars;
         if changes_content {
-            for uid in Vec::from_iter(self.queues[&id].slots.keys().cloned()) {
-                self.renew(id, &uid, now);
-            }
+            self.renew_all(id, now);
         }
 
-        if has_other_recipient(&before.target, target) {
+        let is_redirected = has_other_recipient(&before.target, target);
+        if is_redirected {
             self.redirected.insert(id);
         }
         if *target != before.target {
             self.set_failed_test(id, None);
         }
+        has_new_selection || is_redirected
     }
 
     /// Removes a subscription and its rows. Returns whether they had users' text.
@@ -180,6 +213,7 @@ impl Outbox {
         }
 
         progress::delete(&mut self.pages, id);
+        reconcile::delete(&mut self.pages, id);
         origin::delete(&mut self.pages, id);
         for table in [Table::Subscriptions, Table::Owed, Table::Confirmed, Table::Agreed] {
             self.pages.remove_all(table, &key(id, ""));
@@ -188,6 +222,21 @@ impl Outbox {
         self.subscriptions_changed = true;
         self.status_changed = true;
         Ok(kind.is_some_and(TargetKind::stores_text))
+    }
+}
+
+/// A subscription without a kind stays paused, because a feed must not be sent the office's events.
+fn pause_after_edit(
+    before: &Subscription,
+    target: &Target,
+    paused: Option<bool>,
+) -> Result<Option<Pause>, CommandError> {
+    match (paused, &before.pause) {
+        (Some(true), _) => Ok(Some(Pause::Asked)),
+        (Some(false), _) if target.is_unchecked() => Err(invalid("kind", NEEDS_KIND)),
+        (Some(false), _) => Ok(None),
+        (None, Some(Pause::UnknownKind)) if !target.is_unchecked() => Ok(None),
+        (None, unchanged) => Ok(unchanged.clone()),
     }
 }
 
@@ -204,6 +253,7 @@ fn view(queue: &Queue) -> SubscriptionView {
         &*queue.subscription;
     let problem = match pause {
         Some(Pause::Gone(reason)) => reason.clone(),
+        Some(Pause::UnknownKind) => NEEDS_KIND.to_owned(),
         _ if queue.problem.is_empty() => queue.failed_test.clone().unwrap_or_default(),
         _ => queue.problem.clone(),
     };

@@ -51,7 +51,10 @@ impl Transition {
 
 /// The type of a policy's version, or `None` for an ordinary event.
 pub(super) fn kind_of(event: &Event) -> Option<PolicyKind> {
-    Some(kind(event.policy()?.kind(), is_canceled(event)))
+    let policy = event.policy()?;
+    // An edit can remove the last day, and leave the type of the publication that set it.
+    let is_true = |kind: &PolicyKind| *kind != PolicyKind::End || policy.end().is_some();
+    Some(kind(policy.kind().filter(is_true), is_canceled(event)))
 }
 
 pub(super) fn is_canceled(event: &Event) -> bool {

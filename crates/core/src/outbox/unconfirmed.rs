@@ -1,7 +1,7 @@
 //! Lists and counts, for operators, the deliveries that external systems have not confirmed.
 //!
 //! A subscription's [`Queue`] has one [`QueuedDelivery`] for each such event, with its stored delivery ([`Owed`]). Such a delivery
-//! is either still retried or dead. One that is still retried is *behind* if the receiver reported that it holds an older version.
+//! is *dead* once it has failed for five days. Until then, it is *behind* if the receiver reported that it holds an older version.
 //! So is a copy that a filter has left outdated, although it has no queued delivery.
 
 use std::ops::Bound;
@@ -45,8 +45,7 @@ pub(crate) fn deliveries(
         let range = (after, Bound::Unbounded);
         let queued = queue.slots.range::<str, _>(range);
         let queued = queued.map(|(uid, slot)| delivery_view(outbox, queue, uid, slot));
-        let remarks = queue.remarks.range::<str, _>(range);
-        let outdated = remarks.filter(|(_, remark)| remark.is_outdated());
+        let outdated = queue.remarks.range::<str, _>(range);
         let outdated = outdated.map(|(uid, _)| outdated_view(outbox, queue, uid));
 
         // One item beyond the limit shows that there is a next page.
@@ -134,7 +133,7 @@ fn delivery_view(outbox: &Outbox, queue: &Queue, uid: &str, slot: &QueuedDeliver
         state: outbox.watch.finality(uid),
         attempts: *attempts,
         since: Some(*since),
-        next: (!is_dead).then_some(*next),
+        next: Some(*next),
         confirmed_at: None,
         applied: slot.owed.behind().map(str::to_owned),
         problem: (!problem.is_empty()).then(|| problem.clone()),

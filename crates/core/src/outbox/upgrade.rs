@@ -1,5 +1,6 @@
 //! Checks, once and in batches, the delivery state that older releases stored.
 //!
+//! - Up to store format 11, webhooks and brokers got unadopted terms and no existing policies. They are reconciled once.
 //! - Up to store format 8, a revision covered less of a delivery. Only its digest changes, so nothing is sent again.
 //! - Releases up to 0.3.0 left erased events' text in connectors' records of their copies.
 //! - Releases 0.1 and 0.2 did not record which content a system accepted, and 0.1 wrote no receipts. A system gets a
@@ -15,9 +16,13 @@ use fasti_replication::log::graph::Index;
 
 use super::current::Current;
 use super::desired::desired;
+use super::interest::Interest;
 use super::progress::UPGRADED;
+use super::reconcile::{self, Extent};
 use super::row::{Row, split};
-use super::{DeliveryState, Outbox, StepContext, Subscription, SubscriptionId, revision};
+use super::{
+    DeliveryState, Outbox, Pause, Start, StepContext, Subscription, SubscriptionId, revision,
+};
 use crate::model::systems::subscription::Matches as _;
 use crate::state::rules::policies;
 
@@ -59,7 +64,13 @@ impl Upgrade {
 }
 
 /// Resumes the review of older releases' state, or begins it.
-pub(super) fn resume(outbox: &mut Outbox) {
+pub(super) fn resume(outbox: &mut Outbox, now: Now) {
+    for id in
+        outbox.ids(|queue| reconcile::gets_unended(&outbox.pages, queue.subscription.id).is_none())
+    {
+        adopt_defaults(outbox, id, now);
+    }
+
     outbox.upgrade.review_after = match outbox.pages.read_as(Table::Meta, CURSOR) {
         Some(stored) => stored,
         // The first start of this release: an older one has served all existing subscriptions.
@@ -79,6 +90,22 @@ pub(super) fn resume(outbox: &mut Outbox) {
 
     let stored = outbox.pages.read_as(Table::Meta, HOLDINGS_CURSOR);
     outbox.upgrade.holdings_after = stored.unwrap_or_else(|| Some(String::new()));
+}
+
+/// Makes a subscription of store format 11 or earlier follow the adopted schedule.
+fn adopt_defaults(outbox: &mut Outbox, id: SubscriptionId, now: Now) {
+    let Subscription { target, pause, .. } = &*outbox.queues[&id].subscription;
+    let is_program = !target.is_calendar() && Start::Unended.includes_unended(target);
+    let needs_kind = target.is_unchecked() && pause.is_none();
+
+    outbox.set_gets_unended(id, is_program);
+    if is_program {
+        outbox.renew_all(id, now);
+        outbox.begin_reconciliation(id, Extent::Policies);
+    }
+    if needs_kind {
+        outbox.change(id, |subscription| subscription.pause = Some(Pause::UnknownKind));
+    }
 }
 
 /// Reviews the next policies. Returns their last edits and their approvals, which may lack this office's signed receipt.
@@ -161,8 +188,13 @@ fn review_confirmation(
     let written = entries.into_iter().map(|at| current.log.graph().node(at).time).min();
     let predates_confirmation =
         written.is_none_or(|time| time <= last.at.saturating_add(CLOCK_SKEW_MAX));
+    // Those releases sent a program the working copy by default.
+    let working_copy = Interest { shows_effective: target.is_calendar(), ..interest };
+    let had_same_terms =
+        revision::content(current, working_copy) == revision::content(current, interest);
     if subscription.filter.matches(&current.facts(interest))
         && predates_confirmation
+        && had_same_terms
         && let Some(holding) = revision::holding(current, interest, &last.kind)
     {
         row.sent.revision = desired(subscription, current).revision();

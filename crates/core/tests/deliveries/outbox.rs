@@ -1,6 +1,8 @@
 //! Stories of external systems, and what they are told.
 #![allow(missing_docs, clippy::unwrap_used)]
 
+mod retries;
+
 use crate::common;
 
 use std::collections::BTreeSet;
@@ -129,7 +131,7 @@ fn a_newer_state_replaces_a_failed_one_and_overtakes_none() {
 }
 
 #[test]
-fn a_delivery_gets_a_last_attempt_after_downtime() {
+fn downtime_alone_makes_no_delivery_dead() {
     let (mut world, denver) = World::new();
     subscribe(&mut world, denver, new("crm"));
     world.publish(denver, "YSP", "2030-04-01");
@@ -145,7 +147,7 @@ fn a_delivery_gets_a_last_attempt_after_downtime() {
 }
 
 #[test]
-fn what_fails_is_tried_again_ever_more_rarely_and_given_up_after_days() {
+fn what_fails_is_tried_again_ever_more_rarely_and_labeled_dead_after_days() {
     let (mut world, denver) = World::new();
     subscribe(&mut world, denver, new("crm"));
     world.publish(denver, "YSP", "2030-04-01");
@@ -163,19 +165,16 @@ fn what_fails_is_tried_again_ever_more_rarely_and_given_up_after_days() {
     assert!((100..400).contains(&attempts.len()), "{}", attempts.len());
     let dead = deliveries(&mut world, denver, DeliveriesQuery::default());
     assert_eq!(dead.len(), 1);
-    assert_eq!((dead[0].status, dead[0].next), (DeliveryStatus::Dead, None));
+    assert_eq!(dead[0].status, DeliveryStatus::Dead);
+    assert!(attempts.last().is_some_and(|last| world.wall() - begin - last < 3_661_000));
     assert_eq!(dead[0].problem.as_deref(), Some("connection refused"));
     assert_eq!(world.status(denver).deliveries.dead, 1);
     assert_eq!(shown(&mut world, denver, "crm").state, SystemState::Failing);
-    // A system that is back is told of what is new, and of what was given up when somebody asks.
+    // A system that is back gets the new policy, and then the dead one at once.
     world.publish(denver, "OTHER", "2030-05-01");
-    let new = confirm_all(&mut world, denver);
-    assert_eq!(told(&new), [("policy-OTHER", DeliveryState::Settled)]);
-    let all = Replayed::Dead { from: 0, to: i64::MAX };
-    assert_eq!(replay(&mut world, denver, "crm", all.clone()), 1);
-    let again = confirm_all(&mut world, denver);
-    assert_eq!(told(&again), [("policy-YSP", DeliveryState::Settled)]);
-    assert_eq!(replay(&mut world, denver, "crm", all), 0);
+    let all = confirm_all(&mut world, denver);
+    let events: BTreeSet<&str> = all.iter().map(|attempt| &*attempt.delivery.uid).collect();
+    assert_eq!(events, ["policy-OTHER", "policy-YSP"].into());
     assert_eq!(world.status(denver).deliveries, Default::default());
 }
 
@@ -202,7 +201,8 @@ fn a_failing_target_gets_one_attempt_at_a_time() {
         world.settle_for(1);
     }
     assert_eq!(good, 100);
-    assert!((20..80).contains(&tries), "{tries}");
+    // Each policy gets its first attempt, and then the breaker spaces the retries.
+    assert!((100..140).contains(&tries), "{tries}");
     let down = shown(&mut world, denver, "down");
     assert_eq!((down.state, down.pending), (SystemState::Failing, 100));
     // One success, and all goes on.

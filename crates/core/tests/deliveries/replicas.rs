@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod confirmations;
+mod defaults;
 mod discards;
 mod erasures;
 mod formats;
@@ -30,8 +31,12 @@ use crate::common::systems::confirm_all;
 
 const WEBHOOK: &str = "https://crm.example";
 const CALENDAR: &str = "caldavs://calendar.example/office/";
-const PLAIN: &str = r#"{"format":"plain"}"#;
-const EFFECTIVE: &str = r#"{"format":"plain","effective":true}"#;
+/// The working copy as CloudEvents.
+const WORKING: &str = r#"{"effective":false}"#;
+/// The working copy in the plain format.
+const PLAIN: &str = r#"{"format":"plain","effective":false}"#;
+/// The effective version in the plain format, with first proposals.
+const EFFECTIVE: &str = r#"{"format":"plain","proposals":true}"#;
 
 /// Three offices at level 2. The core publishes and decides, and the branch has the systems.
 struct Network {
@@ -178,7 +183,7 @@ fn an_unapproved_edit_does_not_drop_an_approval_that_waits_behind_a_call() {
 
 #[test]
 fn the_working_copy_gets_a_call_for_each_decision() {
-    for options in [PLAIN, "{}"] {
+    for options in [PLAIN, WORKING] {
         for filter in [Filter::default(), only("policy_start")] {
             let mut network = Network::with(WEBHOOK, options, filter);
             network.run([start(), update(json!({"budget": 1})), approve()]);
@@ -302,7 +307,7 @@ fn a_publication_without_changes_reaches_only_a_filter_that_lacks_its_type() {
         types: ["policy_start", "policy_update"].map(Into::into).into(),
         ..Filter::default()
     };
-    for options in [PLAIN, EFFECTIVE, "{}"] {
+    for options in [PLAIN, EFFECTIVE, WORKING, "{}"] {
         for (filter, is_sent) in [(Filter::default(), false), (both.clone(), true)] {
             let mut network = Network::with(WEBHOOK, options, filter);
             network.run([start()]);

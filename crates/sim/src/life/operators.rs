@@ -27,7 +27,6 @@ use crate::world::{Happening, MILLISECOND};
 struct Repair {
     id: SubscriptionId,
     should_resume: bool,
-    has_dead: bool,
 }
 
 impl Life {
@@ -140,7 +139,9 @@ impl Life {
         let name = format!("system-{}", self.world.stats.systems);
         let mut target = target(&name);
         if self.world.scenario.systems.plain {
-            target.options = json!({ "format": "plain", "effective": at % 4 == 1 }).to_string();
+            target.options =
+                json!({ "format": "plain", "effective": at % 4 == 1, "proposals": true })
+                    .to_string();
         }
         let new = NewSubscription { name, target, filter, start, secret: Secret(vec![1; 32]) };
         self.operation(at, Operation::Subscribe { start }, Command::Subscribe(new))
@@ -290,17 +291,13 @@ impl Life {
                 let outstanding = || outbox.owed.iter().filter(|((other, _), _)| *other == id);
                 let should_hurry = hurry && outstanding().next().is_some();
                 let should_resume = subscription.pause.is_some() || should_hurry;
-                let has_dead = outstanding().any(|(_, delivery)| delivery.dead.is_some());
-                Repair { id, should_resume, has_dead }
+                Repair { id, should_resume }
             })
             .collect();
 
-        for Repair { id, should_resume, has_dead } in repairs {
+        for Repair { id, should_resume } in repairs {
             if should_resume {
                 self.operation(at, Operation::Edit, set_paused(id, false))?;
-            }
-            if has_dead {
-                self.operation(at, Operation::Dead, replay_dead(id.to_string()))?;
             }
             if self.oracles.deliveries.to_replay(id) {
                 let what = Replayed::Since(i64::MIN);
@@ -356,7 +353,7 @@ impl Life {
 }
 
 fn target(name: &str) -> Target {
-    Target { url: format!("https://{name}.example/hook"), options: "{}".into() }
+    Target { url: format!("https://{name}.example/hook"), options: r#"{"effective":false}"#.into() }
 }
 
 fn set_paused(id: SubscriptionId, paused: bool) -> Command {

@@ -1,5 +1,5 @@
-//! The final state of external systems (invariant 5). By then, all systems work, and operators have resumed and replayed
-//! what was paused or dead. No delivery may be outstanding, and each system must have its office's version of every event
+//! The final state of external systems (invariant 5). By then, all systems work, and operators have resumed
+//! what was paused. No delivery may be outstanding, and each system must have its office's version of every event
 //! that it *wants*.
 //!
 //! Those events are computed from the subscription's filter, the entries on the office's disk, and the replays that its

@@ -359,7 +359,7 @@ impl Oracles {
         let version = *version;
         let key = (id, uid.clone());
         let stored = disk.outbox.owed.get(&key);
-        if !stored.is_some_and(|owed| owed.version == version && owed.dead.is_none()) {
+        if !stored.is_some_and(|owed| owed.version == version) {
             return broken(format!(
                 "office {at} tells {id} version {version} of {uid}, and has stored {stored:?}"
             ));

@@ -1,4 +1,6 @@
-//! An upgrade sends what was queued, and nothing that a system already has.
+//! An upgrade sends what was queued and what a system lacks, and nothing that a system already has.
+
+use std::collections::BTreeSet;
 
 use fasti_tests::mocks::{SmtpSink, WebhookSink};
 use fasti_tests::{Cluster, Node, fasti, wait_for};
@@ -6,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::Release;
 use super::policies::POLICIES;
+use super::subscriptions::move_receivers;
 use crate::compatibility::upgrade::does;
 
 /// Waits until a subscription has confirmed everything, and returns the number of deliveries since the node started.
@@ -13,10 +16,6 @@ pub(super) fn drain(node: &Node, system: &str) -> Value {
     let state = || node.api().get(&format!("/v1/subscriptions/{system}"));
     let is_drained = || {
         let state = state()?;
-        // Deliveries expire after five days, and the fixtures age.
-        if state["dead"] != 0 {
-            node.call(&["system", "replay", system])?;
-        }
         Ok(state["pending"] == 0 && state["dead"] == 0 && state["backlog"] == false)
     };
     wait_for("the queue to drain", is_drained).unwrap();
@@ -33,8 +32,10 @@ fn publish(node: &Node, kind: &str, payload: &Value) {
     node.api().send("POST", "/v1/publish", &json!({ "type": kind, "payload": payload })).unwrap();
 }
 
+/// The deliveries that were queued in a release's fixture, and the corrections that it needs.
+///
 /// [`upgrade::record`] paused CRM before it published PENDING, and the others before CONFIRMED too.
-fn expected(release: &Release, system: &str) -> Vec<&'static str> {
+fn expected_queue(release: &Release, system: &str) -> Vec<&'static str> {
     let mut expected = match system {
         "Approved" => vec![],
         "CRM" => vec!["policy-PENDING"],
@@ -43,42 +44,64 @@ fn expected(release: &Release, system: &str) -> Vec<&'static str> {
     expected.extend(match (release.0.as_str(), system) {
         // Fasti 0.2 left these systems with a wrong status.
         ("0347fd25", "Approved") => Some("policy-SUPERSEDED"),
-        ("0347fd25", "Plain") => Some("policy-WITHDRAWN"),
+        ("0347fd25", "Plain" | "ERP") => Some("policy-WITHDRAWN"),
         _ => None,
     });
     expected.sort_unstable();
     expected
 }
 
+/// The policies that a system lacks, or holds with other terms than the adopted ones.
+fn expected_additions(release: &Release, system: &str) -> Vec<&'static str> {
+    match system {
+        // Every system is newer than YSP.
+        _ if release.is_first() => vec!["policy-YSP"],
+        "Approved" | "Effective" => vec!["policy-YSP"],
+        // The working copy lacks the last day that its successor sets.
+        "Plain" => vec!["policy-YSP", "policy-SUPERSEDED"],
+        // As a CloudEvent, it is not canceled by a revocation either.
+        "ERP" => vec!["policy-YSP", "policy-SUPERSEDED", "policy-WITHDRAWN"],
+        _ => vec![
+            "policy-YSP",
+            "policy-PUBLISHED",
+            "policy-APPROVED",
+            "policy-SUPERSEDED",
+            "policy-SUCCESSOR",
+        ],
+    }
+}
+
 #[test]
-fn each_releases_queue_is_delivered_once_and_nothing_else() {
+fn each_releases_queue_and_corrections_are_delivered_once_and_nothing_else() {
     for release in Release::with_data() {
         let (home, sink) = (tempfile::tempdir().unwrap(), WebhookSink::start().unwrap());
         crate::common::files::unpack(&release.fixture("tar.gz"), home.path());
-        let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
+        let all = ["CRM", "Approved", "Effective", "ERP", "Plain"];
+        let systems = if release.is_first() { &all[..1] } else { &all[..] };
+        let dir = home.path().join("denver");
+        move_receivers(&dir, |system| systems.contains(&system).then(|| sink.url()));
+
+        let mut node = Node::new(&fasti(), "Denver", &dir);
         node.start().unwrap();
         node.kill().unwrap();
         node.start().unwrap();
-        let all = ["CRM", "Approved", "Effective", "ERP", "Plain"];
-        let systems = if release.is_first() { &all[..1] } else { &all[..] };
         for system in systems {
-            assert_eq!(queued(&node, system), expected(&release, system), "{system}");
-        }
-        let deliver = |system: &str| {
-            does(&node, &format!("system edit {system} --url {}", sink.url()));
-            does(&node, &format!("system resume {system}"));
-            assert_eq!(drain(&node, system), expected(&release, system).len(), "{system}");
-            does(&node, &format!("system pause {system}"));
-        };
-        deliver("CRM");
+            let queue = expected_queue(&release, system);
+            assert_eq!(queued(&node, system), queue, "{system}");
 
-        // A publication without a change has each row compared. CRM is newer than these policies, and a new URL would lack them too.
+            does(&node, &format!("system resume {system}"));
+            let expected =
+                BTreeSet::from_iter(queue.into_iter().chain(expected_additions(&release, system)));
+            assert_eq!(drain(&node, system), expected.len(), "{system}");
+            does(&node, &format!("system pause {system}"));
+        }
+
+        // A publication without a change has each row compared. CRM never got the revoked policy.
         for (id, _) in POLICIES.iter().filter(|_| !release.is_first()) {
             publish(&node, "policy_update", &json!({ "policy_id": id }));
         }
         for system in &systems[1..] {
-            assert_eq!(queued(&node, system), expected(&release, system), "{system}");
-            deliver(system);
+            assert_eq!(queued(&node, system), [""; 0], "{system}");
         }
     }
 }

@@ -38,12 +38,6 @@ impl Release {
         self.0 == Self::first().0
     }
 
-    /// Whether its store format precedes the working tree's, which is 11. A new format must add the releases that have format 11.
-    pub(crate) fn has_older_format(&self) -> bool {
-        ["5b6e864", "0347fd25", "0.3.0", "9dd289c2", "0.4.0", "a6880ee3", "c7d52bc9", "0.6.0"]
-            .contains(&self.0.as_str())
-    }
-
     pub(crate) fn fixture(&self, extension: &str) -> PathBuf {
         releases().join(format!("{}.{extension}", self.0))
     }

@@ -11,10 +11,10 @@ use crate::model::command::{
 };
 use crate::model::lists::ListDeliveries;
 use crate::model::systems::NewSubscription;
-use crate::model::{CheckReadiness, CountMissing, CountReplay, MissingSystems, WebPageReplies};
+use crate::model::{CheckReadiness, CountReplay, MissingSystems};
 use crate::outbox::refresh_tokens::RefreshTokens;
 use crate::outbox::{
-    StepContext, backlog, missing, preview, reach, readiness, skipped, status, unconfirmed,
+    StepContext, backlog, preview, reach, readiness, skipped, status, unconfirmed,
 };
 use crate::state::rules::meetings;
 
@@ -176,22 +176,9 @@ impl Handler<MissingSystems> for Dispatcher<'_> {
     }
 }
 
-impl Handler<WebPageReplies> for Dispatcher<'_> {
-    fn handle(&mut self, actor: &Actor, query: WebPageReplies) -> Handled<WebPageReplies> {
-        meetings::check_visible(self.log, self.calendars, actor, &query.uid)?;
-        Ok(reach::web_page_replies(self.step_context(), self.outbox, &query.uid))
-    }
-}
-
 impl Handler<CheckReadiness> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: CheckReadiness) -> Handled<CheckReadiness> {
         Ok(readiness::of_policies(self.step_context(), self.outbox, &query.uids))
-    }
-}
-
-impl Handler<CountMissing> for Dispatcher<'_> {
-    fn handle(&mut self, _: &Actor, query: CountMissing) -> Handled<CountMissing> {
-        missing::count_missing(self.outbox, self.step_context(), &query)
     }
 }
 

@@ -28,13 +28,6 @@ pub(crate) fn has_other_recipient(old: &Target, new: &Target) -> bool {
     recipient(old) != recipient(new)
 }
 
-/// Whether `old` selects a type, a calendar or an office that `new` does not.
-pub fn loses_changes(old: &Filter, new: &Filter) -> bool {
-    loses_values(&old.types, &new.types)
-        || loses_values(&old.calendars, &new.calendars)
-        || loses_values(&old.offices, &new.offices)
-}
-
 /// The parts of a target that select its recipient.
 fn recipient(target: &Target) -> impl PartialEq + use<> {
     let query = target.url.split_once('?').map(|(_, query)| query.to_owned());
@@ -65,9 +58,11 @@ fn is_redirected(old: &Target, new: &Target) -> bool {
 }
 
 fn is_narrowed(old: &Filter, new: &Filter) -> bool {
-    let Filter { types: _, calendars: _, offices: _, approved, room } = new;
+    let Filter { types, calendars, offices, approved, room } = new;
     let losses = [
-        loses_changes(old, new),
+        loses_values(&old.types, types),
+        loses_values(&old.calendars, calendars),
+        loses_values(&old.offices, offices),
         *approved && !old.approved,
         // A room's calendar can also book that room.
         *room != old.room,

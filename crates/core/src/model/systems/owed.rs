@@ -1,5 +1,4 @@
-//! Pending deliveries and their retry schedule. An event's newest state stays pending until it is confirmed or
-//! abandoned.
+//! Pending deliveries and their retry schedule. An event's newest state stays pending until it is confirmed.
 
 use fasti_base::ids::EntryHash;
 use fasti_base::time::{Rng, SECOND};
@@ -10,22 +9,18 @@ use serde::{Deserialize, Serialize};
 const PAUSE: u64 = SECOND / 2;
 /// The longest pause between two attempts, so that a system that comes back is noticed within the hour.
 const PAUSE_MAX: u64 = 3600 * SECOND;
-/// The longest pause of a whole target. It is shorter, because it also delays new deliveries.
+/// The longest pause of all of a target's retries. It is shorter, because only one of them follows it.
 const TARGET_PAUSE_MAX: u64 = 600 * SECOND;
 /// After this many consecutive failures, a target gets one attempt at a time until one succeeds.
 const FAILURES_MAX: u32 = 16;
-/// After this many milliseconds, an unconfirmed delivery waits for an operator's replay. It covers a long weekend, and a day
-/// for repairs.
-pub(crate) const GIVE_UP_AFTER: i64 = 5 * 86_400_000;
+/// After this many milliseconds, a failing delivery is labeled as dead, and is still retried. It covers a long weekend, and a
+/// day for repairs.
+pub(crate) const DEAD_AFTER: i64 = 5 * 86_400_000;
 /// The maximum length of a target's stored error message.
 pub(crate) const PROBLEM_BYTES_MAX: usize = 300;
 
 /// Begins [`Owed::problem`] when the receiver reported an older version, which follows it.
 const BEHIND: &str = "the receiver is behind: it reports applied version ";
-
-/// As [`Outcome::Confirmed::applied`], this says that the response was a web page or a feed, which names no version. The
-/// released `Outcome` cannot get a field for that. It is never stored.
-pub const WEB_PAGE: &str = "fasti:webPage";
 
 /// The finality of an event's state.
 #[derive(
@@ -72,7 +67,7 @@ pub struct Owed {
     pub next: i64,
     /// Why the last attempt failed.
     pub problem: String,
-    /// When retries were abandoned, if they were.
+    /// When it was labeled as dead, because it had failed for five days.
     pub dead: Option<i64>,
 }
 
@@ -201,7 +196,7 @@ fn jitter(pause: u64, rng: &mut Rng) -> u64 {
     pause / 2 + rng.below(pause / 2 + 1)
 }
 
-/// A circuit breaker, which slows all attempts to a target that keeps failing.
+/// A circuit breaker, which slows the retries to a target that keeps failing.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Breaker {
     /// Failures since the last success.
@@ -220,7 +215,7 @@ impl Breaker {
         *self = Self::default();
     }
 
-    /// Counts a failure. Returns how long the target must pause, if the breaker is open.
+    /// Counts a failure. Returns how long all retries must pause, if the breaker is open.
     pub(crate) fn failed(&mut self, rng: &mut Rng) -> Option<u64> {
         self.failures = self.failures.saturating_add(1);
         if !self.is_open() {

@@ -66,12 +66,12 @@ pub enum Format {
 #[serde(default)]
 pub struct CommonOptions {
     private: bool,
-    effective: bool,
+    effective: Option<bool>,
     proposals: Option<bool>,
     two_way: bool,
     format: Format,
     direction: Option<Direction>,
-    /// For an HTTP URL: `webhook`, `feed` or [`Target::UNCHECKED`].
+    /// For an HTTP URL: `webhook` or `feed`. See also [`Target::is_unchecked`].
     kind: Option<String>,
     token: Option<String>,
 }
@@ -92,12 +92,9 @@ impl fmt::Debug for Target {
 }
 
 impl Target {
-    /// The `kind` option of a presumed webhook that was down when it was added.
-    pub const UNCHECKED: &str = "unchecked";
-
-    /// Whether it is a presumed webhook that may still turn out to be a feed.
+    /// Whether it may be a webhook or a feed. Up to store format 11, a URL without a kind was marked so if it did not answer.
     pub fn is_unchecked(&self) -> bool {
-        self.common().kind.is_some_and(|kind| kind == Self::UNCHECKED)
+        self.common().kind.is_some_and(|kind| kind == "unchecked")
     }
 
     /// `None` for an unknown scheme. Without the `kind` option, an HTTP URL is a feed if its path ends in `.ics`.
@@ -125,14 +122,18 @@ impl Target {
         self.common().format
     }
 
-    /// Whether the system gets effective versions, because of its kind or the `effective` option.
+    /// Whether the system gets effective versions. Only `effective=false` asks for working copies.
     pub fn shows_effective(&self) -> bool {
-        self.is_calendar() || self.common().effective
+        self.is_calendar() || self.common().effective.unwrap_or(true)
     }
 
-    /// Whether the `proposals` option is off, so that the system gets a policy only once it is adopted.
+    /// Whether the system gets a policy only once it is adopted.
+    ///
+    /// Calendars label a first proposal, so they get it. Other systems need `proposals=true`, which `effective=false` implies.
     pub fn omits_proposals(&self) -> bool {
-        self.common().proposals == Some(false)
+        let CommonOptions { effective, proposals, .. } = self.common();
+        let wants_working_copy = effective == Some(false);
+        !self.is_calendar() && !proposals.unwrap_or(wants_working_copy)
     }
 
     /// Whether the system gets users' private events in full: through the `private` option, or because it mails only
@@ -287,12 +288,29 @@ pub enum Start {
     Time(i64),
 }
 
+impl Start {
+    /// Whether a target gets the unended events that predate this start.
+    pub(crate) fn includes_unended(self, target: &Target) -> bool {
+        let takes_existing = !target.is_mail() && !target.is_import_only();
+        takes_existing && matches!(self, Self::Unended | Self::Beginning)
+    }
+
+    /// The time since which the target gets all changes, even of ended events. `None` if that is the present.
+    pub(crate) fn since(self) -> Option<i64> {
+        match self {
+            Self::Unended | Self::Now => None,
+            Self::Beginning => Some(i64::MIN),
+            Self::Time(since) => Some(since),
+        }
+    }
+}
+
 /// The existing events that have not yet been queued for a subscription.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Backlog {
     /// Events up to this UID are already queued.
     pub after: String,
-    /// Only those that were changed since then.
+    /// Those that were changed since then are sent, whatever the system holds.
     pub since: i64,
 }
 
@@ -303,6 +321,8 @@ pub enum Pause {
     Asked,
     /// The system reported that it is permanently gone.
     Gone(String),
+    /// Its URL may be a feed's: see [`Target::is_unchecked`].
+    UnknownKind,
 }
 
 /// The settings for delivering to one external system.
@@ -377,11 +397,7 @@ pub struct NewSubscription {
 
 impl NewSubscription {
     pub(crate) fn into_subscription(self, id: SubscriptionId, now: i64) -> Subscription {
-        let since = match self.start {
-            Start::Now => None,
-            Start::Unended | Start::Beginning => Some(i64::MIN),
-            Start::Time(since) => Some(since),
-        };
+        let since = self.start.since();
         Subscription {
             id,
             name: self.name,

@@ -73,8 +73,6 @@ pub(in crate::outbox) struct Version {
     pub(in crate::outbox) state: DeliveryState,
     pub(in crate::outbox) selection: Selection,
     pub(in crate::outbox) is_policy: bool,
-    /// Whether the system must drop the event, although the working copy may not be canceled.
-    pub(in crate::outbox) is_ended: bool,
     /// Whether the policy first reaches this office later than its publication.
     pub(in crate::outbox) arrives_late: bool,
     /// Whether the last publication changed no field.

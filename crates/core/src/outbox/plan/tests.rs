@@ -34,6 +34,7 @@ enum Given {
     ArrivesLate,
     Retyped,
     EndMoved,
+    EndRemoved,
     Erased,
     Rejected,
     DecidedAt(Index),
@@ -83,7 +84,7 @@ fn a_filter_selects_the_type_of_a_live_policy() {
 fn a_system_that_holds_a_policy_learns_of_rulings_despite_its_filter() {
     let canceled = History(&[Start, Cancel]);
     assert_kinds(&[
-        (&[Types(&[START]), canceled, Canceled, HoldsUpTo(1)], Some(START)),
+        (&[Types(&[START]), canceled, Canceled, HoldsUpTo(1)], Some(CANCEL)),
         (&[Plain(&[START]), canceled, Canceled, HoldsUpTo(1)], Some(CANCEL)),
         (&[Plain(&[END]), canceled, Canceled], None),
         (&[Types(&[START]), History(&[Start, Update]), HoldsUpTo(2), Rejected], Some(START)),
@@ -91,6 +92,20 @@ fn a_system_that_holds_a_policy_learns_of_rulings_despite_its_filter() {
         // A policy that returns starts again.
         (&[History(&[Start, Cancel, Update]), HoldsUpTo(2), HoldsCancellation], Some(START)),
         (&[Types(&[UPDATE]), History(&[Start, Update]), HoldsCancellation], Some(UPDATE)),
+    ]);
+}
+
+#[test]
+fn a_filter_never_causes_a_false_type() {
+    let canceled = History(&[Start, Cancel]);
+    assert_kinds(&[
+        (&[Types(&[START]), canceled, Canceled], None),
+        (&[Plain(&[START]), canceled, Canceled], None),
+        // The start may have arrived.
+        (&[Plain(&[START]), canceled, Canceled, Queued], Some(CANCEL)),
+        (&[Types(&[START]), canceled, Canceled, Forgotten], Some(CANCEL)),
+        (&[Types(&[CANCEL]), History(&[Start, Cancel, Start])], None),
+        (&[Types(&[END]), History(&[Start, End, Update]), EndRemoved], None),
     ]);
 }
 
@@ -113,10 +128,12 @@ fn a_withheld_or_erased_event_reaches_only_systems_that_may_have_it() {
 }
 
 #[test]
-fn a_copy_outside_the_filters_calendars_is_recalled_only_if_it_is_wrong() {
+fn a_copy_outside_the_filters_calendars_is_recalled() {
     let cases: &[(&[Given], bool, Option<&str>)] = &[
-        (&[OrdinaryEvent], false, None),
-        (&[OrdinaryEvent, Exported], false, None),
+        (&[OrdinaryEvent], true, Some("event_cancel")),
+        (&[OrdinaryEvent, HoldsCancellation], true, None),
+        (&[OrdinaryEvent, MailsGuests], false, None),
+        (&[OrdinaryEvent, Exported], true, Some("event_cancel")),
         (&[OrdinaryEvent, Exported, Canceled], true, Some("event_cancel")),
         (&[OrdinaryEvent, Imported, Canceled], false, None),
         (&[OrdinaryEvent, Void], true, Some("event_cancel")),
@@ -226,7 +243,6 @@ fn base_case(filter: &Filter) -> Input<'_> {
         state: DeliveryState::Settled,
         selection,
         is_policy: true,
-        is_ended: false,
         arrives_late: false,
         is_retyped: false,
         is_approved_as_is: false,
@@ -255,7 +271,7 @@ fn apply(fact: Given, Input { system, known, version }: &mut Input<'_>) {
         }
         Canceled | Withheld | Gone { .. } => {
             version.kind = if version.is_policy { CANCEL } else { "event_cancel" };
-            (version.state, version.is_ended) = (DeliveryState::Cancelled, true);
+            version.state = DeliveryState::Cancelled;
             version.ruling = version.is_policy.then(canceled);
             version.presence = match fact {
                 Withheld => Presence::Withheld,
@@ -267,6 +283,7 @@ fn apply(fact: Given, Input { system, known, version }: &mut Input<'_>) {
         ArrivesLate => version.arrives_late = true,
         Retyped => version.is_retyped = true,
         EndMoved => version.end = LAST_DAY.tomorrow().ok(),
+        EndRemoved => version.end = None,
         Erased => version.erased_before = 5,
         Rejected => version.ruling = Some(Ruling { status: None, decision: "rejected".into() }),
         DecidedAt(at) => version.last_decision = Some(at),

@@ -1,8 +1,8 @@
-//! A policy's status names the systems that should have it and do not.
+//! A policy's status names the systems that should have it and do not, because they start now or have a filter.
 
 use fasti_core::command::{EditSubscription, Reach, Replay, Replayed, SkippedSystems};
-use fasti_core::internal::{CountMissing, MissingSystems};
-use fasti_core::outbox::{Filter, SubscriptionEdit, Target};
+use fasti_core::internal::MissingSystems;
+use fasti_core::outbox::{Filter, Start, SubscriptionEdit, Target};
 use serde_json::json;
 
 use super::{EFFECTIVE, Network, WEBHOOK, approve, approved, only, publish, start, update};
@@ -27,7 +27,7 @@ impl Network {
 
     fn move_system(&mut self, url: &str) {
         let target = Some(Target { url: url.into(), options: EFFECTIVE.into() });
-        let edit = SubscriptionEdit { target, ..SubscriptionEdit::default() };
+        let edit = SubscriptionEdit { target, start: Start::Now, ..SubscriptionEdit::default() };
         self.world.ask(self.branch, EditSubscription { system: "crm".into(), edit }).unwrap();
     }
 
@@ -147,25 +147,6 @@ fn a_delivery_in_flight_follows_a_new_url() {
     network.move_system("https://erp.example");
     assert_eq!(network.run([]).len(), 2);
     assert_eq!(network.verdicts(), ["confirmed"; 2]);
-}
-
-#[test]
-fn only_policies_that_bind_the_office_are_counted() {
-    let mut network = Network::new();
-    network.write(
-        [
-            json!({"policy_id": "IN-FORCE"}),
-            json!({"policy_id": "UPCOMING", "start_date": "2090-01-01"}),
-            json!({"policy_id": "ENDED", "end_date": "2021-01-01"}),
-            json!({"policy_id": "DRAFT", "fasti:review": "draft"}),
-            json!({"policy_id": "ELSEWHERE", "fasti:offices": ["Core"]}),
-        ]
-        .map(|fields| publish("policy_start", fields)),
-    );
-    network.subscribe("crm", WEBHOOK, EFFECTIVE, Filter::default());
-
-    let query = CountMissing { system: "crm".into(), after: String::new() };
-    assert_eq!(network.world.ask(network.branch, query).unwrap().count, 2);
 }
 
 #[test]
