@@ -389,6 +389,7 @@ impl Gossip {
         self.clocks.forget(&peer);
         if let Some(state) = self.peers.remove(&peer) {
             self.last_seen.insert(peer, state.last_seen);
+            self.contacts.note_lost_link();
             self.stalls.disconnected(&peer, now.monotonic);
             // Other peers must learn of the lost link, and entries that it should have forwarded may be missing.
             self.schedule_notices(replica, now);

@@ -69,6 +69,42 @@ fn an_isolated_branch_knows_its_last_contacts_after_a_restart() {
 }
 
 #[test]
+fn a_short_contact_after_a_long_absence_survives_a_restart() {
+    let (mut world, [hub, erie, waco]) = hub_and_branches();
+    world.cut(hub, erie);
+    world.cut(hub, waco);
+    world.sleep(91 * 24 * HOUR_S);
+
+    // Both return within a minute. Erie leaves again, and Waco is still linked when the hub stops.
+    world.link(hub, erie);
+    world.settle_for(5);
+    world.cut(hub, erie);
+    let erie_left = world.wall();
+    world.link(hub, waco);
+    world.deliver();
+    let disk_at_stop = world.offices[&hub].disk.restored();
+    world.cut(hub, waco);
+    world.restore(hub, disk_at_stop);
+
+    assert_shortly_before(member(&mut world, hub, waco).last_seen, erie_left);
+    assert_shortly_before(member(&mut world, hub, erie).last_seen, erie_left);
+}
+
+#[test]
+fn the_last_contact_over_a_lost_link_survives_a_restart() {
+    let (mut world, [hub, erie, _]) = hub_and_branches();
+    for policy in ["A", "B"] {
+        world.settle_for(20);
+        world.publish(erie, policy, "2030-04-01");
+        world.deliver();
+        world.cut(hub, erie);
+        world.restart(hub);
+        assert_eq!(member(&mut world, hub, erie).last_seen, Some(world.wall()));
+        world.link(hub, erie);
+    }
+}
+
+#[test]
 fn a_relayed_notice_counts_for_the_time_of_its_signature() {
     let (mut world, [hub, erie, waco]) = hub_and_branches();
     world.cut(hub, erie);

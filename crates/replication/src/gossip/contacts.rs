@@ -22,6 +22,10 @@ const ROW: &[u8] = b"contacts";
 /// The minimum interval between an idle node's disk writes.
 const SAVE_INTERVAL: u64 = 60 * SECOND;
 
+/// A contact after a longer silence is stored at once. Otherwise an office that returns after three months, shortly before this
+/// node stops, would stay last seen three months ago.
+const SILENCE_MS: u64 = 10 * 60_000;
+
 /// Duplicate nodes displace each other at every redial, which is at most 30 seconds apart.
 const DUPLICATE_LIFETIME_MS: u64 = 3 * 60_000;
 
@@ -71,8 +75,16 @@ impl Contacts {
     /// Records that an office was running at `time`. The clamps keep a wrong clock from hiding later outages.
     pub(super) fn note(&mut self, office: OfficeId, time: i64, now: Now) {
         let previous = self.last(&office);
-        self.times.insert(office, time.max(previous.unwrap_or(time)).min(now.wall));
-        self.needs_save |= previous.is_none() || self.next_save <= now.monotonic;
+        let latest = time.max(previous.unwrap_or(time)).min(now.wall);
+        self.times.insert(office, latest);
+
+        let ends_silence = previous.is_none_or(|previous| previous.abs_diff(latest) > SILENCE_MS);
+        self.needs_save |= ends_silence || self.next_save <= now.monotonic;
+    }
+
+    /// Makes a save due, because no later message may come to store the last contact over a lost link.
+    pub(super) fn note_lost_link(&mut self) {
+        self.needs_save = true;
     }
 
     /// A boot number never returns after a restart, so one that does belongs to a second node.
