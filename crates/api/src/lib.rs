@@ -108,7 +108,10 @@ pub use server::respond;
 pub use server::serve;
 pub use services::{Backups, Metric, MetricKind, Record};
 pub use state::Guard;
-pub use v1::report::{dated_text as dated_report_text, text as report_text};
+pub use v1::report::{
+    BundleReport, ScheduleError, ScheduleOptions, bundle_schedule, dated_text as dated_report_text,
+    text as report_text,
+};
 
 /// The channel to Fasti's own engine, and the thread of the network's Automerge document.
 ///

@@ -80,6 +80,7 @@ pub mod internal {
     pub use crate::model::{MeetingTime, OfficeSchedule, OfficeSchedules};
     pub use crate::query::reader::plain;
     pub use crate::query::report::cached::{ListedPolicy, Rendering, ScheduleBatch};
+    pub use crate::query::report::confirmers::Confirmers;
     pub use crate::query::report::network::{AdoptedPolicy, EntryAuthor, Generation, NetworkLog};
 
     /// The facts about an event on which the outbox and the mail connector must agree.

@@ -174,11 +174,11 @@ pub enum Call {
     ///   fasti report --format html > report.html
     ///   fasti report --policy YSP-2024 --format bundle > report.fasti
     ///   fasti report verify report.fasti
+    ///   fasti report verify report.fasti --schedule --from 2024-01-01 --to 2024-03-31
     ///   fasti report --person "Kim Lee" --from 2024-01-01
     ///
-    /// A bundle is a report that can be verified offline. With --policy, it contains that policy, membership and
-    /// erasure records, and the author and time of other entries. Without --policy, it contains the whole shared
-    /// calendar.
+    /// A bundle is a report that can be verified offline. It contains all policies or the one that --policy names,
+    /// and membership and erasure records. Of ordinary events and bookings, it has only the office and time of each entry.
     #[command(verbatim_doc_comment)]
     Report {
         /// A subcommand for an existing report. Without one, a report is created.

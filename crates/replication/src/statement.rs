@@ -24,8 +24,8 @@ pub(crate) use self::kinds::{
     ACTIVATE, AMEND, GATED_KINDS, NEWEST, REPLACE, is_reservation, may_be_large,
 };
 pub use self::kinds::{
-    BOOKING_KINDS, EDIT, ERASE, FOUR_EYES, RECEIPT, SIGN_OFF, is_erasable, is_for_all, is_replayed,
-    is_sign_off,
+    BOOKING_KINDS, EDIT, ERASE, FOUR_EYES, RECEIPT, SIGN_OFF, is_about_policy, is_erasable,
+    is_for_all, is_replayed, is_sign_off,
 };
 pub use self::members::{Admit, Found, Invite, Remove, Succeed};
 pub use self::replace::{KEY_REPLACEMENT, KeyRequest, Replace};

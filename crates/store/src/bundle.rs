@@ -8,7 +8,7 @@
 use std::io::{Read, Write};
 use std::sync::Arc;
 
-use fasti_core::proof::{Check, Evidence, ProofError, Record, Verified};
+use fasti_core::proof::{Check, Evidence, ProofError, Record, Verified, VerifiedLog};
 use fasti_core::{Disk, DiskError};
 
 use crate::blocks::{
@@ -132,6 +132,14 @@ pub fn write_bundle(
 /// # Errors
 /// See [`BundleError`].
 pub fn check_bundle(source: impl Read) -> Result<Verified, BundleError> {
+    open_bundle(source).map(|(verified, _)| verified)
+}
+
+/// Like [`check_bundle`], and keeps the bundle's entries for further reports.
+///
+/// # Errors
+/// See [`BundleError`].
+pub fn open_bundle(source: impl Read) -> Result<(Verified, VerifiedLog), BundleError> {
     let mut blocks = BlockReader::open(source, &opening())?;
     let mut check = Check::with_scratch(Arc::new(Spill::default()));
     while let Some(packed) = blocks.next()? {
@@ -145,7 +153,7 @@ pub fn check_bundle(source: impl Read) -> Result<Verified, BundleError> {
         }
     }
     blocks.finish()?;
-    Ok(check.finish()?)
+    Ok(check.finish_with_log()?)
 }
 
 fn each_record(

@@ -121,7 +121,7 @@ fn the_schedule_has_only_adopted_terms() {
     let names = "policy title first_day last_day standing offices basis received signed_off notes";
     let expected = [
         "A <Sports> 2020-04-01 2090-08-31 in_force All approved 1 1 a change is pending",
-        "B '=Parks 2091-01-01  upcoming All published 1 0 ",
+        "B '=Parks 2091-01-01  upcoming All published 1  ",
     ];
     assert_eq!(columns(core, "report --schedule", names), expected);
     for (days, policies) in [

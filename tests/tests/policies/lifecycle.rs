@@ -190,9 +190,9 @@ fn the_schedule_awaits_no_confirmation_from_an_office_without_systems() {
     run(austin, &format!("subscription add Rota {} --kind webhook", system.url()));
     run(austin, "subscription pause Rota");
     publish(core, "P", json!({ "start_date": "2020-01-01" }));
-    await_counts("2 of 2 0 of 1 0 of 2");
+    await_counts("2 of 2 0 of 1 -");
     run(austin, "subscription resume Rota");
-    await_counts("2 of 2 1 of 1 0 of 2");
+    await_counts("2 of 2 1 of 1 -");
 }
 
 fn check_outputs(node: &Node, step: &Step) {

@@ -2,6 +2,7 @@
 
 mod adopted;
 mod age;
+mod audit;
 mod cloud_events;
 mod compliance;
 pub(crate) mod documents;

@@ -46,7 +46,7 @@ fn an_office_with_a_missing_system_is_named_and_not_counted() {
     let count_confirmed = |query| row(core, query)["confirmed"].as_array().map(Vec::len);
     wait_for("the confirmation", || Ok(count_confirmed("") == Some(1))).unwrap();
 
-    does(austin, &format!("subscription add Late {} --kind webhook", late.url()));
+    does(austin, &format!("subscription add Late {} --kind webhook --from now", late.url()));
     let today = await_row(core, "missing_at", &json!(["Austin"]));
     assert_eq!(today["confirmed"], json!([]));
     assert_eq!(count_confirmed("?on=2090-01-01"), Some(0));

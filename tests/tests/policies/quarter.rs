@@ -46,9 +46,9 @@ fn a_past_quarter_names_late_offices_and_ignores_what_followed() {
     cluster.wait_until_equal().unwrap();
 
     let core = &cluster.nodes[0];
-    await_row(core, QUARTER, "2 of 2 by 2 0 of 2");
+    await_row(core, QUARTER, "2 of 2 by 2 -");
     await_row(core, QUARTER, "confirmed late by Tokyo on 2027-02-05");
-    await_row(core, "--on 2027-02-02", "1 of 2 by 1 0 of 2");
+    await_row(core, "--on 2027-02-02", "1 of 2 by 1 -");
     await_row(core, "--as-of 2027-03-31", "approved in force All");
     for options in ["--from 2027-02-05 --to 2027-03-31", "--as-of 2027-03-31"] {
         let row = schedule(core, options);

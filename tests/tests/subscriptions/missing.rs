@@ -25,18 +25,14 @@ fn a_system_that_starts_now_is_named_until_its_replay() {
     run(austin, &format!("subscription add First {} --kind webhook", first.url()));
     run(core, "policy publish policy_start --policy P --start 2020-01-01");
     // Received, confirmed and signed off. Core has no system.
-    shows(core, "report --schedule", "2 of 2 1 of 1 0 of 2");
+    shows(core, "report --schedule", "2 of 2 1 of 1 -");
 
     run(austin, &format!("subscription add Ann's {} --kind webhook --from now", late.url()));
     let remedy = r"fasti subscription replay 'Ann'\''s' --since beginning";
     for node in [core, austin] {
         shows(node, "status --policy P", "1 of 2 systems missing: Ann's at Austin");
         shows(node, "status --policy P", remedy);
-        shows(
-            node,
-            "report --schedule",
-            "2 of 2 0 of 1 0 of 2 a replay is needed for Ann's at Austin",
-        );
+        shows(node, "report --schedule", "2 of 2 0 of 1 - a replay is needed for Ann's at Austin");
     }
 
     assert_eq!(
@@ -44,7 +40,7 @@ fn a_system_that_starts_now_is_named_until_its_replay() {
         "delivering 1 event again"
     );
     shows(core, "status --policy P", "2 of 2 systems stage: published");
-    shows(core, "report --schedule", "2 of 2 1 of 1 0 of 2");
+    shows(core, "report --schedule", "2 of 2 1 of 1 -");
     assert_eq!(late.latest()["policy-P"]["start_date"], "2020-01-01");
 
     run(austin, "subscription pause First");

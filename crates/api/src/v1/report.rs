@@ -9,6 +9,8 @@
 //! | Schedule | One row for each adopted policy, streamed as text or CSV | `schedule_stream` |
 //! | Bundle, receipts | Signed log entries, which can be verified offline | The core |
 //!
+//! `offline` prints the report and the schedule of a verified bundle.
+//!
 //! `as_of` limits a report to what was known at an earlier point. Other routes parse it with [`policies_as_of`] too.
 
 mod assembly;
@@ -18,6 +20,8 @@ mod evidence;
 mod hindsight;
 mod html;
 mod live;
+mod office_notes;
+mod offline;
 mod overview;
 mod periods;
 mod progress;
@@ -42,10 +46,14 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 
 use self::assembly::whole;
-use self::csv::csv;
+use self::csv::{BYTE_ORDER_MARK, csv};
 use self::html::{CSP, html};
+use self::live::{Live, is_past};
+use self::office_notes::OfficeNotes;
+pub use self::offline::{BundleReport, ScheduleError, ScheduleOptions, bundle_schedule};
 pub(crate) use self::overview::{OVERVIEW, overview};
-use self::schedule::{Days, Selection};
+use self::schedule::{DatedDays, Days, Selection};
+use self::schedule_stream::Stream;
 pub use self::text::{dated_text, text};
 use crate::guard::audit::{self, Did};
 use crate::http::extract::Query;
@@ -58,8 +66,6 @@ use crate::v1::backup;
 
 /// The limit on the entries in `as_of`: several times as many as an acknowledgment names.
 const ENTRIES_MAX: usize = 1000;
-
-const BYTE_ORDER_MARK: char = '\u{feff}';
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -95,30 +101,19 @@ impl ReportParameters {
     fn schedule_days(&self) -> Result<Option<Days>, Problem> {
         if self.schedule && !matches!(self.format, Some(Format::Text | Format::Csv)) {
             return Err(Problem::malformed(
-                "the schedule needs the format text or csv; the HTML report opens with it",
+                "the schedule needs the format text or csv; the HTML report opens with it, and `fasti report verify --schedule` \
+                 prints it from a bundle",
             ));
         }
         let on = day("on", self.on.clone())?;
         let from = day("from", self.from.clone())?;
         let to = day("to", self.to.clone())?;
 
-        let days = match (on, from, to) {
-            (None, None, None) => return Ok(None),
-            _ if !self.schedule => {
-                return Err(Problem::malformed("on, from and to need schedule=true"));
-            }
-            (Some(on), None, None) => on..=on,
-            (Some(_), ..) => return Err(Problem::malformed("use either on, or from and to")),
-            (None, from, to) => from.unwrap_or(Date::MIN)..=to.unwrap_or(Date::MAX),
-        };
-        if days.is_empty() {
-            return Err(Problem::malformed(format!(
-                "the last day, {}, is before the first, {}",
-                days.end(),
-                days.start()
-            )));
+        let days = schedule::days(on, from, to).map_err(Problem::malformed)?;
+        if days.is_some() && !self.schedule {
+            return Err(Problem::malformed("on, from and to need schedule=true"));
         }
-        Ok(Some(days))
+        Ok(days)
     }
 }
 
@@ -194,25 +189,24 @@ pub(crate) async fn report(
     }
 
     if parameters.schedule {
-        let selection = Selection::read(&app.handle, &as_of, days).await?;
-        let schedule = stream_schedule(&app, parameters, as_of, selection).await?;
+        let schedule = stream_schedule(&app, parameters, as_of, days).await?;
         return Ok((Some(audit::did("exported a report")), schedule));
     }
 
     // Only one report on all policies is in memory at a time.
     let _turn = if policy.is_none() { Some(app.whole_reports.lock().await) } else { None };
-    let report = whole(&app, ReportQuery { policy, as_of, after: None }).await?;
+    let mut report = whole(&app, ReportQuery { policy, as_of: as_of.clone(), after: None }).await?;
+    let notes = OfficeNotes::read(&app.handle, &as_of, None).await?;
+    notes.apply(&mut report);
 
     // The HTML report opens with the schedule.
-    let mut selection = None;
+    let mut live = Live::of(&as_of, false, &notes);
     if let Some(Format::Html) = parameters.format {
-        let mut schedule = Selection::read(&app.handle, &report.report.as_of, None).await?;
         let uids = report.report.policies.iter().map(|report| report.policy.uid.clone());
-        schedule.live.read_policies(&app.handle, &Vec::from_iter(uids)).await?;
-        selection = Some(schedule);
+        live.read_policies(&app.handle, &Vec::from_iter(uids)).await?;
     }
 
-    let rendering = move || render(&report, &parameters, selection.as_ref());
+    let rendering = move || render(&report, &parameters, &live);
     let report = app.handle.aside(rendering).await??;
     Ok((Some(audit::did("exported a report")), report))
 }
@@ -221,35 +215,41 @@ async fn stream_schedule(
     app: &AppState,
     parameters: ReportParameters,
     as_of: AsOf,
-    selection: Selection,
+    days: Option<Days>,
 ) -> Result<ReportResponse, Problem> {
-    let on = match &selection.days {
-        Some(days) => Some(nearest_day(app, &as_of, days).await?),
+    let days = match days {
+        Some(range) => Some(DatedDays { range, today: report_day(app, &as_of).await? }),
         None => None,
     };
-    let request = schedule_stream::Request { policy: parameters.policy, as_of, on, selection };
+    let are_days_over = days.as_ref().is_some_and(DatedDays::are_over);
+    let last_day = days.as_ref().map(|days| *days.range.end());
+
+    // The present schedule has the state of each system instead.
+    let notes = match is_past(&as_of, are_days_over) {
+        true => OfficeNotes::read(&app.handle, &as_of, last_day).await?,
+        false => OfficeNotes::default(),
+    };
+    let selection = Selection { live: Live::of(&as_of, are_days_over, &notes), days, notes };
+    let request = schedule_stream::Request { policy: parameters.policy, as_of, selection };
 
     if let Some(Format::Csv) = parameters.format {
-        let prefix = if parameters.bom { BYTE_ORDER_MARK.to_string() } else { String::new() };
-        let body = schedule_stream::csv(&app.handle, request, &prefix).await?;
+        let body = Stream::csv(request, parameters.bom).into_body(&app.handle).await?;
         return Ok(ReportResponse::Csv(Csv(body)));
     }
-    let body = schedule_stream::text(&app.handle, request).await?;
+    let body = Stream::text(request).into_body(&app.handle).await?;
     Ok(ReportResponse::Text(PlainText(body)))
 }
 
-/// The day whose titles and sign-offs a schedule has: the one of its `days` that is nearest to the report's own.
-///
-/// In June, a schedule for March has those of March 31, and one for the whole year has today's.
-async fn nearest_day(app: &AppState, as_of: &AsOf, days: &Days) -> Result<Date, Problem> {
-    let today = match as_of {
+/// The day of `as_of` in the network's time zone, or else today.
+async fn report_day(app: &AppState, as_of: &AsOf) -> Result<Date, Problem> {
+    let day = match as_of {
         AsOf::Time(time) => {
             let zone = network_zone(app).await?;
             Timestamp::from_millisecond(*time).map(|time| zone.to_local(time).date())
         }
         _ => app.handle.ask(PolicySettings).await?.today.parse(),
     };
-    Ok(today.map_err(|_| Problem::unexpected())?.clamp(*days.start(), *days.end()))
+    day.map_err(|_| Problem::unexpected())
 }
 
 /// The time zone in which policies' days begin.
@@ -261,7 +261,7 @@ async fn network_zone(app: &AppState) -> Result<Zone, Problem> {
 fn render(
     report: &DatedReport,
     parameters: &ReportParameters,
-    selection: Option<&Selection>,
+    live: &Live,
 ) -> Result<ReportResponse, Problem> {
     Ok(match parameters.format.unwrap_or(Format::Json) {
         Format::Csv => {
@@ -273,9 +273,8 @@ fn render(
         }
         Format::Text => ReportResponse::Text(PlainText(dated_text(report).into())),
         Format::Html => {
-            let selection = selection.ok_or_else(Problem::unexpected)?;
             let policy = [(header::CONTENT_SECURITY_POLICY, CSP)];
-            ReportResponse::Html((policy, Html(html(report, selection).into())))
+            ReportResponse::Html((policy, Html(html(report, live).into())))
         }
         Format::Json | Format::Bundle | Format::Receipts => return Err(Problem::unexpected()),
     })
@@ -284,10 +283,17 @@ fn render(
 /// Like [`as_of`], for a question about policies. A day ends in the network's time zone, as their days do.
 pub(crate) async fn policies_as_of(app: &AppState, text: Option<&str>) -> Result<AsOf, Problem> {
     let Some(text) = text else { return Ok(AsOf::Now) };
-    let last_day = day("as_of", Some(text.to_owned())).ok().flatten();
-    let Some(next_day) = last_day.and_then(|day| day.tomorrow().ok()) else { return as_of(text) };
+    if day("as_of", Some(text.to_owned())).is_err() {
+        return as_of(text);
+    }
+    as_of_in(&network_zone(app).await?, text)
+}
 
-    match network_zone(app).await?.to_timestamp(next_day.into()) {
+/// Like [`as_of`], with a day that ends in this zone.
+fn as_of_in(zone: &Zone, text: &str) -> Result<AsOf, Problem> {
+    let last_day = day("as_of", Some(text.to_owned())).ok().flatten();
+    let next_day = last_day.and_then(|day| day.tomorrow().ok());
+    match next_day.and_then(|day| zone.to_timestamp(day.into())) {
         Some(midnight) => Ok(AsOf::Time(midnight.as_millisecond() - 1)),
         None => as_of(text),
     }

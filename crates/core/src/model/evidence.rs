@@ -43,6 +43,17 @@ impl Question {
         !ReportRules::of_bundle(&self.version).has_versions
     }
 
+    /// Whether the bundle has all policies, and omits ordinary events and bookings.
+    pub fn has_only_policies(&self) -> bool {
+        self.policy.is_none() && ReportRules::of_bundle(&self.version).omits_events
+    }
+
+    /// Whether the bundle's report has [`unheard`](crate::model::ReportView::unheard) and
+    /// [`never_confirmed`](crate::model::ReportView::never_confirmed) offices.
+    pub fn has_office_notes(&self) -> bool {
+        ReportRules::of_bundle(&self.version).has_office_notes
+    }
+
     /// The exporting program's version, without tags.
     pub fn program_version(&self) -> &str {
         report_rules::program_version(&self.version)
@@ -73,10 +84,20 @@ pub(crate) struct Selection {
     pub(crate) inside: Clock,
     /// The length of the local log.
     pub(crate) length: Index,
-    /// The entries whose bodies a bundle has, besides those that every bundle has. `None` for all.
-    pub(crate) bodies: Option<BTreeSet<Index>>,
+    pub(crate) bodies: Bodies,
     /// The membership statements, activations, erasures and approvals that the report depends on.
     pub(crate) statements: BTreeSet<Index>,
+}
+
+/// The entries whose bodies a bundle has, besides those that every bundle has.
+#[derive(Clone, Debug)]
+pub(crate) enum Bodies {
+    /// Fasti 0.1 requires them all in a bundle of all policies.
+    All,
+    /// Those about any policy. The export finds them, because that reads the whole log.
+    OfPolicies,
+    /// Those of one policy.
+    Listed(BTreeSet<Index>),
 }
 
 impl Evidence {

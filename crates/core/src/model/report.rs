@@ -68,6 +68,14 @@ pub struct ReportView {
     pub as_of: AsOf,
     /// The newest entries covered. Pass them as `as_of` to reproduce the report at any node.
     pub heads: Vec<EntryHash>,
+    /// Only in a report about the past: the names of the offices that the node has not heard from since then. Their entries
+    /// could still change the report. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unheard: Vec<String>,
+    /// The names of the offices whose systems have never confirmed a policy version, such as those without a system. Absent if
+    /// there are none, and in JSON for one policy.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub never_confirmed: Vec<String>,
     /// Sorted by event UID.
     #[schemars(with = "Vec<ReportedPolicy>")]
     pub policies: Vec<PolicyReport>,

@@ -14,9 +14,11 @@ const NAMES_TAG: &str = "+names";
 const ADOPTED_TAG: &str = "+adopted";
 const STAGES_TAG: &str = "+stages";
 const PERIODS_TAG: &str = "+periods";
+const POLICIES_TAG: &str = "+policies";
 
 /// The tags of this release's bundles, in the order in which they are written.
 const TAGS: &[&str] = &[
+    POLICIES_TAG,
     PERIODS_TAG,
     STAGES_TAG,
     ADOPTED_TAG,
@@ -51,6 +53,11 @@ pub(crate) struct ReportRules {
     pub(crate) has_stages: bool,
     /// After 0.7: the report has the confirmations of amendments and endings, and the offices with unapproved values.
     pub(crate) has_periods: bool,
+    /// After 0.8: a bundle of all policies omits ordinary events and bookings.
+    pub(crate) omits_events: bool,
+    /// After 0.8: the report names silent offices and those without confirmations once, and counts only sign-offs that were
+    /// requested or given.
+    pub(crate) has_office_notes: bool,
 }
 
 /// The differences between two contents that do not make a new version.
@@ -77,6 +84,8 @@ impl ReportRules {
         has_adopted_facts: true,
         has_stages: true,
         has_periods: true,
+        omits_events: true,
+        has_office_notes: true,
     };
 
     /// The rules for a bundle with this version.
@@ -101,6 +110,8 @@ impl ReportRules {
             has_adopted_facts: has_tag(ADOPTED_TAG),
             has_stages: has_tag(STAGES_TAG),
             has_periods: has_tag(PERIODS_TAG),
+            omits_events: has_tag(POLICIES_TAG),
+            has_office_notes: has_tag(POLICIES_TAG),
         }
     }
 

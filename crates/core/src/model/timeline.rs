@@ -411,6 +411,9 @@ pub struct Compliance {
     /// The terms in which the working copy differs from the approved version. Empty in an overview.
     #[serde(skip)]
     pub changed_terms: Vec<ChangedTerm>,
+    /// Whether the text counts sign-offs even if none was requested or given, as in a bundle from release 0.8 or earlier.
+    #[serde(skip)]
+    pub always_counts_sign_offs: bool,
     /// The terms on that day. Empty in an overview.
     pub fields: Vec<FieldView>,
     /// The periods, each with the most binding standing among the offices. Empty in an overview.

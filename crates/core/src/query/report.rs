@@ -9,7 +9,7 @@ pub(crate) mod cached;
 mod calendar;
 mod compliance;
 mod confirmed;
-mod confirmers;
+pub(crate) mod confirmers;
 mod dates;
 mod describe;
 mod earlier;
@@ -27,6 +27,7 @@ pub mod proof;
 mod review;
 mod subject;
 mod unapproved;
+mod unheard;
 mod workbook;
 
 use std::collections::BTreeSet;

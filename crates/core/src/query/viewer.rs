@@ -83,7 +83,7 @@ pub(crate) struct Context<'a> {
 }
 
 impl Context<'_> {
-    /// Refuses a report or bundle that would disclose a draft or a hidden event. `None` stands for a bundle of the whole log.
+    /// Refuses a report or bundle that would disclose a draft or a hidden event. `None` stands for a bundle of all policies.
     pub(crate) fn check_evidence(self, policy: Option<&str>) -> Result<(), CommandError> {
         let Self { log, calendars, actor, .. } = self;
         // Editors may read drafts.

@@ -1,5 +1,6 @@
 //! Reports, receipts and their proofs.
 
+mod all_policies;
 mod planned_reads;
 mod proof;
 mod receipts;

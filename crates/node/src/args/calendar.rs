@@ -601,6 +601,7 @@ pub enum ReportCall {
     ///
     ///   fasti report verify report.fasti
     ///   fasti report verify report.fasti --network 1f0c...
+    ///   fasti report verify report.fasti --schedule --from 2027-01-01 --to 2027-03-31
     #[command(verbatim_doc_comment)]
     Verify(VerifyArgs),
 }
@@ -671,7 +672,7 @@ impl ReportArgs {
             return Ok(());
         }
         let text = format!(
-            "--schedule, --policy, --as-of and --format create a new report and cannot be used with `fasti report {call}`\n"
+            "before `{call}`, --schedule, --policy, --as-of and --format create a new report and cannot be used with `fasti report {call}`\n"
         );
         Err(clap::Error::raw(clap::error::ErrorKind::ArgumentConflict, text))
     }
@@ -702,6 +703,39 @@ pub struct VerifyArgs {
     /// Fail unless the bundle is from this network
     #[arg(long, value_name = "ID")]
     pub network: Option<String>,
+    /// Print the bundle's approved schedule instead of its full report
+    #[arg(long)]
+    pub schedule: bool,
+    /// With --schedule: only this policy
+    #[arg(long, requires = "schedule")]
+    pub policy: Option<String>,
+    /// With --schedule: as known then, which ignores everything entered after a date (end of day in the network's time zone), a UTC date-time, or comma-separated entry hashes
+    #[arg(long, value_name = "WHEN", requires = "schedule")]
+    pub as_of: Option<AsOf>,
+    /// With --schedule: only the policies that are in force or suspended on this day
+    #[arg(long, value_parser = day, value_name = "DAY", requires = "schedule", conflicts_with_all = ["from", "to"])]
+    pub on: Option<Date>,
+    /// With --schedule: the first day to include
+    #[arg(long, value_parser = day, value_name = "DAY", requires = "schedule")]
+    pub from: Option<Date>,
+    /// With --schedule: the last day to include
+    #[arg(long, value_parser = day, value_name = "DAY", requires = "schedule")]
+    pub to: Option<Date>,
+    /// With --schedule: the output format [default: text]
+    #[arg(long, requires = "schedule")]
+    pub format: Option<ScheduleFormat>,
+    /// With --format csv: start with a byte order mark, which Excel needs to read accents
+    #[arg(long, requires = "format")]
+    pub bom: bool,
+}
+
+/// The format of a bundle's schedule.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum ScheduleFormat {
+    /// Plain text
+    Text,
+    /// CSV for spreadsheets; the result of the verification goes to standard error
+    Csv,
 }
 
 /// `fasti event import`

@@ -80,6 +80,11 @@ pub fn is_sign_off(kind: u16) -> bool {
     matches!(kind, SIGN_OFF | SIGN_OFF_REQUESTS | RETRACT_SIGN_OFF)
 }
 
+/// Whether this is the kind of a proposal, a decision or a sign-off, whose event is therefore reported as a policy.
+pub fn is_about_policy(kind: u16) -> bool {
+    matches!(kind, PROPOSE | APPROVE | WITHDRAW | REJECT | RETRACT) || is_sign_off(kind)
+}
+
 /// Whether entries of this kind may lack a body: edits, approvals, and all kinds that Fasti 0.1 does not know.
 pub fn is_erasable(kind: u16) -> bool {
     // A 0.1 node stores and relays any kind that it does not know without a body, so this node must take those too.

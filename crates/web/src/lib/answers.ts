@@ -3181,6 +3181,11 @@ export interface components {
         Overview: {
             /** @description The offices that this page's policies apply to. */
             offices: components["schemas"]["OverviewOffice"][];
+            /**
+             * @description Only for the past: the names of the offices that the node has not heard from since then. Their entries could still
+             *     change the rows. Absent if there are none.
+             */
+            unheard?: string[];
             /** @description Sorted by UID. */
             policies: components["schemas"]["OverviewPolicy"][];
             /** @description Only for editors. Drafts count toward the limit. Absent if there are none. */
@@ -4138,6 +4143,16 @@ export interface components {
             as_of: components["schemas"]["AsOf"];
             /** @description The newest entries covered. Pass them as `as_of` to reproduce the report at any node. */
             heads: components["schemas"]["Id"][];
+            /**
+             * @description Only in a report about the past: the names of the offices that the node has not heard from since then. Their entries
+             *     could still change the report. Absent if there are none.
+             */
+            unheard?: string[];
+            /**
+             * @description The names of the offices whose systems have never confirmed a policy version, such as those without a system. Absent if
+             *     there are none, and in JSON for one policy.
+             */
+            never_confirmed?: string[];
             /** @description Sorted by event UID. */
             policies: components["schemas"]["PolicyReport"][];
             /** @description The erasures up to that point. */

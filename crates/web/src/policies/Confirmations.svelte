@@ -5,9 +5,10 @@
   import { describeConfirmation, hasLaterPeriod, periodName } from './confirmations';
   import { t } from './texts';
 
-  let { compliance }: { compliance: Compliance } = $props();
+  /** `neverConfirmed` are the names of the offices that the report has already named for all policies. */
+  let { compliance, neverConfirmed = [] }: { compliance: Compliance; neverConfirmed?: string[] } = $props();
   const id = $props.id();
-  const confirmations = $derived(compliance.confirmations ?? []);
+  const confirmations = $derived((compliance.confirmations ?? []).filter(({ name, state }) => state === 'confirmed' || !neverConfirmed.includes(name)));
   const hasReceipt = $derived(confirmations.some(({ state }) => state !== 'unconfirmed'));
   const byDay = $derived(confirmations.toSorted((a, b) => (a.from ?? '').localeCompare(b.from ?? '')));
 </script>

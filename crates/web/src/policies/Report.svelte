@@ -98,6 +98,8 @@
   {const now = $derived(report.value)}
   {const dayZone = $derived(now.policies.find(({ compliance }) => compliance)?.compliance?.time_zone)}
   <p>{t.report.intro(now.name, now.as_of !== 'now' && 'time' in now.as_of ? `${atMoment(now.as_of.time)} (${readersZone})` : '', atZonedMoment(now.made))}</p>
+  {#if now.unheard}<p class="note warn">{t.report.unheard(now.unheard.join(', '))}</p>{/if}
+  {#if now.never_confirmed && now.policies.length > 0}<p class="quiet">{t.report.neverConfirmed(now.never_confirmed.join(', '))}</p>{/if}
   <!-- A printout has other readers, so the zone is always named. -->
   {#if dayZone}<p class="quiet">{t.policies.dayZone(zoneName(dayZone))}</p>{/if}
   {#if now.policies.length === 0}<p>{t.report.none}</p>
@@ -162,7 +164,7 @@
         {/snippet}
       </Rejections>
       {#each versionsOf(it) as version, place (place)}<VersionEvidence {version} {hasOneDueDate} report={it} number={it.compliance?.version_numbers?.[it.versions.indexOf(version)]} />{/each}
-      {#if it.compliance}<Confirmations compliance={it.compliance} />{/if}
+      {#if it.compliance}<Confirmations compliance={it.compliance} neverConfirmed={now.never_confirmed ?? []} />{/if}
       {#if !policy && !printing.isActive && it.versions.length > 1}
         <p><a href={href('report', asOf || 'now', it.policy)}>{t.evidence.allVersions(it.versions.length)}</a></p>
       {:else if it.omitted_versions > 0}

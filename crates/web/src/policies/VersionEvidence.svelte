@@ -20,6 +20,7 @@
     const signOff = signed_off ? undefined : standingSignOff(report.compliance?.offices.find((other) => other.office === office));
     return signOff ? [[office, signOff] as const] : [];
   })));
+  const hasSignOffs = $derived(version.implement_by !== null || kept.size > 0 || offices.some(({ signed_off }) => signed_off));
   const numberOf = (digest: string | null) => numberedOf(report).find((other) => other.version === digest)?.number;
   const isMerge = $derived(numberedOf(report).some((other) => other.number === number && other.isMerge));
   const isCutOff = $derived(offices.some((office) => [office.received, office.confirmed, office.signed_off].some((evidence) => evidence?.cut_off)));
@@ -50,7 +51,7 @@
   <div class="scroll" {@attach scrolls}>
     <table aria-labelledby={id}>
       <thead>
-        <tr><th scope="col">{t.network.office}</th><th scope="col">{t.evidence.received}</th><th scope="col">{t.evidence.confirmed}</th><th scope="col">{t.evidence.signedOff}</th></tr>
+        <tr><th scope="col">{t.network.office}</th><th scope="col">{t.evidence.received}</th><th scope="col">{t.evidence.confirmed}</th>{#if hasSignOffs}<th scope="col">{t.evidence.signedOff}</th>{/if}</tr>
       </thead>
       <tbody>
         {#each offices as office (office.office)}
@@ -59,7 +60,7 @@
             <th scope="row">{office.name} {#if office.removed || office.auditor}<span class="quiet">{office.removed ? t.evidence.formerMember : t.network.roles.auditor}</span>{/if}</th>
             {@render cell(office.received)}
             {@render cell(office.confirmed)}
-            {@render cell(earlier ? { ...earlier.by, cut_off: false } : office.signed_off, office.overdue, earlier && numberOf(earlier.version))}
+            {#if hasSignOffs}{@render cell(earlier ? { ...earlier.by, cut_off: false } : office.signed_off, office.overdue, earlier && numberOf(earlier.version))}{/if}
           </tr>
         {/each}
       </tbody>
@@ -68,7 +69,7 @@
           <th scope="row">{t.evidence.total}</th>
           <td>{t.evidence.share(count('received'), offices.length)}</td>
           <td>{count('confirmed')}</td>
-          <td>{t.evidence.share(count('signed_off') + kept.size, offices.filter(({ auditor }) => !auditor).length)}</td>
+          {#if hasSignOffs}<td>{t.evidence.share(count('signed_off') + kept.size, offices.filter(({ auditor }) => !auditor).length)}</td>{/if}
         </tr>
       </tfoot>
     </table>

@@ -555,6 +555,8 @@ const de: Texts = {
     asOf: 'Kenntnisstand vom',
     print: 'Drucken',
     bundle: 'Prüfnachweis-Datei',
+    unheard: (offices) => `Dieser Bericht kann sich noch ändern: Seit diesem Zeitpunkt gab es keinen Kontakt zu ${offices}.`,
+    neverConfirmed: (offices) => `Keine Integration hat je eine Version einer Regelung bestätigt bei ${offices}.`,
     intro: (name, asOf, made) =>
       `Regelungen, wie ${name} sie kennt${asOf === '' ? '' : `, Stand ${asOf}`}; erstellt ${made}.`,
     none: 'Keine Regelung war veröffentlicht oder vorgelegt.',

@@ -522,6 +522,8 @@ const en = {
     asOf: 'As known on',
     print: 'Print',
     bundle: 'Audit evidence file',
+    unheard: (offices: string) => `This report may still change: there has been no contact with ${offices} since that time.`,
+    neverConfirmed: (offices: string) => `No integration has ever confirmed a policy version at ${offices}.`,
     intro: (name: string, asOf: string, made: string) =>
       `Policy records at ${name}${asOf === '' ? '' : ` as of ${asOf}`}. Generated ${made}.`,
     none: 'No policy had been published or proposed.',

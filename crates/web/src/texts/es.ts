@@ -555,6 +555,8 @@ const es: Texts = {
     asOf: 'Según se sabía el',
     print: 'Imprimir',
     bundle: 'Archivo de pruebas de auditoría',
+    unheard: (offices) => `Este informe aún puede cambiar: no ha habido contacto con ${offices} desde ese momento.`,
+    neverConfirmed: (offices) => `Ninguna integración ha confirmado nunca una versión de una norma en ${offices}.`,
     intro: (name, asOf, made) =>
       `Normas como las conoce ${name}${asOf === '' ? '' : `, a ${asOf}`}; hecho ${made}.`,
     none: 'No se había publicado ni propuesto ninguna norma.',

@@ -555,6 +555,8 @@ const fr: Texts = {
     asOf: 'Tel que connu le',
     print: 'Imprimer',
     bundle: 'Fichier de preuves d’audit',
+    unheard: (offices) => `Ce rapport peut encore changer : aucun contact avec ${offices} depuis ce moment.`,
+    neverConfirmed: (offices) => `Aucune intégration n’a jamais confirmé de version d’une règle à ${offices}.`,
     intro: (name, asOf, made) =>
       `Les règles comme ${name} les connaît${asOf === '' ? '' : `, au ${asOf}`} ; fait ${made}.`,
     none: 'Aucune règle n’avait été publiée ni proposée.',

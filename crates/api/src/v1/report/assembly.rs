@@ -11,6 +11,7 @@ use fasti_core::command::{
 };
 use serde_json::Value;
 
+use super::office_notes::{self, OfficeNotes};
 use crate::client::json_page;
 use crate::http::problem::Problem;
 use crate::http::response::Rendered;
@@ -27,6 +28,15 @@ pub(super) async fn streamed(
     limit: Option<usize>,
     after: Option<String>,
 ) -> Result<Rendered<Json<ReportView>>, Problem> {
+    // Finding the offices without confirmations reads every policy's receipts, which a view of one policy must not wait for.
+    let notes = match policy {
+        Some(_) => {
+            let unheard = office_notes::read_unheard(&app.handle, &as_of, None).await?;
+            OfficeNotes { unheard, ..OfficeNotes::default() }
+        }
+        None => OfficeNotes::read(&app.handle, &as_of, None).await?,
+    };
+
     // Every batch describes the entries that the first one did.
     let mut heads: Option<Vec<_>> = None;
     let scope = scope(policy, limit, after);
@@ -34,6 +44,7 @@ pub(super) async fn streamed(
         let mut part =
             plan.dated_report(disk, as_of.clone(), heads.as_deref(), ReportDetail::Full)?;
         heads.get_or_insert_with(|| part.report.heads.clone());
+        notes.name_in(&mut part.report);
         Ok((json_page(&part.take_policies(), part.report.next.take())?, part.report))
     });
     Ok(Rendered::streamed(body.await?))

@@ -11,18 +11,22 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_core::OfficeId;
 use fasti_core::command::{
-    AdoptionBasis, Compliance, DatedReport, HolderView, OfficeDuties, OfficeEvidence,
+    AdoptionBasis, Compliance, DatedReport, HolderView, OfficeDuties, OfficeEvidence, ReportView,
 };
 use serde_json::Value;
 
 use super::compliance::{
     duties, flags, key_replacements, own_timeline, reasons, sign_offs, timeline, without_four_eyes,
 };
+use super::office_notes::{self, Source};
 use super::wording::{
     Section, evidence_key, office_first, pending, rejections, sections, state, utc, word,
 };
 use super::{periods, times};
 use crate::http::csv;
+
+/// Excel needs it to read accents.
+pub(super) const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// New columns go last, so the facts about one subject are not adjacent.
 const HEADER: &str = "policy,state,changed,version,title,start,end,approved_by,approved_key,approved_at,approved_not_before,approved_date_possible,approved_entry,\
@@ -31,7 +35,7 @@ const HEADER: &str = "policy,state,changed,version,title,start,end,approved_by,a
     signed_off_at,signed_off_entry,signed_off_by,signed_off_note,overdue,office_removed,cut_off,\
     changed_by,rejected,meetings,deadlines,timeline,flags,conflicts,standing,duty,requests,sign_offs,office_timeline,\
     evidence_key,received_key,confirmed_key,signed_off_key,key_replacements,without_four_eyes,effects,reasons,\
-    basis,describes,revoked_by,revoked_at,stage,change_pending,period_confirmations\r\n";
+    basis,describes,revoked_by,revoked_at,stage,change_pending,period_confirmations,report_notes\r\n";
 
 const EVIDENCE_COLUMNS: usize = 15;
 
@@ -47,13 +51,28 @@ struct EvidenceCells {
 
 /// RFC 4180: a row for each policy and holder. Rows for other versions follow, with `holds` empty.
 pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> String {
-    let mut out = String::from(HEADER);
+    let mut table = Table { report, text: HEADER.to_owned() };
     for section in sections(report, compliance) {
         if let Some(compliance @ Compliance { latest: Some(latest), .. }) = section.compliance {
-            write_policy(&mut out, section, compliance, *latest);
+            write_policy(&mut table, section, compliance, *latest);
         }
     }
-    out
+    table.text
+}
+
+/// The rows so far.
+struct Table<'a> {
+    report: &'a ReportView,
+    text: String,
+}
+
+impl Table<'_> {
+    /// Adds a row, with the notes on the whole report as its last cell.
+    fn push(&mut self, mut cells: Vec<String>) {
+        let is_first_row = self.text.len() == HEADER.len();
+        cells.push(office_notes::for_csv_row(self.report, Source::Node, is_first_row).join("; "));
+        self.text.push_str(&csv::row(cells));
+    }
 }
 
 /// The cells that all rows of one version share.
@@ -97,7 +116,12 @@ impl<'a> RowOffice<'a> {
     }
 }
 
-fn write_policy(out: &mut String, section: Section<'_>, compliance: &Compliance, latest: usize) {
+fn write_policy(
+    table: &mut Table<'_>,
+    section: Section<'_>,
+    compliance: &Compliance,
+    latest: usize,
+) {
     let policy = section.policy;
     let rows = PolicyRows::new(section, compliance, latest);
     let latest_version = &policy.versions[latest];
@@ -116,10 +140,10 @@ fn write_policy(out: &mut String, section: Section<'_>, compliance: &Compliance,
             evidence,
             ..RowOffice::new(&holder.name, holder.office)
         };
-        out.push_str(&rows.row(latest, Some(office)));
+        table.push(rows.row(latest, Some(office)));
     }
     if policy.holders.is_empty() {
-        out.push_str(&rows.row(latest, None));
+        table.push(rows.row(latest, None));
     }
 
     // The remaining evidence, from the newest version.
@@ -133,7 +157,7 @@ fn write_policy(out: &mut String, section: Section<'_>, compliance: &Compliance,
                     evidence: Some(office),
                     ..RowOffice::new(&office.name, office.office)
                 };
-                out.push_str(&rows.row(position, Some(office)));
+                table.push(rows.row(position, Some(office)));
             }
         }
     }
@@ -141,7 +165,7 @@ fn write_policy(out: &mut String, section: Section<'_>, compliance: &Compliance,
     // An office that has left the audience keeps its sign-offs.
     for office in compliance.offices.iter().chain(&compliance.former_offices) {
         if !latest_evidence.contains_key(&office.office) {
-            out.push_str(&rows.row(latest, Some(RowOffice::new(&office.name, office.office))));
+            table.push(rows.row(latest, Some(RowOffice::new(&office.name, office.office))));
         }
     }
 }
@@ -169,8 +193,8 @@ impl<'a> PolicyRows<'a> {
         }
     }
 
-    /// The row for one version at one office. A policy without holders has a row without an office.
-    fn row(&self, position: usize, office: Option<RowOffice<'_>>) -> String {
+    /// The cells for one version at one office. A policy without holders has a row without an office.
+    fn row(&self, position: usize, office: Option<RowOffice<'_>>) -> Vec<String> {
         let version = &self.versions[position];
         let is_latest = position == self.latest;
         let holder = office.and_then(|office| office.holder);
@@ -217,7 +241,7 @@ impl<'a> PolicyRows<'a> {
             ]);
         let [revoked_by, revoked_at] = &self.revoked;
         let last = [describes, revoked_by, revoked_at, &self.stage, &self.change_pending, &periods];
-        csv::row(cells.map(String::as_str).chain(last))
+        cells.map(String::as_str).chain(last).map(str::to_owned).collect()
     }
 }
 

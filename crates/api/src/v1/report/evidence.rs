@@ -47,6 +47,10 @@ pub(super) fn summary(version: &VersionReport, compliance: Option<&Compliance>) 
         totals(version, compliance);
     let receipts = format!("{received} of {offices} received, {confirmed} confirmed by systems");
 
+    if !shows_sign_offs(version, compliance) {
+        return receipts;
+    }
+
     let requests = compliance.map(request_totals).unwrap_or_default();
     // A version's sign-offs can answer different requests, so no single due date belongs to their number.
     if requests.len() > 1 && version.current {
@@ -62,6 +66,15 @@ pub(super) fn summary(version: &VersionReport, compliance: Option<&Compliance>) 
         count => format!(" and {count} on an earlier version that still counts"),
     };
     format!("{receipts}, {signed_off} signed off{earlier}{due}")
+}
+
+/// Whether a sign-off of a version was requested or given. An older bundle's text counts them in any case.
+pub(super) fn shows_sign_offs(version: &VersionReport, compliance: Option<&Compliance>) -> bool {
+    let Some(compliance) = compliance else { return true };
+    compliance.always_counts_sign_offs
+        || version.implement_by.is_some()
+        || version.offices.iter().any(|office| office.signed_off.is_some())
+        || earlier_sign_offs(version, compliance) > 0
 }
 
 /// A version's totals. It adds the offices that were removed since, except in a bundle from release 0.5 or earlier, which has no

@@ -13,8 +13,9 @@ use fasti_core::command::{Compliance, DatedReport, EvidenceView, OfficeEvidence}
 use super::compliance::{
     Fact, duties, facts, notable_offices, office_label, own_timeline, sign_offs, successor_caveat,
 };
-use super::evidence::{describe, heading, office_name, omitted, summary};
+use super::evidence::{describe, heading, office_name, omitted, shows_sign_offs, summary};
 use super::live::Live;
+use super::office_notes::{self, Source};
 use super::schedule;
 use super::wording::{
     NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, field_names,
@@ -34,7 +35,7 @@ const STYLE: &str = "body{font:11pt/1.4 system-ui,sans-serif;margin:2rem auto;pa
 /// A self-contained page without scripts.
 pub(super) fn html(
     whole @ DatedReport { report, compliance, .. }: &DatedReport,
-    selection: &schedule::Selection,
+    live: &Live,
 ) -> String {
     let mut out = String::new();
     let _ = write!(
@@ -48,8 +49,11 @@ pub(super) fn html(
         name = escaped(&report.name),
         network = report.network,
     );
+    for note in office_notes::lines(report, Source::Node) {
+        let _ = writeln!(out, "<p>Note: {}.</p>", escaped(&note));
+    }
 
-    html_schedule(&mut out, &schedule::rows(whole, selection.days.as_ref()), &selection.live);
+    html_schedule(&mut out, &schedule::rows(whole), live);
     for section in sections(report, compliance) {
         html_policy(&mut out, section);
     }
@@ -230,27 +234,29 @@ fn html_version(out: &mut String, section: Section<'_>, position: usize) {
     let effects = section.effects_at(position).into_iter();
     let effects =
         String::from_iter(effects.map(|line| format!("<br><small>{}</small>", escaped(&line))));
+    let has_sign_offs = shows_sign_offs(version, compliance);
+    let sign_off_heading = if has_sign_offs { "<th>Signed off</th>" } else { "" };
     let _ = writeln!(
         out,
         "<table><caption>Version {}<br><span class=\"state\">{}</span>{effects}</caption><thead><tr><th>Office</th>\
-         <th>Received</th><th>Confirmed by systems</th><th>Signed off</th></tr></thead><tbody>",
+         <th>Received</th><th>Confirmed by systems</th>{sign_off_heading}</tr></thead><tbody>",
         escaped(&heading(section, position)),
         escaped(&summary(version, compliance))
     );
     for office in &version.offices {
-        let _ = writeln!(
+        let _ = write!(
             out,
-            "<tr><td>{}</td><td>{}</td><td>{}</td><td>{}</td></tr>",
+            "<tr><td>{}</td><td>{}</td><td>{}</td>",
             escaped(&office_name(office)),
             evidence_cell(compliance, office, office.received.as_ref(), Some("not confirmed")),
             evidence_cell(compliance, office, office.confirmed.as_ref(), None),
-            evidence_cell(
-                compliance,
-                office,
-                office.signed_off.as_ref(),
-                office.overdue.then_some("overdue")
-            )
         );
+        if has_sign_offs {
+            let warning = office.overdue.then_some("overdue");
+            let cell = evidence_cell(compliance, office, office.signed_off.as_ref(), warning);
+            let _ = write!(out, "<td>{cell}</td>");
+        }
+        out.push_str("</tr>\n");
     }
     out.push_str("</tbody></table>");
 }

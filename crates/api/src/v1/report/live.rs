@@ -5,12 +5,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::command::{AsOf, PolicySettings};
+use fasti_core::command::AsOf;
 use fasti_core::internal::{CheckReadiness, MissingSystem, PolicyReadiness};
 use fasti_core::{CommandError, OfficeId};
-use jiff::civil::Date;
 
-use super::assembly;
+use super::office_notes::OfficeNotes;
 use crate::client::Client;
 
 /// The number of policies in one engine command. Writes run in between.
@@ -21,48 +20,44 @@ const NAMED_MAX: usize = 10;
 pub(super) enum Live {
     /// The state of systems and rooms, by the UID of each policy in the current batch.
     Present(BTreeMap<String, PolicyReadiness>),
-    /// The keys of the offices that had signed any confirmation by then.
-    Past(BTreeSet<OfficeId>),
+    /// What the log shows of offices' systems.
+    Past {
+        /// The keys of the offices that had signed any confirmation by then.
+        confirming: BTreeSet<OfficeId>,
+        /// The offices that never have. The report names them once.
+        never_confirmed: BTreeSet<OfficeId>,
+    },
+}
+
+/// A report is of the present if it is as of now, and its last day is not over.
+pub(super) fn is_past(as_of: &AsOf, are_days_over: bool) -> bool {
+    *as_of != AsOf::Now || are_days_over
 }
 
 impl Live {
-    pub(super) async fn read(
-        client: &Client,
-        as_of: &AsOf,
-        last_day: Option<Date>,
-    ) -> Result<Self, CommandError> {
-        if let Some(present) = Self::if_present(client, as_of, last_day).await? {
-            return Ok(present);
-        }
-
-        let as_of = as_of.clone();
-        let last_day = last_day.unwrap_or(Date::MAX);
-        let scope = assembly::scope(None, Some(1), None);
-        let reading = client.read_planned_in(&client.report_reads, scope, move |plan, disk| {
-            plan.confirming_offices(disk, &as_of, last_day)
-        });
-        reading.await.map(Self::Past)
+    pub(super) fn of(as_of: &AsOf, are_days_over: bool, notes: &OfficeNotes) -> Self {
+        if is_past(as_of, are_days_over) { Self::past(notes) } else { Self::present() }
     }
 
-    /// `None` for a report of the past. A report is of the present if it is as of now, and its last day is not over.
-    pub(super) async fn if_present(
-        client: &Client,
-        as_of: &AsOf,
-        last_day: Option<Date>,
-    ) -> Result<Option<Self>, CommandError> {
-        let is_present = match (as_of, last_day) {
-            (AsOf::Now, None) => true,
-            (AsOf::Now, Some(last_day)) => {
-                let today = client.ask(PolicySettings).await?.today;
-                today.parse().is_ok_and(|today: Date| today <= last_day)
-            }
-            _ => false,
-        };
-        Ok(is_present.then(|| Self::Present(BTreeMap::new())))
+    /// It has no policies until [`Self::read_policies`].
+    pub(super) fn present() -> Self {
+        Self::Present(BTreeMap::new())
+    }
+
+    pub(super) fn past(OfficeNotes { confirmers, .. }: &OfficeNotes) -> Self {
+        Self::Past {
+            confirming: confirmers.by_last_day.clone(),
+            never_confirmed: confirmers.never.keys().copied().collect(),
+        }
+    }
+
+    /// Whether the report's header already says that an office's systems have never confirmed a policy.
+    pub(super) fn has_never_confirmed(&self, office: &OfficeId) -> bool {
+        matches!(self, Self::Past { never_confirmed, .. } if never_confirmed.contains(office))
     }
 
     pub(super) fn is_past(&self) -> bool {
-        matches!(self, Self::Past(_))
+        matches!(self, Self::Past { .. })
     }
 
     /// Reads the present state of some policies, in place of an earlier batch's.
@@ -86,7 +81,7 @@ impl Live {
             Self::Present(_) => {
                 self.policy(uid).is_some_and(|policy| policy.subscribed.contains(office))
             }
-            Self::Past(offices) => offices.contains(office),
+            Self::Past { confirming, .. } => confirming.contains(office),
         }
     }
 
@@ -123,7 +118,7 @@ impl Live {
     fn policy(&self, uid: &str) -> Option<&PolicyReadiness> {
         match self {
             Self::Present(policies) => policies.get(uid),
-            Self::Past(_) => None,
+            Self::Past { .. } => None,
         }
     }
 }

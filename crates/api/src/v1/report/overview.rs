@@ -26,11 +26,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::compliance::has_duty;
-use super::hindsight;
-use super::live::Live;
+use super::live::{Live, is_past};
 use super::progress::{Progress, has_signed_off, owes, signers_of_other_versions};
 use super::wording::{Section, content, reported, sections};
-use super::{ENTRIES_MAX, policies_as_of, viewpoint};
+use super::{ENTRIES_MAX, hindsight, office_notes, policies_as_of, report_day, viewpoint};
 use crate::http::extract::Query;
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
@@ -64,6 +63,10 @@ pub(crate) struct OverviewQuery {
 pub(crate) struct Overview {
     /// The offices that this page's policies apply to.
     offices: Vec<OverviewOffice>,
+    /// Only for the past: the names of the offices that the node has not heard from since then. Their entries could still
+    /// change the rows. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    unheard: Vec<String>,
     /// Sorted by UID.
     policies: Vec<OverviewPolicy>,
     /// Only for editors. Drafts count toward the limit. Absent if there are none.
@@ -181,7 +184,14 @@ pub(crate) async fn overview(
     let mut page = read_page(&app, &search, cursor, limit).await?;
 
     let Search { as_of, viewpoint, .. } = search;
-    if let Some(mut live) = Live::if_present(&app.handle, &as_of, viewpoint.on).await? {
+    let is_day_over = match viewpoint.on {
+        Some(day) => day < report_day(&app, &as_of).await?,
+        None => false,
+    };
+    if is_past(&as_of, is_day_over) {
+        page.unheard = office_notes::read_unheard(&app.handle, &as_of, viewpoint.on).await?;
+    } else {
+        let mut live = Live::present();
         let uids = Vec::from_iter(page.policies.iter().map(|row| row.uid.clone()));
         live.read_policies(&app.handle, &uids).await?;
         page.correct(&live);

@@ -69,6 +69,11 @@ pub(super) fn has_signed_off(office: &OfficeDuties) -> bool {
     !owes(office) && office.sign_offs.iter().any(|record| record.retracted.is_none())
 }
 
+/// Whether an office has a sign-off request that binds it, answered or not.
+pub(super) fn is_asked_to_sign_off(office: &OfficeDuties) -> bool {
+    office.duties.iter().any(|duty| duty.state != DutyState::NotRequired)
+}
+
 /// Whether an office has a sign-off request that it has not answered.
 pub(super) fn owes(office: &OfficeDuties) -> bool {
     [DutyState::Overdue, DutyState::Missed, DutyState::Open]

@@ -9,23 +9,25 @@
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
+use fasti_calendar::encoding::one_line;
+use fasti_core::OfficeId;
 use fasti_core::command::{
     AdoptionBasis, AsOf, Compliance, ConfirmationState, DatedReport, HolderView, OfficeDuties,
     PeriodView, ReportView, VersionReport,
 };
 use fasti_core::policy::Standing;
-use fasti_core::{CommandError, OfficeId};
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 
 use super::compliance::office_label;
 use super::live::Live;
+use super::office_notes::{self, OfficeNotes};
 use super::progress::{
-    Progress, has_signed_off, late_confirmations, revocation_holders, signers_of_other_versions,
+    Progress, has_signed_off, is_asked_to_sign_off, late_confirmations, revocation_holders,
+    signers_of_other_versions,
 };
 use super::wording::{Section, as_of_words, clean, day, sections, signer, utc, word};
 use super::{hindsight, periods};
-use crate::client::Client;
 use crate::http::csv;
 
 /// The names of [`Row::cells`].
@@ -49,21 +51,63 @@ pub(super) const CSV_HEADER: &str = "policy,title,first_day,last_day,standing,of
 
 pub(super) type Days = RangeInclusive<Date>;
 
+/// A schedule's days, and the day of its report.
+#[derive(Clone)]
+pub(super) struct DatedDays {
+    pub(super) range: Days,
+    /// The day of `as_of`, if it is a time.
+    pub(super) today: Date,
+}
+
 /// A schedule's inputs besides the report.
 pub(super) struct Selection {
     /// Limits it to the policies that are in force or suspended on one of these days.
-    pub(super) days: Option<Days>,
+    pub(super) days: Option<DatedDays>,
     pub(super) live: Live,
+    pub(super) notes: OfficeNotes,
+}
+
+/// The days that the options `on`, `from` and `to` select, if any is given.
+pub(super) fn days(
+    on: Option<Date>,
+    from: Option<Date>,
+    to: Option<Date>,
+) -> Result<Option<Days>, String> {
+    let days = match (on, from, to) {
+        (None, None, None) => return Ok(None),
+        (Some(on), None, None) => on..=on,
+        (Some(_), ..) => return Err("use either on, or from and to".into()),
+        (None, from, to) => from.unwrap_or(Date::MIN)..=to.unwrap_or(Date::MAX),
+    };
+    if days.is_empty() {
+        return Err(format!("the last day, {}, is before the first, {}", days.end(), days.start()));
+    }
+    Ok(Some(days))
+}
+
+impl DatedDays {
+    pub(super) fn are_over(&self) -> bool {
+        *self.range.end() < self.today
+    }
+
+    /// The day whose titles and sign-offs the schedule has.
+    ///
+    /// In June, a schedule for March has those of March 31, and one for the whole year has today's.
+    pub(super) fn nearest(&self) -> Date {
+        self.today.clamp(*self.range.start(), *self.range.end())
+    }
 }
 
 impl Selection {
-    pub(super) async fn read(
-        client: &Client,
-        as_of: &AsOf,
-        days: Option<Days>,
-    ) -> Result<Self, CommandError> {
-        let last_day = days.as_ref().map(|days| *days.end());
-        Ok(Self { days, live: Live::read(client, as_of, last_day).await? })
+    /// Says which approvals count, unless the schedule is simply the present one.
+    fn approvals_note(&self, as_of: &AsOf) -> Option<&'static str> {
+        if *as_of != AsOf::Now {
+            return Some("later approvals and corrections do not count");
+        }
+        let has_past_day = self.days.as_ref().is_some_and(|days| *days.range.start() < days.today);
+        has_past_day.then_some(
+            "approvals and corrections count for earlier days too; --as-of gives the schedule as known then",
+        )
     }
 
     /// Qualifies a schedule for given days.
@@ -117,6 +161,7 @@ struct OfficeProgress {
     name: String,
     has_received: bool,
     confirmation: ConfirmationState,
+    is_asked_to_sign_off: bool,
     has_signed_off: bool,
 }
 
@@ -130,17 +175,20 @@ struct Counts {
     /// Those that have confirmed or are known to have a system. A headquarters without one must not leave "3 of 4" forever.
     can_confirm: usize,
     signed_off: usize,
+    /// Those that were asked for a sign-off, and have not given it.
+    unsigned: usize,
+    is_sign_off_requested: bool,
 }
 
-pub(super) fn rows(report: &DatedReport, days: Option<&Days>) -> Vec<Row> {
+pub(super) fn rows(report: &DatedReport) -> Vec<Row> {
     sections(&report.report, &report.compliance)
-        .filter_map(|section| Row::of(section, days))
+        .filter_map(|section| Row::of(section, None))
         .collect()
 }
 
 /// The lines above the text table.
 pub(super) fn introduction(report: &ReportView, selection: &Selection) -> String {
-    let days = selection.days.as_ref();
+    let days = selection.days.as_ref().map(|days| &days.range);
     let period = match days.map(|days| (*days.start(), *days.end())) {
         None => String::new(),
         Some((first, last)) if first == last => format!(" on {first}"),
@@ -149,19 +197,26 @@ pub(super) fn introduction(report: &ReportView, selection: &Selection) -> String
         Some((first, last)) => format!(" from {first} to {last}"),
     };
     let mut out = format!("Approved schedule{period}\nas of {}\n", as_of_words(report));
-    if let Some(note) = selection.counts_note() {
+    let approvals = selection.approvals_note(&report.as_of);
+    for note in approvals.into_iter().chain(selection.counts_note()) {
         let _ = writeln!(out, "{note}");
-        out.push_str(
-            "later approvals and corrections count too; --as-of gives the schedule as known then\n",
-        );
+    }
+    for note in office_notes::lines(report, selection.notes.source) {
+        let _ = writeln!(out, "{}", one_line(&note));
     }
     out.push('\n');
     clean(&out)
 }
 
-pub(super) fn csv_row(row: &Row, selection: &Selection) -> String {
+pub(super) fn csv_row(
+    row: &Row,
+    report: &ReportView,
+    selection: &Selection,
+    is_first_row: bool,
+) -> String {
     let mut notes = row.all_notes(&selection.live);
     notes.extend(selection.counts_note().map(str::to_owned));
+    notes.extend(office_notes::for_csv_row(report, selection.notes.source, is_first_row));
     csv::row(row.csv_cells(row.counts(&selection.live), &notes))
 }
 
@@ -198,6 +253,7 @@ impl Row {
                 name: office.name.clone(),
                 has_received: progress.received.contains(&office.office),
                 confirmation: progress.confirmation(&office.office),
+                is_asked_to_sign_off: is_asked_to_sign_off(office),
                 has_signed_off: has_signed_off(office),
             };
         let approval = || Approval { by: signer(&version.by), at: utc(version.by.time) };
@@ -222,7 +278,7 @@ impl Row {
     /// The cells for readers.
     pub(super) fn cells(&self, live: &Live) -> [String; HEADINGS.len()] {
         let counts = self.counts(live);
-        let Counts { offices, received, signed_off, .. } = counts;
+        let Counts { offices, received, .. } = counts;
         let published = || Approval { by: "none (published)".into(), at: String::new() };
         let approval = self.approval.clone().unwrap_or_else(published);
         [
@@ -237,7 +293,7 @@ impl Row {
             approval.at,
             format!("{received} of {offices}"),
             counts.confirmed_cell(live),
-            format!("{signed_off} of {offices}"),
+            counts.signed_off_cell(),
             self.all_notes(live).join("; "),
         ]
     }
@@ -262,7 +318,7 @@ impl Row {
             counts.offices.to_string(),
             counts.received.to_string(),
             counts.confirmed.to_string(),
-            counts.signed_off.to_string(),
+            if counts.has_sign_offs() { counts.signed_off.to_string() } else { String::new() },
             notes.join("; "),
             self.stage.clone(),
             self.change_pending.to_string(),
@@ -276,21 +332,23 @@ impl Row {
 
     /// Names the offices that are not counted. For the present, the policy's status names those that have not confirmed.
     fn confirmation_notes(&self, live: &Live) -> Vec<String> {
-        let Counts { offices, confirmed, can_confirm, not_recorded, .. } = self.counts(live);
-        let has_past_gap = live.is_past() && can_confirm > 0 && confirmed < offices;
-        if !has_past_gap && not_recorded == 0 {
-            return Vec::new();
+        let mut states = Vec::new();
+        for office in
+            self.audience.iter().filter(|office| !live.has_never_confirmed(&office.office))
+        {
+            states.push((office.name.as_str(), self.confirmation(office, live)));
         }
-
-        let audience = self.audience.iter();
-        let mut states: Vec<_> = audience
-            .map(|office| (office.name.as_str(), self.confirmation(office, live)))
-            .collect();
         if !live.is_past() {
             states.retain(|(_, state)| *state == ConfirmationState::NotRecorded);
             return periods::gaps(&states);
         }
-        [vec![format!("confirmed by {confirmed}")], periods::gaps(&states)].concat()
+
+        let Counts { confirmed, can_confirm, .. } = self.counts(live);
+        let gaps = periods::gaps(&states);
+        if gaps.is_empty() || can_confirm == 0 {
+            return Vec::new();
+        }
+        [vec![format!("confirmed by {confirmed}")], gaps].concat()
     }
 
     fn confirmation(&self, progress: &OfficeProgress, live: &Live) -> ConfirmationState {
@@ -317,12 +375,30 @@ impl Row {
             counts.not_recorded += usize::from(confirmation == ConfirmationState::NotRecorded);
             counts.can_confirm += usize::from(has_confirmed || has_system);
             counts.signed_off += usize::from(progress.has_signed_off);
+            counts.unsigned +=
+                usize::from(progress.is_asked_to_sign_off && !progress.has_signed_off);
+            counts.is_sign_off_requested |= progress.is_asked_to_sign_off;
         }
         counts
     }
 }
 
 impl Counts {
+    /// Whether any sign-off was requested or given.
+    fn has_sign_offs(self) -> bool {
+        self.is_sign_off_requested || self.signed_off > 0
+    }
+
+    fn signed_off_cell(self) -> String {
+        let Self { signed_off, unsigned, .. } = self;
+        match (self.is_sign_off_requested, signed_off) {
+            (true, _) => format!("{signed_off} of {}", signed_off + unsigned),
+            (false, 0) => "-".into(),
+            // No other office owes one, so there is no total.
+            (false, _) => format!("by {signed_off}"),
+        }
+    }
+
     fn confirmed_cell(self, live: &Live) -> String {
         let Self { confirmed, not_recorded, can_confirm, .. } = self;
         if can_confirm == 0 {

@@ -1,19 +1,21 @@
 //! Streams the report's schedule of adopted policies as text or CSV, with one batch of policies in memory at a time.
 //!
 //! For each batch, [`next_piece`] reads the rows, adds the present state of systems and rooms, and lays them out. The core caches
-//! a row as text, so rows pass through it as JSON.
+//! a row as text, so rows pass through it as JSON. A verified bundle takes the same steps, without a present state.
 
 use std::mem;
+use std::sync::Arc;
 
 use axum::body::Body;
 use fasti_calendar::encoding::one_line;
-use fasti_core::command::{AsOf, Compliance, PolicyReport, ReportView};
+use fasti_core::command::{AsOf, Compliance, PolicyReport, ReadPlan, ReadScope, ReportView};
 use fasti_core::internal::{Rendering, ScheduleBatch};
-use fasti_core::{CommandError, EntryHash};
-use jiff::civil::Date;
+use fasti_core::proof::VerifiedLog;
+use fasti_core::{CommandError, Disk, EntryHash};
 
 use super::assembly;
-use super::schedule::{self, CSV_HEADER, HEADINGS, Row, Selection};
+use super::csv::BYTE_ORDER_MARK;
+use super::schedule::{self, CSV_HEADER, DatedDays, HEADINGS, Row, Selection};
 use super::wording::{Section, clean};
 use crate::client::Client;
 use crate::text_cache;
@@ -27,29 +29,11 @@ const ALIGNED_BYTES_MAX: usize = 512 << 10;
 pub(super) struct Request {
     pub(super) policy: Option<String>,
     pub(super) as_of: AsOf,
-    /// The day whose titles and sign-offs it has. The default is the report's own.
-    pub(super) on: Option<Date>,
     pub(super) selection: Selection,
 }
 
-/// The table follows the prefix.
-pub(super) async fn csv(
-    client: &Client,
-    request: Request,
-    prefix: &str,
-) -> Result<Body, CommandError> {
-    let ready = format!("{prefix}{CSV_HEADER}");
-    let stream = Stream { request, position: None, layout: Layout::Csv, ready };
-    client.stream(stream, next_piece).await
-}
-
-pub(super) async fn text(client: &Client, request: Request) -> Result<Body, CommandError> {
-    let layout = Layout::Text(Columns::default());
-    let stream = Stream { request, position: None, layout, ready: String::new() };
-    client.stream(stream, next_piece).await
-}
-
-struct Stream {
+/// A schedule that is being written.
+pub(super) struct Stream {
     request: Request,
     /// `None` before the first batch.
     position: Option<Position>,
@@ -71,8 +55,15 @@ struct Batch {
     rows: Vec<Row>,
 }
 
+/// The inputs for reading one batch, which another thread may do.
+struct BatchQuery {
+    as_of: AsOf,
+    heads: Option<Vec<EntryHash>>,
+    days: Option<DatedDays>,
+}
+
 enum Layout {
-    Csv,
+    Csv { has_rows: bool },
     Text(Columns),
 }
 
@@ -100,34 +91,68 @@ async fn next_piece(
 }
 
 impl Stream {
-    async fn read_batch(&self, client: &Client) -> Result<Batch, CommandError> {
-        let after = self.position.as_ref().map(|position| position.after.clone());
-        let heads = self.position.as_ref().map(|position| position.heads.clone());
-        let as_of = self.request.as_of.clone();
-        let on = self.request.on;
-        let days = self.request.selection.days.clone();
-
-        // Only the current schedule is cached. The others read earlier versions, as a report does.
-        let is_current = as_of == AsOf::Now && on.is_none();
-        let pool = if is_current { &client.long_reads } else { &client.report_reads };
-
-        let scope = assembly::scope(self.request.policy.clone(), None, after);
-        let reading = client.read_planned_in(pool, scope, move |plan, disk| {
-            let render = |policy: &PolicyReport, compliance: &Compliance| {
-                let row = Row::of(Section { policy, compliance: Some(compliance) }, days.as_ref());
-                row.and_then(|row| serde_json::to_string(&row).ok()).unwrap_or_default()
-            };
-            let rendering = Rendering { render, new_cache: text_cache::for_schedule };
-            Batch::parse(plan.schedule(disk, as_of, heads.as_deref(), on, rendering)?)
-        });
-        reading.await
+    pub(super) fn text(request: Request) -> Self {
+        let layout = Layout::Text(Columns::default());
+        Self { request, position: None, layout, ready: String::new() }
     }
 
-    fn with_batch(mut self, Batch { report, rows }: Batch) -> Self {
+    pub(super) fn csv(request: Request, has_bom: bool) -> Self {
+        let mut ready = CSV_HEADER.to_owned();
+        if has_bom {
+            ready.insert(0, BYTE_ORDER_MARK);
+        }
+        Self { request, position: None, layout: Layout::Csv { has_rows: false }, ready }
+    }
+
+    /// Streams the schedule from a node.
+    pub(super) async fn into_body(self, client: &Client) -> Result<Body, CommandError> {
+        client.stream(self, next_piece).await
+    }
+
+    /// Reads the whole schedule from a verified bundle.
+    pub(super) fn read_bundle(mut self, log: &VerifiedLog) -> Result<String, CommandError> {
+        loop {
+            let batch = self.next_query().read(&log.plan(self.next_scope()), &log.disk())?;
+            self = self.with_batch(batch);
+            if self.position.is_none() {
+                return Ok(self.ready);
+            }
+        }
+    }
+
+    async fn read_batch(&self, client: &Client) -> Result<Batch, CommandError> {
+        let query = self.next_query();
+
+        // Only the current schedule is cached. The others read earlier versions, as a report does.
+        let is_current = query.as_of == AsOf::Now && query.days.is_none();
+        let pool = if is_current { &client.long_reads } else { &client.report_reads };
+        client
+            .read_planned_in(pool, self.next_scope(), move |plan, disk| query.read(plan, disk))
+            .await
+    }
+
+    fn next_scope(&self) -> ReadScope {
+        let after = self.position.as_ref().map(|position| position.after.clone());
+        assembly::scope(self.request.policy.clone(), None, after)
+    }
+
+    fn next_query(&self) -> BatchQuery {
+        BatchQuery {
+            as_of: self.request.as_of.clone(),
+            heads: self.position.as_ref().map(|position| position.heads.clone()),
+            days: self.request.selection.days.clone(),
+        }
+    }
+
+    fn with_batch(mut self, Batch { mut report, rows }: Batch) -> Self {
         let selection = &self.request.selection;
+        selection.notes.name_in(&mut report);
         match &mut self.layout {
-            Layout::Csv => {
-                self.ready.extend(rows.iter().map(|row| schedule::csv_row(row, selection)));
+            Layout::Csv { has_rows } => {
+                for row in &rows {
+                    let is_first_row = !mem::replace(has_rows, true);
+                    self.ready.push_str(&schedule::csv_row(row, &report, selection, is_first_row));
+                }
             }
             Layout::Text(columns) => {
                 if self.position.is_none() {
@@ -144,6 +169,20 @@ impl Stream {
 
         self.position = report.next.map(|after| Position { heads: report.heads, after });
         self
+    }
+}
+
+impl BatchQuery {
+    fn read(self, plan: &ReadPlan, disk: &Arc<dyn Disk>) -> Result<Batch, CommandError> {
+        let Self { as_of, heads, days } = self;
+        let range = days.as_ref().map(|days| &days.range);
+        let render = |policy: &PolicyReport, compliance: &Compliance| {
+            let row = Row::of(Section { policy, compliance: Some(compliance) }, range);
+            row.and_then(|row| serde_json::to_string(&row).ok()).unwrap_or_default()
+        };
+        let rendering = Rendering { render, new_cache: text_cache::for_schedule };
+        let on = days.as_ref().map(DatedDays::nearest);
+        Batch::parse(plan.schedule(disk, as_of, heads.as_deref(), on, rendering)?)
     }
 }
 

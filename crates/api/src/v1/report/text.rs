@@ -14,6 +14,7 @@ use super::compliance::{
     Fact, duties, facts, notable_offices, office_label, own_timeline, sign_offs, successor_caveat,
 };
 use super::evidence::{describe, heading, office_name, omitted, summary};
+use super::office_notes::{self, Source};
 use super::wording::{
     NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, field_names,
     missing, pending, proposals, rejections, sections, signer, utc,
@@ -29,18 +30,25 @@ const NO_RECEIPT: &str = "RECEIPT NOT CONFIRMED";
 
 /// The report for the terminal, without standings and duties.
 pub fn text(report: &ReportView) -> String {
-    render(report, &[])
+    render(report, &[], Source::Node)
 }
 
 /// The report for the terminal.
 pub fn dated_text(report: &DatedReport) -> String {
-    render(&report.report, &report.compliance)
+    render(&report.report, &report.compliance, Source::Node)
 }
 
-fn render(report: &ReportView, compliance: &[Option<Compliance>]) -> String {
+pub(super) fn render(
+    report: &ReportView,
+    compliance: &[Option<Compliance>],
+    source: Source,
+) -> String {
     let mut out = String::new();
     let _ = writeln!(out, "Policies of network\n  {}", report.network);
     wrap(&mut out, "", &format!("as of {}", as_of_words(report)));
+    for note in office_notes::lines(report, source) {
+        wrap(&mut out, "", &note);
+    }
     wrap(&mut out, "", &format!("created at {} by {}", utc(report.made), report.name));
     for section in sections(report, compliance) {
         out.push('\n');

@@ -70,6 +70,7 @@ pub(super) fn of(
         former_offices: table.former,
         next_due: table.next_due,
         conflicts: warnings::conflicts(record, &edits),
+        always_counts_sign_offs: !scope.rules.has_office_notes,
 
         // Set below, if the detail includes them.
         fields: Vec::new(),

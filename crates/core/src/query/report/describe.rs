@@ -108,6 +108,9 @@ pub(super) fn describe(
         made: question.made,
         as_of: question.as_of.clone(),
         heads: cut.hashes(log.graph()),
+        // The caller adds these, once for all parts of a report.
+        unheard: Vec::new(),
+        never_confirmed: Vec::new(),
         policies,
         erased: builder.erasures(),
         next: None,

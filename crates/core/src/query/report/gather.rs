@@ -8,11 +8,11 @@ use fasti_base::error::{CommandError, invalid};
 use fasti_replication::log::graph::Index;
 use fasti_replication::notice::SignedNotice;
 use fasti_replication::replica::Replica;
-use fasti_replication::statement::Statement;
+use fasti_replication::statement::{Statement, is_about_policy};
 
 use super::Cut;
 use super::subject::ReportedVersion;
-use crate::model::evidence::{Evidence, Question, Selection};
+use crate::model::evidence::{Bodies, Evidence, Question, Selection};
 use crate::state::CalendarState;
 use crate::state::calendars::acknowledgments::notice_time;
 use crate::state::rules::adoption::Scope;
@@ -36,11 +36,15 @@ pub(super) fn gather(
     let policies = calendars.approvals().policies().map(|(uid, _)| uid);
     let policies = policies.filter(|uid| uids.as_ref().is_none_or(|uids| uids.contains(uid)));
     let decisions = calendars.approvals().entries_for(policies);
-    // A bundle for one policy must not disclose other events.
-    let bodies = uids.as_ref().map(|uids| {
-        let past = uids.iter().flat_map(|uid| history::entries(calendars, uid));
-        past.chain(decisions.iter().copied()).collect()
-    });
+    // A bundle must not disclose other events.
+    let bodies = match &uids {
+        Some(uids) => {
+            let past = uids.iter().flat_map(|uid| history::entries(calendars, uid));
+            Bodies::Listed(past.chain(decisions.iter().copied()).collect())
+        }
+        None if question.has_only_policies() => Bodies::OfPolicies,
+        None => Bodies::All,
+    };
 
     // The entries that the report's own replica replays.
     let membership = log.membership().statements().iter().map(|(at, _)| *at);
@@ -65,17 +69,30 @@ pub(super) fn check_bodies(
 ) -> Result<(), CommandError> {
     let graph = log.graph();
     let Selection { inside, bodies, .. } = &evidence.selection;
-    let is_needed =
-        |at: &Index| graph.is_in(*at, inside) && bodies.as_ref().is_none_or(|all| all.contains(at));
+    let is_needed = |at: &Index| match bodies {
+        Bodies::Listed(listed) => graph.is_in(*at, inside) && listed.contains(at),
+        // Without its body, any edit may be a policy's.
+        Bodies::All | Bodies::OfPolicies => graph.is_in(*at, inside),
+    };
     if log.erasures().missing().iter().any(is_needed) {
         let problem = "this node is still fetching some of the entries; try again later";
         return Err(CommandError::Unavailable(problem.into()));
     }
 
+    // An erased edit has lost its UID, but a receipt names an entry of each erased policy.
+    let shows_policy = |at: &Index| {
+        is_about_policy(graph.node(*at).kind) || !calendars.receipts().naming_at_all(*at).is_empty()
+    };
+
     // An erasure after the cut may have destroyed bodies inside it. Only an erasure inside the cut accounts for a missing body.
     for erasure in log.erasures().all().iter().filter(|at| !graph.is_in(**at, inside)) {
         let Some(Statement::Erase(erase)) = log.statement(*erasure) else { continue };
         for subject in &erase.events {
+            let past = calendars.documents().past(subject);
+            if matches!(bodies, Bodies::OfPolicies) && !past.iter().any(shows_policy) {
+                continue;
+            }
+
             let mut inner_erasures = calendars.documents().erased_by(subject);
             inner_erasures.retain(|at| graph.is_in(*at, inside));
             // An erasure cannot account for an entry that was written after it.
@@ -83,7 +100,7 @@ pub(super) fn check_bodies(
                 inner_erasures.iter().all(|inner| graph.is_ancestor(*inner, &[*at]))
                     && graph.body(*at).is_none()
             };
-            if calendars.documents().past(subject).iter().filter(|at| is_needed(at)).any(is_lost) {
+            if past.iter().filter(|at| is_needed(at)).any(is_lost) {
                 let problem = "events were erased after that point; ask for a later one, or for a policy that was not erased";
                 return Err(invalid("as_of", problem));
             }

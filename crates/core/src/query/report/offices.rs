@@ -57,7 +57,7 @@ pub(super) struct Office {
     pub(super) newest_key: OfficeId,
     pub(super) is_auditor: bool,
     /// The time of its first admission, in Unix milliseconds.
-    admitted: i64,
+    pub(super) admitted: i64,
     /// For an office in [`Offices::closures`], the entry that removed its last key.
     pub(super) removal: Option<Index>,
 }
@@ -108,11 +108,15 @@ impl Office {
         scope.day_at(self.admitted)
     }
 
+    pub(super) fn keys(&self) -> &[OfficeId] {
+        &self.keys
+    }
+
     pub(super) fn has_key(&self, key: &OfficeId) -> bool {
         self.keys.contains(key)
     }
 
-    fn is_removed(&self) -> bool {
+    pub(super) fn is_removed(&self) -> bool {
         self.member_keys.is_empty()
     }
 }
@@ -160,6 +164,11 @@ impl<'a> Offices<'a> {
                 self.closures.insert(office.origin, scope.day_of(removal).min(today));
             }
         }
+    }
+
+    /// The members and all former ones, sorted by name.
+    pub(super) fn all(&self) -> &[Office] {
+        &self.all
     }
 
     /// The members, and the former ones that count.

@@ -10,6 +10,7 @@
 mod error;
 mod export;
 mod gathering;
+mod verified_log;
 
 use std::sync::Arc;
 
@@ -21,6 +22,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::error::ProofError;
 use self::gathering::Gathering;
+pub use self::verified_log::VerifiedLog;
 pub use crate::model::evidence::{Evidence, Question};
 pub use crate::model::receipt_proof::{
     ClaimKind, ProvenClaim, ProvenEntry, ProvenReceipts, ProvenReplacement,
@@ -94,7 +96,7 @@ enum State {
     /// Loads entries, and then acknowledgments.
     Gathering(Box<Gathering>),
     /// Has built the report, and compares the bundle's own with it.
-    Comparing(Box<Verified>),
+    Comparing(Box<Verified>, Box<VerifiedLog>),
 }
 
 /// The result of a successful verification.
@@ -108,7 +110,7 @@ pub struct Verified {
     pub json: Vec<u8>,
     /// The number of validated entries.
     pub entries: u64,
-    /// How many of them have no body, because they are not about the requested policy.
+    /// How many of them have no body, because they are not about a reported policy.
     pub left_out: u64,
     /// How many of the others were rejected.
     pub rejected: u64,
@@ -146,7 +148,7 @@ impl Check {
                 Ok(())
             }
             (State::Beginning, _) => Err(ProofError::Order("it does not begin with a query")),
-            (State::Gathering(_) | State::Comparing(_), Record::Question(..)) => {
+            (State::Gathering(_) | State::Comparing(..), Record::Question(..)) => {
                 Err(ProofError::Order("it has two queries"))
             }
             (State::Gathering(gathering), Record::Entries(sealed)) if !gathering.has_notices() => {
@@ -156,7 +158,7 @@ impl Check {
                 gathering.notice(notice, &*self.verifier)
             }
             (State::Gathering(_), Record::Report(piece)) => self.judge()?.compare(&piece),
-            (State::Comparing(verified), Record::Report(piece)) => verified.compare(&piece),
+            (State::Comparing(verified, _), Record::Report(piece)) => verified.compare(&piece),
             (_, Record::Entries(_)) => Err(ProofError::Order("an entry is out of order")),
             (_, Record::Notice(_)) => Err(ProofError::Order("an acknowledgment is out of order")),
         }
@@ -171,11 +173,11 @@ impl Check {
             && let State::Gathering(gathering) =
                 std::mem::replace(&mut self.state, State::Beginning)
         {
-            let verified = gathering.judge()?;
-            self.state = State::Comparing(Box::new(verified));
+            let (verified, log) = gathering.judge()?;
+            self.state = State::Comparing(Box::new(verified), Box::new(log));
         }
         match &mut self.state {
-            State::Comparing(verified) => Ok(verified),
+            State::Comparing(verified, _) => Ok(verified),
             _ => Err(ProofError::Order("it is empty")),
         }
     }
@@ -184,7 +186,15 @@ impl Check {
     ///
     /// # Errors
     /// [`ProofError`]
-    pub fn finish(mut self) -> Result<Verified, ProofError> {
+    pub fn finish(self) -> Result<Verified, ProofError> {
+        self.finish_with_log().map(|(verified, _)| verified)
+    }
+
+    /// Like [`Self::finish`], and keeps the entries for further reports.
+    ///
+    /// # Errors
+    /// [`ProofError`]
+    pub fn finish_with_log(mut self) -> Result<(Verified, VerifiedLog), ProofError> {
         let verified = self.judge()?;
         // Only a legacy bundle must contain its report. In any bundle, a report that has begun must be whole.
         let needs_report = verified.compared > 0 || verified.question.has_legacy_report();
@@ -192,7 +202,7 @@ impl Check {
             return Err(verified.differs(&[]));
         }
         match self.state {
-            State::Comparing(verified) => Ok(*verified),
+            State::Comparing(verified, log) => Ok((*verified, *log)),
             _ => Err(ProofError::Order("it is empty")),
         }
     }

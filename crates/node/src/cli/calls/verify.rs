@@ -6,15 +6,15 @@ use std::io::{self, BufReader, Read};
 use std::path::Path;
 
 use anyhow::{Context as _, bail};
-use fasti_api::dated_report_text;
+use fasti_api::{BundleReport, ScheduleOptions, bundle_schedule};
 use fasti_core::NetworkId;
 use fasti_core::command::AsOf;
-use fasti_core::proof::{ReceiptProof, Verified};
-use fasti_store::check_bundle;
+use fasti_core::proof::{Question, ReceiptProof, Verified, VerifiedLog};
+use fasti_store::open_bundle;
 use serde_json::json;
 
 use super::verify_receipts;
-use crate::args::VerifyArgs;
+use crate::args::{ScheduleFormat, VerifyArgs};
 use crate::cli::print::{self, cell};
 
 const NOT_PROVEN: [&str; 3] = [
@@ -23,7 +23,20 @@ const NOT_PROVEN: [&str; 3] = [
     "that staff read a policy, or that a sign-off is true",
 ];
 
+/// Only receipts show which of the omitted bodies are a policy's.
+const UNRECEIVED_POLICY: &str =
+    "that it has every policy: one that no other office had received could be missing";
+
 pub(crate) fn verify(args: &VerifyArgs, json: bool) -> anyhow::Result<String> {
+    if args.schedule && json {
+        bail!(
+            "the schedule needs the format text or csv; without --schedule, --json has the full report"
+        );
+    }
+    if args.bom && args.format != Some(ScheduleFormat::Csv) {
+        bail!("a byte order mark needs the format csv");
+    }
+
     let stdin = args.file == Path::new("-");
     let name = if stdin { "standard input".into() } else { args.file.display().to_string() };
     let mut source: Box<dyn Read> = match stdin {
@@ -41,6 +54,9 @@ pub(crate) fn verify(args: &VerifyArgs, json: bool) -> anyhow::Result<String> {
     let source = magic.as_slice().chain(source);
 
     if magic == ReceiptProof::MAGIC {
+        if args.schedule {
+            bail!("{name} is a proof of receipt, which has no schedule; ask for --format bundle");
+        }
         let (proven, withdrawals) = verify_receipts::check(source).with_context(|| name.clone())?;
         check_network(&name, proven.network, args)?;
         return Ok(if json {
@@ -49,9 +65,49 @@ pub(crate) fn verify(args: &VerifyArgs, json: bool) -> anyhow::Result<String> {
             verify_receipts::text(&name, &proven, &withdrawals, args.network.is_some())
         });
     }
-    let verified = check_bundle(source).with_context(|| name.clone())?;
+    let (verified, log) = open_bundle(source).with_context(|| name.clone())?;
     check_network(&name, verified.question.network, args)?;
-    Ok(if json { print::pretty(&facts(&verified)) } else { describe(&name, &verified, args) })
+    if args.schedule {
+        return schedule(&name, &verified, &log, args);
+    }
+
+    let report = BundleReport::new(&verified, &log).with_context(|| name.clone())?;
+    if json {
+        return Ok(print::pretty(&facts(&verified, report)));
+    }
+    Ok(card(&name, &verified, args) + "\n" + &report.into_text())
+}
+
+/// The result as a card, and then the schedule.
+fn schedule(
+    name: &str,
+    verified: &Verified,
+    log: &VerifiedLog,
+    args: &VerifyArgs,
+) -> anyhow::Result<String> {
+    let is_csv = args.format == Some(ScheduleFormat::Csv);
+    let options = ScheduleOptions {
+        policy: args.policy.clone(),
+        as_of: args.as_of.as_ref().map(|as_of| as_of.as_str().to_owned()),
+        on: args.on,
+        from: args.from,
+        to: args.to,
+        is_csv,
+        has_bom: args.bom,
+    };
+    let schedule = bundle_schedule(verified, log, options).with_context(|| name.to_owned())?;
+
+    let card = card(name, verified, args);
+    if is_csv {
+        anstream::eprint!("{card}");
+        return Ok(schedule);
+    }
+    Ok(card + "\n" + &schedule)
+}
+
+fn not_proven(question: &Question) -> Vec<&'static str> {
+    let unreceived = question.has_only_policies().then_some(UNRECEIVED_POLICY);
+    unreceived.into_iter().chain(NOT_PROVEN).collect()
 }
 
 fn check_network(name: &str, network: NetworkId, args: &VerifyArgs) -> anyhow::Result<()> {
@@ -64,7 +120,7 @@ fn check_network(name: &str, network: NetworkId, args: &VerifyArgs) -> anyhow::R
 }
 
 /// The result for `--json`.
-fn facts(verified: &Verified) -> serde_json::Value {
+fn facts(verified: &Verified, report: BundleReport) -> serde_json::Value {
     let Verified { question, entries, left_out, rejected, deferred, .. } = verified;
     json!({
         "network": question.network,
@@ -73,13 +129,13 @@ fn facts(verified: &Verified) -> serde_json::Value {
         "left_out": left_out,
         "rejected": rejected,
         "deferred": deferred,
-        "report": verified.dated_report().to_json(),
-        "not_proven": NOT_PROVEN,
+        "report": report.into_json(),
+        "not_proven": not_proven(question),
     })
 }
 
-/// The result as a card, and then the report.
-fn describe(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
+/// The result of the verification.
+fn card(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
     let Verified { question, entries, left_out, rejected, deferred, .. } = verified;
     let mut cells = vec![("network", cell(question.network.to_string()))];
     if args.network.is_none() {
@@ -91,6 +147,11 @@ fn describe(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
     let made = format!("at {} by {}", print::time(question.made), question.name);
     cells.push(("created", cell(made)));
     cells.push(("signed", cell(format!("key {}", question.office))));
+    if args.schedule
+        && let Some(policy) = &question.policy
+    {
+        cells.push(("scope", cell(format!("only the policy {policy}"))));
+    }
 
     let rejected = if *rejected == 0 { String::new() } else { format!("; {rejected} rejected") };
     cells
@@ -118,8 +179,6 @@ fn describe(name: &str, verified: &Verified, args: &VerifyArgs) -> String {
         let vouched = format!("completeness is attested by the signature of {}", question.name);
         cells.push(("", cell(vouched)));
     }
-    cells.extend(NOT_PROVEN.map(|limit| ("not proven", cell(limit))));
+    cells.extend(not_proven(question).into_iter().map(|limit| ("not proven", cell(limit))));
     print::card(&format!("{name} is valid"), cells)
-        + "\n"
-        + &dated_report_text(&verified.dated_report())
 }

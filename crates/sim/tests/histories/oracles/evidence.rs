@@ -337,7 +337,9 @@ fn check_notes(world: &mut World, row: &Row, findings: &mut Findings) {
     let is_adopted = |version: &&Value| version["version"] == compliance["adopted_version"];
     let Some(version) = items(&report["versions"]).iter().rfind(is_adopted) else { return };
     let signed = version["totals"]["signed_off"].as_u64().unwrap();
-    let counted: u64 = row["signed_off"].parse().unwrap();
+    // The cell is empty unless a sign-off was requested or given.
+    let cell = &row["signed_off"];
+    let counted: u64 = if cell.is_empty() { 0 } else { cell.parse().unwrap() };
     if counted > signed && note(row, "another version").is_empty() {
         findings.add(UNQUALIFIED, format!("{signed} signed off this version, but found {row:?}"));
     }

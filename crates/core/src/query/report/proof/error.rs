@@ -58,8 +58,8 @@ pub enum ProofError {
     /// The founding entry is missing.
     #[error("the founding entry of network {0} is missing")]
     NoFounding(NetworkId),
-    /// An entry about the requested policy has no body.
-    #[error("entry {0} concerns the policy, but its body was omitted")]
+    /// An entry that a reported policy needs has no body.
+    #[error("entry {0} concerns a reported policy, but its body was omitted")]
     LeftOut(EntryHash),
     /// The signature of an acknowledgment is invalid.
     #[error("an acknowledgment of office {0} is not signed with that office's key")]

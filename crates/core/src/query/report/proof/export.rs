@@ -4,18 +4,22 @@
 //! Denver's entries up to number 7, and Denver next signed number 9, the bundle also needs 8 and 9. Those are *beyond* the
 //! report, and only lead to the signature.
 //!
-//! A bundle for one policy has only the hashes of the bodies of entries about other events.
+//! A bundle has only the hashes of the bodies of bookings, and of entries about other events than its policies.
 
 use std::collections::BTreeSet;
 
 use fasti_base::disk::{Disk, DiskError};
 use fasti_base::ids::EntryHash;
-use fasti_replication::log::entry::{Erased, Link, Run};
+use fasti_events::policy_terms::Policy;
+use fasti_policy as policy;
+use fasti_replication::log::entry::{About, Erased, Link, Run};
 use fasti_replication::log::{Chunks, Entries};
-use fasti_replication::statement::{RECEIPT, is_for_all};
+use fasti_replication::statement::{
+    BOOKING_KINDS, EventEdit, RECEIPT, Statement, is_about_policy, is_for_all,
+};
 
 use super::{Record, Sealed};
-use crate::model::evidence::{Evidence, Selection};
+use crate::model::evidence::{Bodies, Evidence, Selection};
 
 impl Evidence {
     /// Reads the bundle's entries from the exporting node's disk, and passes them to `take`.
@@ -29,6 +33,11 @@ impl Evidence {
     ) -> Result<(), E> {
         let Selection { inside: clock, length, bodies, .. } = &self.selection;
         let mut entries = Entries::new(disk);
+        let policies = match bodies {
+            Bodies::OfPolicies => self.policy_subjects(&mut entries)?,
+            Bodies::All | Bodies::Listed(_) => BTreeSet::new(),
+        };
+
         let mut chunks = Chunks::new();
         // The last entry of each run that has not reached a signature yet.
         let mut unsigned: BTreeSet<EntryHash> = BTreeSet::new();
@@ -51,8 +60,17 @@ impl Evidence {
                 continue;
             }
 
-            if bodies.as_ref().is_some_and(|wanted| !wanted.contains(&at)) {
-                omit_body(&mut row.entry.link);
+            let link = &mut row.entry.link;
+            let keeps_body = match bodies {
+                Bodies::All => true,
+                Bodies::OfPolicies => {
+                    let is_booking = BOOKING_KINDS.contains(&link.kind);
+                    is_inside && !is_booking && policies.contains(&link.about)
+                }
+                Bodies::Listed(listed) => listed.contains(&at),
+            };
+            if !keeps_body {
+                omit_body(link);
             }
             if !is_inside {
                 beyond.insert(row.hash);
@@ -66,6 +84,51 @@ impl Evidence {
         }
         take(seal(chunks.finish(), &beyond))
     }
+
+    /// The events that were published as policies, and those that a receipt, a proposal, a decision or a sign-off names.
+    fn policy_subjects(&self, entries: &mut Entries<'_>) -> Result<BTreeSet<About>, DiskError> {
+        let Selection { inside, length, .. } = &self.selection;
+        let mut subjects = BTreeSet::new();
+        let mut named_by_receipts = BTreeSet::new();
+
+        // Newest first, because a receipt follows the entries that it names.
+        for at in (0..*length).rev() {
+            if !entries.is_in(at, inside)? {
+                continue;
+            }
+            let row = entries.row(at)?;
+            let link = &row.entry.link;
+
+            if named_by_receipts.remove(&row.hash) || is_about_policy(link.kind) {
+                subjects.insert(link.about);
+            }
+            match Statement::of(link) {
+                Ok(Statement::Edit(edit)) if publishes_policy(&edit) => {
+                    subjects.insert(link.about);
+                }
+                Ok(Statement::Approval(approval)) => {
+                    let network = &self.question.network;
+                    subjects.extend(approval.uids().map(|uid| About::event(network, uid)));
+                }
+                Ok(Statement::Receipt(receipt)) => {
+                    named_by_receipts.extend(receipt.claims().map(|(_, hash)| *hash));
+                }
+                _ => {}
+            }
+        }
+
+        subjects.remove(&About::NOTHING);
+        Ok(subjects)
+    }
+}
+
+/// Whether an edit's UID, or the policy ID that it sets, makes its event a policy.
+fn publishes_policy(edit: &EventEdit) -> bool {
+    if policy::candidate_id(&edit.uid).is_none() {
+        return false;
+    }
+    let sets_id = edit.fields.iter().any(|(path, _)| path == Policy::ID_PATH);
+    sets_id || policy::id_of(&edit.uid).is_some()
 }
 
 /// Replaces the body of an entry about another event with its hash.

@@ -1,7 +1,7 @@
 //! Loads a bundle's records into an empty replica, and builds the report that follows from them.
 //!
 //! A report bundle has the report's inputs: the signed [`Question`] that it answers, the runs of log entries up to its heads, and
-//! offices' acknowledgments. A bundle for one policy omits the bodies of entries about other events.
+//! offices' acknowledgments. It omits the bodies of entries about other events than its policies.
 //!
 //! A bundle is untrusted. So the memory for it is bounded, and it must have every entry and body that its question calls for.
 
@@ -18,9 +18,11 @@ use fasti_replication::log::entry::{About, Link, Run, Signer, Verifier};
 use fasti_replication::log::graph::Index;
 use fasti_replication::notice::{SignedNotice, Topic};
 use fasti_replication::replica::{Limits, Refused, Replica};
-use fasti_replication::statement::{FOUR_EYES, is_replayed};
+use fasti_replication::statement::{
+    BOOKING_KINDS, FOUR_EYES, RECEIPT, is_about_policy, is_for_all, is_replayed,
+};
 
-use super::{PROOF_BYTES_MAX, ProofError, Sealed, Verified};
+use super::{PROOF_BYTES_MAX, ProofError, Sealed, Verified, VerifiedLog};
 use crate::model::evidence::{Question, digest};
 use crate::model::report_rules::ReportRules;
 use crate::query::report::{BundleInputs, legacy, report_of_all};
@@ -39,6 +41,9 @@ const MERGES_PER_STEP: usize = 64;
 /// The estimated memory for a notice, apart from its body.
 const NOTICE_BYTES: usize = 512;
 
+/// The estimated memory for an event's subject in a set.
+const SUBJECT_BYTES: usize = 32;
+
 /// The state while entries and acknowledgments arrive.
 pub(super) struct Gathering {
     question: Question,
@@ -50,6 +55,8 @@ pub(super) struct Gathering {
     /// The estimated memory for the records so far.
     bytes: usize,
     notices: Vec<SignedNotice>,
+    /// The events of which any body has arrived. Empty unless the bundle has only policies.
+    disclosed: BTreeSet<About>,
 }
 
 impl Gathering {
@@ -70,7 +77,16 @@ impl Gathering {
         let log =
             Replica::new(network, signer, Arc::clone(verifier), disk.clone(), [0; 32], limits);
         let calendars = CalendarState::open(network, &(disk.clone() as Arc<dyn Disk>));
-        Self { question, log, calendars, disk, is_in_memory, bytes: 0, notices: Vec::new() }
+        Self {
+            question,
+            log,
+            calendars,
+            disk,
+            is_in_memory,
+            bytes: 0,
+            notices: Vec::new(),
+            disclosed: BTreeSet::new(),
+        }
     }
 
     /// Whether an acknowledgment has arrived, after which no entries may follow.
@@ -94,7 +110,13 @@ impl Gathering {
 
         let bytes = runs.iter().flat_map(|run| &run.links).map(|link| self.memory_for(link));
         self.bytes = bytes.fold(self.bytes, usize::saturating_add);
-        if self.bytes.saturating_add(self.log.graph().histories() * ENTRY_BYTES) > PROOF_BYTES_MAX {
+        if self.question.has_only_policies() {
+            let with_body = runs.iter().flat_map(|run| &run.links).filter(|link| link.body.is_ok());
+            self.disclosed.extend(with_body.map(|link| link.about));
+        }
+        let index_bytes =
+            self.log.graph().histories() * ENTRY_BYTES + self.disclosed.len() * SUBJECT_BYTES;
+        if self.bytes.saturating_add(index_bytes) > PROOF_BYTES_MAX {
             return Err(ProofError::TooLarge);
         }
 
@@ -187,15 +209,14 @@ impl Gathering {
         let graph = self.log.graph();
         let omitted = self.log.erasures().missing();
 
-        // A report on all policies needs every body.
-        let uids = self.question.policy.iter().flat_map(|id| [policy::uid(id), id.clone()]);
-        let subjects = Vec::from_iter(uids.map(|uid| About::event(&self.question.network, &uid)));
-        let is_reported = |at: &&Index| {
-            let about = graph.said(**at).map(|entry| entry.about);
-            subjects.is_empty() || about.is_some_and(|about| subjects.contains(&about))
+        let needed = match &self.question.policy {
+            Some(id) => self.omitted_of_policy(id),
+            None if rules.omits_events => self.omitted_of_any_policy(),
+            // An older bundle of all policies needs every body.
+            None => omitted.first().copied(),
         };
-        if let Some(at) = omitted.iter().find(is_reported) {
-            return Err(ProofError::LeftOut(graph.node(*at).hash));
+        if let Some(at) = needed {
+            return Err(ProofError::LeftOut(graph.node(at).hash));
         }
 
         // Without an activation's body, all later entries would be deferred and missing from the report.
@@ -212,8 +233,43 @@ impl Gathering {
         Ok(omitted.len() as u64)
     }
 
+    /// The first entry about one policy that lacks its body.
+    fn omitted_of_policy(&self, id: &str) -> Option<Index> {
+        let subjects = [&policy::uid(id), id].map(|uid| About::event(&self.question.network, uid));
+        let mut omitted = self.log.erasures().missing().iter().copied();
+        omitted.find(|at| subjects.contains(&self.subject(*at)))
+    }
+
+    /// The first entry that lacks its body, although it belongs to a policy or could show that an event is one.
+    ///
+    /// An exporter that hides a policy must omit all of its bodies. The other offices' receipts then still name its entries.
+    fn omitted_of_any_policy(&self) -> Option<Index> {
+        // An approval also names the policies that it supersedes.
+        let decided = self.calendars.approvals().policies();
+        let decided: BTreeSet<About> =
+            decided.map(|(uid, _)| About::event(&self.question.network, uid)).collect();
+
+        let is_needed = |at: &Index| {
+            let kind = self.log.graph().node(*at).kind;
+            if is_for_all(kind) || kind == RECEIPT || is_about_policy(kind) {
+                return true;
+            }
+            let subject = self.subject(*at);
+            if subject == About::NOTHING || BOOKING_KINDS.contains(&kind) {
+                return false;
+            }
+            let has_receipt = !self.calendars.receipts().naming_at_all(*at).is_empty();
+            has_receipt || decided.contains(&subject) || self.disclosed.contains(&subject)
+        };
+        self.log.erasures().missing().iter().copied().find(is_needed)
+    }
+
+    fn subject(&self, at: Index) -> About {
+        self.log.graph().said(at).map(|entry| entry.about).unwrap_or_default()
+    }
+
     /// Checks that the bundle is complete, merges its events, and builds its report.
-    pub(super) fn judge(mut self) -> Result<Verified, ProofError> {
+    pub(super) fn judge(mut self) -> Result<(Verified, VerifiedLog), ProofError> {
         self.check_complete()?;
         while self.calendars.merge_queue().is_pending() {
             for _ in 0..MERGES_PER_STEP {
@@ -225,7 +281,7 @@ impl Gathering {
         let left_out = self.check_omitted(&rules)?;
 
         // Build the report.
-        let Self { question, mut log, mut calendars, notices, .. } = self;
+        let Self { question, mut log, mut calendars, disk, notices, .. } = self;
         let mut latest = LatestNotices::default();
         for notice in notices {
             calendars.acknowledgments_mut().push(&notice);
@@ -235,13 +291,14 @@ impl Gathering {
         let dated =
             report_of_all(&log, &calendars, bundle, &question).map_err(ProofError::NoReport)?;
         // A failed read looks like missing data until the write buffers are taken.
-        log.take_writes()?;
-        calendars.take_writes()?;
+        let mut writes = log.take_writes()?;
+        writes.extend(calendars.take_writes()?);
+        disk.store(&writes)?;
 
         let json = if rules.has_versions { dated.to_json() } else { legacy::json(&dated.report) };
         let json = canonical(&json);
-        Ok(Verified {
-            question,
+        let verified = Verified {
+            question: question.clone(),
             report: dated.report,
             compliance: dated.compliance,
             json,
@@ -251,7 +308,8 @@ impl Gathering {
             rejected: log.graph().rejected - left_out,
             deferred: log.graph().deferred.len() as u64,
             compared: 0,
-        })
+        };
+        Ok((verified, VerifiedLog { question, log, calendars, disk }))
     }
 }
 

@@ -1,0 +1,41 @@
+//! The entries of a verified bundle, which answer the same reads as a node's snapshot.
+
+use std::sync::Arc;
+
+use fasti_base::actor::Actor;
+use fasti_base::disk::{Disk, Scratch};
+use fasti_replication::replica::Replica;
+
+use crate::model::evidence::Question;
+use crate::model::read_plan::{ReadPlan, ReadScope};
+use crate::query::viewer::Context;
+use crate::query::views::terms;
+use crate::state::CalendarState;
+use crate::state::rules::adoption::Scope;
+
+/// The entries of a verified bundle. Reads see them as the exporting office did, at the time of the export.
+pub struct VerifiedLog {
+    pub(super) question: Question,
+    pub(super) log: Replica,
+    pub(super) calendars: CalendarState,
+    pub(super) disk: Arc<dyn Scratch>,
+}
+
+impl VerifiedLog {
+    /// The name of the time zone in which policies' days begin.
+    pub fn time_zone(&self) -> String {
+        terms::zone_name(Scope::now(&self.log, &self.calendars))
+    }
+
+    /// Plans a read of [`Self::disk`].
+    pub fn plan(&self, scope: ReadScope) -> ReadPlan {
+        let Self { question, log, calendars, .. } = self;
+        let context = Context { log, calendars, actor: &Actor::NODE, now: question.made };
+        ReadPlan { office: question.office, caches: None, ..ReadPlan::new(context, scope) }
+    }
+
+    /// The rows that the entries produce.
+    pub fn disk(&self) -> Arc<dyn Disk> {
+        self.disk.clone()
+    }
+}
