@@ -96,9 +96,12 @@ pub(crate) fn reach(
 
     let mut offices = Vec::new();
     for (office, member) in log.roster().members_in_use() {
-        let status = latest_systems(gossip, office);
+        let notice = latest_systems(gossip, office);
+        let has_heard = notice.as_ref().is_some_and(|notice| includes(log, &notice.heads, &causes));
+        // This office's own notice can be a second old, and lack a system that was just added or moved.
+        let status =
+            if log.is_own_key(office) { Some(status::systems(outbox, log)) } else { notice };
         let systems = status.as_ref().map_or_else(Vec::new, |status| {
-            let has_heard = includes(log, &status.heads, &causes);
             systems_of(&concern, outbox, office, status, has_heard).listed
         });
         offices.push(OfficeReach {
