@@ -84,77 +84,59 @@ class SyncEngine:
         *,
         types: list[str] | None = None,
         approved: bool | None = None,
-        start: str = "now",
+        start: str | None = None,
         kind: Literal["webhook"] | None = None,
         working_copy: bool | None = None,
         two_way: bool | None = None,
         proposals: bool | None = None,
     ) -> Subscription:
-        """Makes the node POST policy changes to `callback_url` as {"type", "payload"}.
+        """Makes the node POST policies to `callback_url` as {"type", "payload"}.
 
-        A new subscription gets the effective version, which calendars show: a change to
-        an approved policy arrives once it is approved. With `working_copy=True`, it
-        gets every edit at once, approved or not.
-
-        A new policy that awaits its first approval arrives with "fasti:status" set to
-        "proposed". With `proposals=False`, it arrives only once it is approved.
+        The system gets the adopted terms of every policy that has not ended, and then
+        each adopted change. `proposals=True` adds policies that await their first
+        approval. `working_copy=True` adds every edit, approved or not.
 
         With `two_way=True`, each payload has "fasti:base". Publishing such a payload
         writes only the fields that differ from that delivery.
 
         Repeating the call updates the subscription with this name and keeps its queue,
         its secret, and any filter or option that is not given. `start` ("now",
-        "beginning" or a date) applies only to a new subscription. If the system will
-        not get some policies in force, gets unapproved changes, or has `types` that
-        leave out changes, the call issues a DeliveryWarning.
-
-        The node first sends a GET to `callback_url`, waits up to three seconds, and
-        refuses a URL that serves a calendar. `kind="webhook"` skips this check.
+        "beginning" or a date) chooses other existing policies for a new subscription,
+        URL or filter.
         """
-        given = {
-            "callback_url": callback_url,
-            "format": "plain",
-            "kind": kind,
-            "types": types,
-            "approved": approved,
-        }
-        settings = {key: value for key, value in given.items() if value is not None}
-        chosen = {} if working_copy is None else {"effective": not working_copy}
-        if two_way is not None:
-            chosen["two_way"] = two_way
-        if proposals is not None:
-            chosen["proposals"] = proposals
-        options = {"effective": True} | chosen
+        settings = _given(
+            callback_url=callback_url,
+            format="plain",
+            kind=kind,
+            types=types,
+            approved=approved,
+            start=start,
+        )
+        effective = None if working_copy is None else not working_copy
+        options = _given(effective=effective, proposals=proposals, two_way=two_way)
         try:
             found = self._transport.request(
                 "POST",
                 "/v1/subscriptions",
-                {"name": name, "start": start, "options": options, **settings},
+                settings | {"name": name, "options": options},
                 {"Idempotency-Key": str(uuid.uuid4())},
             )
         except RequestError as error:
-            if error.problem.get("path") != "name":
+            if error.problem.get("path") != "name" or not self._is_subscribed(name):
                 raise
-            existing = self._transport.request("GET", "/v1/subscriptions")[
-                "subscriptions"
-            ]
-            ids = [other["id"] for other in existing if other["name"] == name]
-            if not ids:
-                raise
-            switch = {"set_options": chosen} if chosen else {}
             found = self._transport.request(
-                "PATCH", f"/v1/subscriptions/{ids[0]}", {**settings, **switch}
+                "PATCH", _subscription_path(name), settings | {"set_options": options}
             )
-        for text in found.get("warnings", ()):
-            # The node names its own option.
-            message = text.replace("the option effective=true", "working_copy=False")
+
+        for message in found.get("warnings", ()):
             warnings.warn(message, DeliveryWarning, stacklevel=2)
-        missing = found.get("missing", {})
-        if missing:
-            warnings.warn(missing["message"], DeliveryWarning, stacklevel=2)
-        return Subscription(
-            found["id"], found["name"], found.get("secret"), missing.get("count", 0)
-        )
+        return Subscription(found["id"], found["name"], found.get("secret"))
+
+    def rotate_secret(self, name: str) -> str:
+        """Returns a subscription's new signing secret. The last one also signs for a day."""
+        # A retry would end the secret that running listeners still use.
+        path = f"{_subscription_path(name)}/rotate"
+        return str(self._transport.request("POST", path, repeatable=False)["secret"])
 
     def publish_event(
         self,
@@ -498,6 +480,7 @@ class SyncEngine:
                     system["name"],
                     system["status"],
                     dead.get((office["office"], system["name"]), False),
+                    system["state"],
                 )
                 for office in offices
                 for system in office["systems"]
@@ -514,42 +497,53 @@ class SyncEngine:
                 )
                 for item in policy.get("missing", ())
             ),
-            web_pages=tuple(
-                f"{item['system']} at {item['office_name']}"
-                for item in policy.get("web_pages", ())
-            ),
         )
 
     def wait_for_delivery(
         self, policy_id: str, *, timeout: float = 60.0, min_systems: int = 1
     ) -> DeliveryStatus:
-        """Waits until every office has the policy and every system has confirmed it.
+        """Waits until the policy's latest change is adopted, and every system has it.
 
         At least `min_systems` must confirm, so that a missing subscription is not
-        mistaken for success. Raises DeliveryTimeoutError after `timeout` seconds.
-
-        It does not wait for an approval. If a change awaits one, it issues a
-        PublishWarning, and the result has `awaits_approval`. Nor does it wait for
-        systems that need a replay: it issues a DeliveryWarning, and they are `missing`.
+        mistaken for success. After `timeout` seconds, DeliveryTimeoutError says what is
+        lacking. If the change is rejected or discarded meanwhile, the call raises
+        SyncEngineError.
         """
         deadline = time.monotonic() + timeout
+        unapproved_version = None
         while True:
             status = self.delivery_status(policy_id)
             if status.complete and status.confirmed >= min_systems:
-                message = f"{policy_id}: {status}"
-                if status.missing:
-                    warnings.warn(message, DeliveryWarning, stacklevel=2)
-                if status.awaits_approval:
-                    warnings.warn(message, PublishWarning, stacklevel=2)
-                return status
+                break
+            if status.awaits_approval:
+                policy = self.policy(policy_id)
+                if policy.version != policy.approved_version:
+                    unapproved_version = policy.version
             if time.monotonic() >= deadline:
-                missing = (
-                    f"; expected at least {min_systems}"
-                    if len(status.systems) < min_systems
-                    else ""
-                )
-                raise DeliveryTimeoutError(f"{policy_id}: {status}{missing}", status)
+                reasons = self._explain_timeout(status, min_systems)
+                raise DeliveryTimeoutError(f"{policy_id}: {reasons}", status)
             time.sleep(POLL_SECONDS)
+
+        # A rejection also ends the wait for approval, and the systems keep the old terms.
+        if unapproved_version and unapproved_version != self.policy(policy_id).approved_version:
+            raise SyncEngineError(f"{policy_id}: a change that awaited approval was not adopted")
+        return status
+
+    def _explain_timeout(self, status: DeliveryStatus, min_systems: int) -> str:
+        reasons = [str(status)]
+        if len(status.systems) < min_systems:
+            reasons.append(f"expected at least {min_systems}")
+
+        awaited = set(status.pending_offices)
+        awaited |= {system.office for system in status.systems if system.status != "confirmed"}
+        for office in self.network_status().offices:
+            if office.name in awaited and not office.connected:
+                reasons.append(f"{office.name} is unreachable")
+        return "; ".join(reasons)
+
+    def _is_subscribed(self, name: str) -> bool:
+        listed = self._transport.request("GET", "/v1/subscriptions")["subscriptions"]
+        return any(subscription["name"] == name for subscription in listed)
 
     def _update(
         self,
@@ -593,6 +587,15 @@ class SyncEngine:
 
 def _path(policy_id: str) -> str:
     return f"/v1/policies/{quote(policy_id, safe='')}"
+
+
+def _subscription_path(name: str) -> str:
+    return f"/v1/subscriptions/{quote(name, safe='')}"
+
+
+def _given(**fields: object) -> dict[str, object]:
+    """Leaves out the fields that are None, so that the node's defaults apply."""
+    return {name: value for name, value in fields.items() if value is not None}
 
 
 def _write_path(path: str, dry_run: bool, reason: str | None = None) -> str:

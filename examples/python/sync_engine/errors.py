@@ -32,7 +32,7 @@ class RequestError(SyncEngineError):
 
 
 class DeliveryTimeoutError(SyncEngineError, TimeoutError):
-    """Not every system confirmed in time. The nodes keep delivering."""
+    """Not every system had the adopted policy in time. The nodes keep delivering."""
 
     def __init__(self, message: str, status: DeliveryStatus) -> None:
         super().__init__(message)
@@ -44,4 +44,4 @@ class PublishWarning(UserWarning):
 
 
 class DeliveryWarning(UserWarning):
-    """A subscribed system lacks a policy, and needs a replay to get it."""
+    """The subscription was saved, but the node suspects a mistake in it."""

@@ -14,8 +14,6 @@ class Subscription:
     name: str
     secret: str | None = field(repr=False)
     """The signing secret. Only the call that creates the subscription returns it."""
-    missing_policies: int = field(default=0, compare=False)
-    """The number of policies in force or upcoming that it gets only by a replay."""
 
 
 @dataclass(frozen=True)
@@ -57,12 +55,20 @@ class SystemStatus:
     name: str
     status: Literal["confirmed", "pending", "unknown"]
     dead: bool | None = field(default=False, compare=False)
-    """Whether the delivery needs a replay. None if only the system's office knows."""
+    """Whether the delivery has failed for five days. None if only its office knows."""
+    state: Literal["active", "failing", "paused", "gone"] = field(
+        default="active", compare=False
+    )
+    """The state of its subscription."""
+
+    def __str__(self) -> str:
+        place = f"{self.name} at {self.office}"
+        return place if self.state == "active" else f"{place} ({self.state})"
 
 
 @dataclass(frozen=True)
 class MissingSystem:
-    """A system that subscribed after a policy's last change, or filtered it out."""
+    """A system that is not sent a policy's last change, because of its start or filter."""
 
     office: str
     name: str
@@ -82,9 +88,7 @@ class DeliveryStatus:
     awaits_approval: bool = field(default=False, compare=False)
     """Whether a change awaits approval. Systems that have confirmed may not have it."""
     missing: tuple[MissingSystem, ...] = field(default=(), compare=False)
-    """Systems that need a replay. They count in neither `systems` nor `complete`."""
-    web_pages: tuple[str, ...] = field(default=(), compare=False)
-    """Systems that confirmed it with a web page, which may be a login form."""
+    """Systems that get it only by a replay. They are not in `systems`."""
 
     @property
     def confirmed(self) -> int:
@@ -93,20 +97,20 @@ class DeliveryStatus:
 
     @property
     def complete(self) -> bool:
-        """Whether every office has it and each of `systems` has confirmed it."""
-        return not self.pending_offices and self.confirmed == len(self.systems)
+        """Whether it is adopted, every office has it, and every system has confirmed it."""
+        if self.awaits_approval or self.pending_offices or self.missing:
+            return False
+        return self.confirmed == len(self.systems)
 
     def __str__(self) -> str:
         waiting = [f"office {office}" for office in self.pending_offices] + [
-            f"{system.name} at {system.office}"
+            str(system)
             for system in self.systems
             if system.status != "confirmed"
             and system.office not in self.pending_offices
         ]
         total = len(self.systems) + len(self.missing)
         summary = f"{self.confirmed} of {total} systems confirmed"
-        for system in self.web_pages:
-            summary += f"; {system} responded with a web page"
         if self.awaits_approval:
             summary += "; a change awaits approval"
         for missing in self.missing:

@@ -8,8 +8,10 @@ import os
 import queue
 import threading
 import unittest
+import warnings
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, date, datetime, time, timedelta
+from functools import partial
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 from unittest import mock
@@ -58,6 +60,11 @@ class NodeTest(unittest.TestCase):
         self.addCleanup(server.shutdown)
         return f"http://127.0.0.1:{server.server_port}"
 
+    def subscribe(self, name, url, **options):
+        with warnings.catch_warnings(action="error", category=DeliveryWarning):
+            system = SyncEngine().subscribe(name, url, **options)
+        self.addCleanup(call, "DELETE", f"/v1/subscriptions/{system.id}")
+
 
 class ClientTest(NodeTest):
     def test_the_network_status_agrees_with_the_node(self):
@@ -79,7 +86,7 @@ class ClientTest(NodeTest):
             return {"status": "ok"}
 
         url, engine = self.serve(make_server("127.0.0.1", 0, app)), SyncEngine()
-        system = engine.subscribe("Both ways", url)
+        system = engine.subscribe("Both ways", url, start="now")
         self.addCleanup(call, "DELETE", f"/v1/subscriptions/{system.id}")
         engine.publish_event("policy_start", start("BASE") | {"budget": 1})
         first = deliveries.get(timeout=60)
@@ -106,26 +113,36 @@ class ClientTest(NodeTest):
         terms = engine.policy("LATE").content["fasti:policy"]
         self.assertEqual(terms["payload"], {"budget": 2, "note": "a"})
 
-    def test_a_system_that_subscribes_after_a_publication_is_named(self):
+    def test_a_late_system_holds_up_the_wait_until_it_has_the_policy(self):
+        app, is_up, policies = Flask("office"), threading.Event(), set()
+
+        @app.post("/<name>")
+        def callback(name):
+            if name == "late" and not is_up.is_set():
+                return "down", 503
+            policies.add((name, request.get_json()["payload"]["policy_id"]))
+            return "ok"
+
+        url, engine = self.serve(make_server("127.0.0.1", 0, app)), SyncEngine()
+        self.subscribe("First", f"{url}/first")
+        engine.publish_event("policy_start", start("EARLIER"))
+        engine.wait_for_delivery("EARLIER")
+
+        self.subscribe("Late", f"{url}/late")
+        with self.assertRaisesRegex(DeliveryTimeoutError, "1 of 2 .* Late at Core"):
+            engine.wait_for_delivery("EARLIER", timeout=0)
+        is_up.set()
+        self.assertEqual(engine.wait_for_delivery("EARLIER").confirmed, 2)
+        self.assertIn(("late", "EARLIER"), policies)
+
+    def test_a_system_that_is_not_sent_the_policy_fails_the_wait(self):
         url = self.serve(make_server("127.0.0.1", 0, Flask("office")))
         engine = SyncEngine()
-        engine.publish_event("policy_start", start("EARLIER"))
-        with self.assertWarnsRegex(DeliveryWarning, "Late will not get"):
-            late = engine.subscribe("Late", url)
-        self.addCleanup(call, "DELETE", f"/v1/subscriptions/{late.id}")
-        self.assertGreater(late.missing_policies, 0)
-
-        with self.assertWarnsRegex(DeliveryWarning, "replay Late --since beginning"):
-            status = engine.wait_for_delivery("EARLIER", min_systems=0)
-        self.assertEqual([system.name for system in status.missing], ["Late"])
-
-    def test_settings_that_give_a_system_other_terms_warn(self):
-        url = self.serve(make_server("127.0.0.1", 0, Flask("office")))
-        self.addCleanup(call, "DELETE", "/v1/subscriptions/Eager")
-        with self.assertWarnsRegex(DeliveryWarning, "set working_copy=False"):
-            SyncEngine().subscribe("Eager", url, working_copy=True)
-        with self.assertWarnsRegex(DeliveryWarning, "leaves out policy_update"):
-            SyncEngine().subscribe("Eager", url, types=["policy_start"])
+        engine.publish_event("policy_start", start("UNSENT"))
+        self.subscribe("Choosy", url, start="now")
+        with self.assertRaisesRegex(DeliveryTimeoutError, "missing in Choosy") as raised:
+            engine.wait_for_delivery("UNSENT", timeout=0, min_systems=0)
+        self.assertFalse(raised.exception.status.complete)
 
     def test_an_existing_callback_gets_the_payload_untouched_and_once(self):
         app, payloads = Flask("office"), queue.Queue()
@@ -136,10 +153,11 @@ class ClientTest(NodeTest):
             return {"status": "ok"}
 
         url, engine = self.serve(make_server("127.0.0.1", 0, app)), SyncEngine()
-        first = engine.subscribe(name="NMB-Office-1", callback_url=url + "/old")
+        first = engine.subscribe(name="NMB-Office-1", callback_url=url + "/old", start="now")
         self.addCleanup(call, "DELETE", f"/v1/subscriptions/{first.id}")
         with ThreadPoolExecutor() as pool:
-            repeats = list(pool.map(engine.subscribe, ["NMB-Office-1"] * 4, [url] * 4))
+            subscribe = partial(engine.subscribe, "NMB-Office-1", start="now")
+            repeats = list(pool.map(subscribe, [url] * 4))
         self.assertEqual(
             {(again.id, again.secret) for again in repeats}, {(first.id, None)}
         )
@@ -156,41 +174,25 @@ class ClientTest(NodeTest):
             self.assertEqual(payloads.get_nowait(), payload | {"end_date": None})
         self.assertTrue(payloads.empty())
 
-    def test_only_a_new_subscription_defaults_to_the_effective_version(self):
+    def test_a_subscription_has_the_node_s_defaults_and_keeps_its_options(self):
         url = self.serve(make_server("127.0.0.1", 0, Flask("office")))
 
-        def options(name, **arguments):
-            SyncEngine().subscribe(name, url, **arguments)
+        def options(name):
             return json.loads(call("GET", f"/v1/subscriptions/{name}"))["options"]
 
-        old = {"name": "Old", "callback_url": url, "options": {"headers": {"k": "v"}}}
-        call("POST", "/v1/subscriptions", json.dumps(old).encode())
-        for name in ["Old", "New", "Edits"]:
-            self.addCleanup(call, "DELETE", f"/v1/subscriptions/{name}")
-        self.assertFalse(options("Edits", working_copy=True).get("effective"))
-        for _ in range(2):
-            self.assertTrue(options("New")["effective"])
-            self.assertFalse(options("Old").get("effective"))
-            self.assertFalse(options("Edits").get("effective"))
-        switched = options("Old", working_copy=False)
-        self.assertEqual((switched["effective"], switched["headers"]), (True, ["k"]))
-        self.assertFalse(options("New", working_copy=True).get("effective"))
-        self.assertNotIn("proposals", options("New"))
-        self.assertIs(options("New", proposals=False)["proposals"], False)
-        self.assertIs(options("New")["proposals"], False)
+        body = {"name": "Api", "callback_url": url, "format": "plain"}
+        call("POST", "/v1/subscriptions", json.dumps(body).encode())
+        self.subscribe("Client", url)
+        self.assertEqual(options("Client"), options("Api"))
 
-    def test_a_feed_is_refused_unless_it_is_declared_a_webhook(self):
-        app = Flask("town")
-
-        @app.get("/")
-        def feed():
-            return "BEGIN:VCALENDAR\r\nEND:VCALENDAR\r\n"
-
-        url, engine = self.serve(make_server("127.0.0.1", 0, app)), SyncEngine()
-        with self.assertRaisesRegex(RequestError, "serves an iCalendar feed"):
-            engine.subscribe("Town", url)
-        declared = engine.subscribe("Town", url, kind="webhook")
-        call("DELETE", f"/v1/subscriptions/{declared.id}")
+        call("PATCH", "/v1/subscriptions/Api", b'{"options": {"headers": {"k": "v"}}}')
+        self.subscribe("Api", url, working_copy=True, kind="webhook")
+        SyncEngine().subscribe("Api", url, proposals=False)
+        SyncEngine().subscribe("Api", url)
+        kept = [options("Api")[name] for name in ["headers", "effective", "proposals"]]
+        self.assertEqual(kept, [["k"], False, False])
+        SyncEngine().subscribe("Api", url, working_copy=False)
+        self.assertIsNot(options("Api").get("effective"), False)
 
     def test_a_retry_after_a_lost_response_keeps_the_edit_in_between(self):
         direct, attempts = SyncEngine(), []
@@ -259,17 +261,40 @@ class PolicyTest(NodeTest):
                 "policy_update", {"policy_id": policy_id, "title": title}
             )
 
-    def test_delivery_status_says_when_a_change_awaits_approval(self):
-        self.engine.publish_event("policy_start", start("WAIT"))
-        self.engine.approve("WAIT")
-        self.assertFalse(self.engine.delivery_status("WAIT").awaits_approval)
+    def test_an_unapproved_change_fails_the_wait(self):
+        engine = self.engine
+        engine.publish_event("policy_start", start("WAIT"))
+        engine.approve("WAIT")
+        self.assertTrue(engine.wait_for_delivery("WAIT", min_systems=0).complete)
         self.change("WAIT", "Second")
-        with self.assertWarnsRegex(PublishWarning, "WAIT: .*a change awaits approval"):
-            status = self.engine.wait_for_delivery("WAIT", min_systems=0)
-        self.assertTrue(status.awaits_approval)
-        self.engine.approve("WAIT")
-        status = self.engine.wait_for_delivery("WAIT", min_systems=0)
-        self.assertNotIn("approval", str(status))
+        engine.propose_event("policy_start", start("PROPOSAL"))
+        engine.draft(start("DRAFT"))
+        for policy_id in ["WAIT", "PROPOSAL", "DRAFT"]:
+            with self.assertRaisesRegex(DeliveryTimeoutError, "awaits approval") as raised:
+                engine.wait_for_delivery(policy_id, timeout=0, min_systems=0)
+            self.assertTrue(raised.exception.status.awaits_approval)
+
+    def test_a_wait_for_approval_ends_with_the_decision(self):
+        engine = self.engine
+
+        def wait(policy_id, decide):
+            """Decides during the first pause between two polls."""
+            decisions = [partial(decide, policy_id)]
+            with mock.patch("time.sleep", lambda _: decisions and decisions.pop()()):
+                return engine.wait_for_delivery(policy_id, min_systems=0)
+
+        reject = partial(engine.reject, reason="No budget")
+        for policy_id in ["YES", "NO"]:
+            engine.propose_event("policy_start", start(policy_id))
+        self.assertTrue(wait("YES", engine.approve).complete)
+        with self.assertRaisesRegex(SyncEngineError, "not adopted"):
+            wait("NO", reject)
+
+        self.change("YES", "Second")
+        self.assertTrue(wait("YES", engine.approve).complete)
+        self.change("YES", "Third")
+        with self.assertRaisesRegex(SyncEngineError, "not adopted"):
+            wait("YES", reject)
 
     def test_meetings_and_deadlines_reach_the_calendar(self):
         def agenda():

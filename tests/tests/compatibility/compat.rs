@@ -192,7 +192,15 @@ fn routes_fields_commands_flags_keys_and_metrics_still_exist() {
 #[test]
 #[ignore = "needs Python: .ci/test installs it"]
 fn the_python_client_keeps_its_classes_and_arguments() {
-    let current = Interface::of_python_client(&tests_dir().join(".."));
+    // The changelog has the upgrade steps for these.
+    let retired = [
+        ("DeliveryStatus", "web_pages"),
+        ("DeliveryStatus.__init__", "5:web_pages keyword:web_pages web_pages=()"),
+        ("Subscription", "missing_policies"),
+        ("Subscription.__init__", "4:missing_policies keyword:missing_policies missing_policies=0"),
+        ("SyncEngine.subscribe", "start='now'"),
+    ];
+    let current = Interface::of_python_client(&tests_dir().join("..")).excusing(&retired);
     let changes = [
         ("SyncEngine.sign_off", "SyncEngine.sign_on"),
         ("2:callback_url", "3:callback_url"),
