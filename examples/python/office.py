@@ -2,11 +2,8 @@
 
 Usage: python office.py DATABASE [PORT]
 
-Fasti posts changes to /sync. Staff change a policy's dates with PATCH /policies/ID.
-The table `policies` includes proposals, as calendars do. The view `schedule` does not.
-
-It listens on localhost only. Verify signatures (docs/receiving.md) and authenticate
-staff before exposing it.
+Fasti posts to /sync. Staff change dates with PATCH /policies/ID, and GET /edits lists the
+edits that Fasti has not adopted. Authenticate staff before exposing it beyond localhost.
 """
 
 import json
@@ -16,62 +13,52 @@ import threading
 import time
 from collections.abc import Iterator
 from contextlib import closing, contextmanager
-from datetime import date, datetime
+from datetime import UTC, date, datetime
 from typing import Any
 
 from flask import Flask, abort, request
-from sync_engine import RequestError, SyncEngine, SyncEngineError
+from sync_engine import Delivery, EventListener, SyncEngine, errors
 from werkzeug.serving import make_server
 
 SCHEMA = """
 CREATE TABLE IF NOT EXISTS policies (id PRIMARY KEY, start_date, end_date);
-CREATE TABLE IF NOT EXISTS deliveries (id PRIMARY KEY, version, base, status);
-CREATE VIEW IF NOT EXISTS schedule AS
-    SELECT policies.* FROM policies JOIN deliveries USING (id) WHERE status IS NULL;
+CREATE TABLE IF NOT EXISTS deliveries (id PRIMARY KEY, version, base);
 CREATE TABLE IF NOT EXISTS outbox (number INTEGER PRIMARY KEY, record);
+CREATE TABLE IF NOT EXISTS refused (record, reason);
 """
 SAVE = "REPLACE INTO policies VALUES (:policy_id, :start_date, :end_date)"
-RECORD = """
-SELECT id AS policy_id, start_date, end_date, base AS "fasti:base"
-FROM policies JOIN deliveries USING (id) WHERE id = ?
-"""
-EDITED = "edited"  # In a queued record, the time of the edit.
-RETRY_SECONDS = 1
-UNCHANGED = "Nothing changed. An edit that awaits approval must be discarded in Fasti."
+SAVE_VERSION = "REPLACE INTO deliveries (id, version, base) VALUES (:policy_id, :version, :base)"
+RECORD = """SELECT id AS policy_id, start_date, end_date, base AS "fasti:base"
+FROM policies JOIN deliveries USING (id) WHERE id = ?"""
+EDITS = "SELECT record, reason FROM refused UNION ALL SELECT record, 'queued' FROM outbox"
 
 app = Flask(__name__)
-edited = threading.Event()
+
+
+class Database(sqlite3.Connection):
+    """The listener's store. A canceled policy loses its row, and keeps its version."""
+
+    def stored_version(self, delivery: Delivery) -> int | None:
+        rows = self.execute("SELECT version FROM deliveries WHERE id = ?", [delivery.policy_id])
+        return next((row["version"] for row in rows), None)
+
+    def update(self, delivery: Delivery) -> None:
+        self.execute(SAVE, {"end_date": None, **delivery.payload})
+        self.execute(SAVE_VERSION, vars(delivery))
+
+    def cancel(self, delivery: Delivery) -> None:
+        self.execute("DELETE FROM policies WHERE id = ?", [delivery.policy_id])
+        self.execute(SAVE_VERSION, vars(delivery))
 
 
 @contextmanager
-def transaction() -> Iterator[sqlite3.Connection]:
-    """Commits at the end of the block, or rolls back after an exception."""
-    connection = sqlite3.connect(app.config["DATABASE"], timeout=60)
-    with closing(connection) as database, database:
+def transaction() -> Iterator[Database]:
+    """Locks the database. Commits at the end of the block, unless that raises."""
+    database = sqlite3.connect(app.config["DATABASE"], timeout=60, factory=Database)
+    with closing(database), database:
         database.row_factory = sqlite3.Row
         database.execute("BEGIN IMMEDIATE")
         yield database
-
-
-@app.post("/sync")
-def sync() -> dict[str, str]:
-    """Applies a delivery, unless it is a repeat or arrives after a newer one."""
-    delivery = request.get_json()
-    if not delivery["type"].startswith("policy_"):
-        return {"status": "ok"}
-    payload = delivery["payload"]
-    key = payload["policy_id"], delivery["version"]
-    with transaction() as database:
-        newer = "SELECT 1 FROM deliveries WHERE id = ? AND version >= ?"
-        if database.execute(newer, key).fetchone():
-            return {"status": "ok"}
-        row = *key, payload["fasti:base"], payload.get("fasti:status")
-        database.execute("REPLACE INTO deliveries VALUES (?, ?, ?, ?)", row)
-        if delivery["type"] == "policy_cancel":
-            database.execute("DELETE FROM policies WHERE id = :policy_id", payload)
-        else:
-            database.execute(SAVE, payload | {"end_date": payload.get("end_date") or None})
-    return {"status": "ok"}
 
 
 @app.patch("/policies/<path:policy_id>")
@@ -83,63 +70,72 @@ def edit(policy_id: str) -> dict[str, Any]:
     with transaction() as database:
         before = dict(database.execute(RECORD, [policy_id]).fetchone() or abort(404))
         record = before | changes
-        if not are_in_order(record["start_date"], record["end_date"] or "9999-12-31"):
+        if not has_valid_days(record["start_date"], record["end_date"]):
             abort(422, "Expected days as YYYY-MM-DD, and no end before the start.")
-        if record == before:
-            return {"before": before, "after": record, "warning": UNCHANGED}
-        database.execute(SAVE, record)
-        queued = json.dumps(record | {EDITED: datetime.now().astimezone().isoformat()})
-        database.execute("INSERT INTO outbox (record) VALUES (?)", [queued])
-    edited.set()
+        if record != before:
+            database.execute(SAVE, record)
+            queued = json.dumps(record | {"edited": datetime.now(UTC).isoformat()})
+            database.execute("INSERT INTO outbox (record) VALUES (?)", [queued])
     return {"before": before, "after": record}
 
 
-def are_in_order(*days: object) -> bool:
-    """Whether the days are valid and ascending."""
+@app.get("/edits")
+def edits() -> list[dict[str, Any]]:
+    with transaction() as database:
+        return [json.loads(record) | {"reason": why} for record, why in database.execute(EDITS)]
+
+
+def has_valid_days(start: object, end: object) -> bool:
+    days = [start] if end is None else [start, end]
     try:
-        return sorted(str(date.fromisoformat(str(day))) for day in days) == list(days)
+        return sorted(str(date.fromisoformat(str(day))) for day in days) == days
     except ValueError:
         return False
 
 
-def write_back(engine: SyncEngine) -> None:
-    """Publishes the queued records in order. The base makes a repeat harmless."""
+def publish(engine: SyncEngine, record: dict[str, Any]) -> str:
+    """Returns why Fasti did not adopt the edit, or "". The base makes a repeat harmless."""
+    # With its time, an edit that waited here does not overwrite a newer one.
+    edited = datetime.fromisoformat(record.pop("edited"))
     while True:
-        edited.clear()
-        with transaction() as database:
-            row = database.execute("SELECT * FROM outbox ORDER BY number").fetchone()
-        if row is None:
-            edited.wait()
-            continue
-        record = json.loads(row["record"])
-        # With its time, an edit that waited here does not overwrite a newer one.
-        when = datetime.fromisoformat(record.pop(EDITED)) if EDITED in record else None
         try:
-            engine.publish_event("policy_update", record, time=when)
-        except SyncEngineError as error:
-            app.logger.error("Could not publish %s: %s", row["record"], error)
-            # After a refusal, Fasti delivers its version again.
-            if not (isinstance(error, RequestError) and error.status in (404, 422)):
-                time.sleep(RETRY_SECONDS)
-                continue
+            result = engine.publish_event("policy_update", record, time=edited)
+            lost = [f"{o.field}: {o.reason}" for o in result.outcomes if o.outcome == "not_applied"]
+            return "; ".join(lost) or ("it needs approval" if result.pending else "")
+        except errors.SyncEngineError as error:
+            # An unavailable node (503) or a bad token (401, 403) says nothing about the edit.
+            if isinstance(error, errors.RequestError) and error.status not in (401, 403):
+                return str(error)
+            app.logger.error("Will publish %s again: %s", record["policy_id"], error)
+            time.sleep(1)
+
+
+def write_back(engine: SyncEngine) -> None:
+    """Publishes the queued records in order, and keeps those that Fasti does not adopt."""
+    while True:
         with transaction() as database:
-            database.execute("DELETE FROM outbox WHERE number = ?", [row["number"]])
+            queued = database.execute("SELECT * FROM outbox ORDER BY number").fetchall()
+        for number, record in queued:
+            reason = publish(engine, json.loads(record))
+            with transaction() as database:
+                database.execute("DELETE FROM outbox WHERE number = ?", [number])
+                if reason:
+                    database.execute("INSERT INTO refused VALUES (?, ?)", [record, reason])
+        time.sleep(0.2)
 
 
 def main(path: str = "office.db", port: str = "0") -> None:
-    """Subscribes at the local node and serves the application."""
     app.config["DATABASE"] = path
     with transaction() as database:
         database.executescript(SCHEMA)
     server, engine = make_server("127.0.0.1", int(port), app), SyncEngine()
     url = f"http://127.0.0.1:{server.port}"
-    engine.subscribe(
-        name="Schedule",
-        callback_url=f"{url}/sync",
-        start="beginning",
-        kind="webhook",
-        two_way=True,
-    )
+
+    subscription = engine.subscribe(name="Schedule", callback_url=f"{url}/sync")
+    secret = subscription.secret or engine.rotate_secret("Schedule")
+    listener = EventListener(secret, transaction=lambda delivery: transaction())
+    app.post("/sync")(lambda: listener.handle(request.get_data(), request.headers))
+
     threading.Thread(target=write_back, args=[engine], daemon=True).start()
     print(url, flush=True)
     server.serve_forever()

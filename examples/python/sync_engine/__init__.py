@@ -1,6 +1,7 @@
-"""Publish policies to a Fasti network and subscribe to them."""
+"""Publish policies to a Fasti network, subscribe to them, and receive them."""
 
 from .client import SyncEngine
+from .delivery import Delivery
 from .documents import Document
 from .effects import Effect
 from .errors import (
@@ -11,6 +12,7 @@ from .errors import (
     RequestError,
     SyncEngineError,
 )
+from .listener import EventListener, Reply, Store, VersionedStore
 from .network import NetworkStatus, OfficeContact
 from .policies import (
     Evidence,
@@ -36,12 +38,14 @@ from .results import (
 from .timeline import Duty, OfficeDuties, Period, SignOffRequest, Terms
 
 __all__ = [
+    "Delivery",
     "DeliveryStatus",
     "DeliveryTimeoutError",
     "DeliveryWarning",
     "Document",
     "Duty",
     "Effect",
+    "EventListener",
     "Evidence",
     "Meeting",
     "MissingSystem",
@@ -59,14 +63,17 @@ __all__ = [
     "PublishWarning",
     "Reason",
     "Rejection",
+    "Reply",
     "RequestError",
     "SignOff",
     "SignOffRequest",
     "Signature",
+    "Store",
     "Subscription",
     "SyncEngine",
     "SyncEngineError",
     "SystemStatus",
     "Terms",
     "VersionReport",
+    "VersionedStore",
 ]

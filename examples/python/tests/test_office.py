@@ -20,7 +20,7 @@ from pathlib import Path
 from typing import Any
 from urllib.request import ProxyHandler, Request, build_opener
 
-from sync_engine import PublishWarning, SyncEngine
+from sync_engine import DeliveryTimeoutError, PublishWarning, SyncEngine
 
 TODAY = datetime.now(UTC).date()
 TIMEOUT_SECONDS = 60
@@ -97,19 +97,19 @@ class Office:
         return events
 
     def calendar(self) -> Schedule:
-        """Returns the first and last days of the running and upcoming policies."""
+        """Returns the first and last days of the adopted running and upcoming policies."""
         schedule = {}
         for policy_id, event in self.events().items():
             first = date.fromisoformat(event["DTSTART"])
             # DTEND is exclusive (RFC 5545, section 3.6.1).
             last = date.fromisoformat(event["DTEND"]) - timedelta(days=1)
-            if event["STATUS"] != "CANCELLED" and last >= TODAY:
+            if event["STATUS"] == "CONFIRMED" and last >= TODAY:
                 schedule[policy_id] = first.isoformat(), last.isoformat()
         return schedule
 
-    def rows(self, table: str = "policies") -> Schedule:
+    def rows(self) -> Schedule:
         with closing(sqlite3.connect(self.database)) as database:
-            rows = database.execute(f"SELECT id, start_date, end_date FROM {table}")
+            rows = database.execute("SELECT id, start_date, end_date FROM policies")
             return {policy_id: (first, last) for policy_id, first, last in rows}
 
     def calls(self, policy_id: str) -> list[dict[str, Any]]:
@@ -146,8 +146,12 @@ class OfficeTest(unittest.TestCase):
         eventually(states, 1)
         for office in self.offices:
             eventually(office.pending_deliveries, [0])
-        # The status lists the systems in the working copy's audience.
         core = self.offices[0].engine
+        if core.delivery_status(policy_id).awaits_approval:
+            with self.assertRaisesRegex(DeliveryTimeoutError, "awaits approval"):
+                core.wait_for_delivery(policy_id, timeout=0)
+            return
+        # The status lists the systems in the working copy's audience.
         terms = core.policy(policy_id).content["fasti:policy"]
         audience = terms.get("offices", self.offices)
         core.wait_for_delivery(policy_id, min_systems=len(audience))
@@ -170,7 +174,9 @@ class OfficeTest(unittest.TestCase):
             self.assertIn(text, office.events()[policy_id]["DESCRIPTION"])
             call = office.calls(policy_id)[-1]
             found = map(call["payload"].get, ["title", "description", "fasti:status"])
-            self.assertEqual(list(found), ["Travel", text, status], call)
+            # A system gets no terms of a first proposal.
+            terms = [None, None] if status == "not_applicable" else ["Travel", text]
+            self.assertEqual(list(found), [*terms, status], call)
             self.assertNotIn(NEW if text == OLD else OLD, json.dumps(call))
 
     def test_databases_follow_the_calendars(self) -> None:
@@ -179,11 +185,9 @@ class OfficeTest(unittest.TestCase):
         # Publication and approval.
         self.publish("A", -60, 300)
         boston.propose("A")
-        self.expect("A", (-60, 300), status="proposed")
-        self.assertEqual(self.offices[2].rows("schedule"), {})
+        self.expect("A", None, status="not_applicable")
         core.approve("A")
         self.expect("A", (-60, 300))
-        self.assertEqual(self.offices[2].rows("schedule"), self.offices[2].rows())
 
         # An unchanged publication makes no call.
         calls = [office.calls("A") for office in self.offices]
@@ -231,9 +235,9 @@ class OfficeTest(unittest.TestCase):
         # The rejection of a first proposal.
         self.publish("E", 10, 20)
         boston.propose("E")
-        self.expect("E", (10, 20), status="proposed")
+        self.expect("E", None, status="not_applicable")
         core.reject("E", "No budget")
-        self.expect("E", None, status="cancelled")
+        self.expect("E", None, status="not_applicable")
 
         # An approved change of audience.
         boston.publish_event("policy_update", {"policy_id": "D"}, offices=["Boston"])

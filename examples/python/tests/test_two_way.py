@@ -38,8 +38,9 @@ publish = office.SyncEngine.publish_event
 
 def publish_late(*arguments, **options):
     time.sleep(random.choice([0, 0, 0, 0.05, 0.3]))
-    publish(*arguments, **options)
+    result = publish(*arguments, **options)
     time.sleep(random.uniform(0, 0.03))
+    return result
 
 @flask.request_finished.connect
 def echo(sender, **extra):

@@ -106,6 +106,44 @@ fn the_python_client_amends_stays_and_signs_off() {
     assert!(test.env("FASTI_DIR", cluster.nodes[0].dir()).status().unwrap().success());
 }
 
+#[test]
+#[ignore = "needs Python with packages from PyPI: .ci/test has them"]
+fn the_python_listener_verifies_and_applies_deliveries() {
+    let mut test = python_test("test_listener.py");
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    assert!(test.env("FASTI_DIR", cluster.nodes[0].dir()).status().unwrap().success());
+}
+
+#[test]
+#[ignore = "needs Python with packages from PyPI: .ci/test has them"]
+fn the_flask_example_drops_no_edit_of_its_clerk() {
+    let mut test = python_test("test_edits.py");
+    let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let script = test.env("FASTI_DIR", cluster.nodes[0].dir()).process_group(0).spawn();
+    assert!(ProcessGroup(script.unwrap()).0.wait().unwrap().success());
+}
+
+#[test]
+#[ignore = "needs Python with packages from PyPI: .ci/test has them"]
+fn the_python_client_names_an_unreachable_office() {
+    let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    cluster.nodes[1].stop().unwrap();
+    let script = "import sync_engine
+engine = sync_engine.SyncEngine()
+engine.publish_event('policy_start', {'policy_id': 'P', 'start_date': '2024-04-01'})
+engine.wait_for_delivery('P', timeout=0, min_systems=0)";
+    let mut python = Command::new("python3");
+    isolated(&mut python).args(["-B", "-c", script]).env("FASTI_DIR", cluster.nodes[0].dir());
+    python.current_dir(tests_dir().join("../examples/python"));
+
+    wait_for("an error that names Denver", || {
+        let output = python.output()?;
+        assert!(!output.status.success(), "{output:?}");
+        Ok(String::from_utf8(output.stderr)?.contains("office Denver; Denver is unreachable"))
+    })
+    .unwrap();
+}
+
 fn post(node: &Node, path: &str, key: Option<&str>, body: &Value) -> Value {
     let mut headers = vec![("content-type", "application/json")];
     headers.extend(key.map(|key| ("idempotency-key", key)));

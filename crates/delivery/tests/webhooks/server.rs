@@ -3,7 +3,6 @@
 use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use bytes::Bytes;
 use http_body_util::combinators::BoxBody;
@@ -163,6 +162,3 @@ pub(crate) fn endless(status: u16, beginning: &'static str) -> Answer {
     let body = Endless(Some(Bytes::from_static(beginning.as_bytes())));
     Response::builder().status(status).body(body.boxed()).unwrap()
 }
-
-/// A time that a test waits for at most, where it waits for another process.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(30);
