@@ -65,7 +65,7 @@ pub enum State {
     Settled,
     /// The event lost a booking.
     Displaced,
-    /// The event does not take place.
+    /// The event does not take place, or the policy does not bind this office. Its content may not show that.
     Cancelled,
     /// A state that this version of the crate does not know.
     #[serde(untagged)]
@@ -143,7 +143,9 @@ impl Data {
 
 /// Returns the JSON response body that confirms a delivery.
 ///
-/// `version` is the version that the receiver now has: the delivery's, or a newer one that it had already stored.
+/// `version` is the version that the receiver now has: the delivery's, or a newer one that it had already stored. Fasti takes
+/// it as proof that a slow, older request cannot overwrite it. A receiver that does not compare and store versions in one
+/// transaction must respond with an empty body instead, so that Fasti repeats the newest state after such a request.
 pub fn confirm(version: u64) -> String {
     format!(r#"{{"status":"ok","applied":"{version}"}}"#)
 }

@@ -9,7 +9,8 @@
 //!
 //! 1. Verify and parse it with [`Receiver::read`]. On an error, respond with [`Refused::status`].
 //! 2. Compare its version with the stored one, using [`Data::news`].
-//! 3. If it is [`News::New`], store the event and its version, in the same transaction as the comparison.
+//! 3. If it is [`News::New`], store the event and its version, in the same transaction as the comparison. If its state is
+//!    [`State::Cancelled`], take the event out of force, and keep the version.
 //! 4. Respond with status 200 and the body from [`confirm`], even for a duplicate or outdated delivery.
 //!
 //! The crate has no HTTP server, database or clock, so it works with any framework. For a subscription in the plain
@@ -21,10 +22,10 @@
 //! ```
 //! use std::collections::BTreeMap;
 //!
-//! use fasti_webhook::{Event, Message, News, Receiver, confirm};
+//! use fasti_webhook::{Event, Message, News, Receiver, State, confirm};
 //!
-//! /// Stands in for a database with each event's version and content.
-//! type Calendar = BTreeMap<String, (u64, Event)>;
+//! /// Stands in for a database with each event's version, and its content unless it is canceled.
+//! type Calendar = BTreeMap<String, (u64, Option<Event>)>;
 //!
 //! /// Handles a request at `now` (Unix seconds). Returns the response's status and body.
 //! fn take(
@@ -43,7 +44,8 @@
 //!     // Use one transaction from here on, so that a crash cannot separate the version from the event.
 //!     let known = calendar.get(&state.uid).map(|(version, _)| *version);
 //!     if state.news(known) == News::New {
-//!         calendar.insert(state.uid.clone(), (state.version, state.event.clone()));
+//!         let event = (state.state != State::Cancelled).then(|| state.event.clone());
+//!         calendar.insert(state.uid.clone(), (state.version, event));
 //!     }
 //!     (200, confirm(state.version.max(known.unwrap_or(0))))
 //! }
@@ -60,7 +62,7 @@
 //! # let mut calendar = Calendar::new();
 //! let (status, answer) = take(&receiver, &mut calendar, &headers, body, 1_700_000_001);
 //! assert_eq!((status, answer.as_str()), (200, r#"{"status":"ok","applied":"7"}"#));
-//! assert_eq!(calendar["policy-YSP-2024"].1["title"], "Youth sports");
+//! assert_eq!(calendar["policy-YSP-2024"].1.as_ref().ok_or("canceled")?["title"], "Youth sports");
 //! # assert_eq!(take(&receiver, &mut calendar, &headers, body, 1_700_000_002), (200, answer));
 //! # assert_eq!(take(&receiver, &mut calendar, &headers, b"{}", 1_700_000_002).0, 401);
 //! # Ok(())

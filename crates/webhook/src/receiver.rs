@@ -62,7 +62,7 @@ pub enum Refused {
 impl Refused {
     /// The HTTP status for the response: 400, 401 or 422.
     ///
-    /// Fasti retries after each of them for days, which leaves time to fix the cause.
+    /// Fasti retries after each of them until the cause is fixed.
     pub fn status(&self) -> u16 {
         match self {
             Self::Missing(_) | Self::Header { .. } | Self::Time { .. } => 400,
