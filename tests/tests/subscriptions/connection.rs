@@ -84,3 +84,29 @@ fn a_test_sends_no_change_that_the_filter_left_out() {
     run(node, "subscription test CRM");
     assert_eq!(*listener.stored.lock().unwrap(), ["2090-04-01"]);
 }
+
+#[test]
+fn a_test_repeats_no_event_that_the_subscription_has_stopped_taking() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let requests = Arc::<Mutex<Vec<Value>>>::default();
+    let log = Arc::clone(&requests);
+    let server = Responder::start(move |_, request| {
+        let kind = serde_json::from_str::<Value>(request).unwrap()["type"].take();
+        let status = if kind == "fasti_test" { 500 } else { 200 };
+        log.lock().unwrap().push(kind);
+        (status, String::new())
+    })
+    .unwrap();
+    run(
+        node,
+        &format!("subscription add CRM {} --format plain --types event_update", server.url()),
+    );
+    let lunch = serde_json::json!({ "title": "Lunch", "start": "2090-04-01T12:00:00" });
+    node.api().send("PUT", "/v1/events/lunch", &lunch).unwrap();
+    shows(node, "subscription deliveries --status confirmed", "CRM lunch");
+
+    run(node, "subscription edit CRM --types policy_start");
+    run(node, "subscription test CRM");
+    assert_eq!(*requests.lock().unwrap(), ["event_update", "fasti_test"]);
+}

@@ -76,7 +76,7 @@ fn a_system_whose_filter_leaves_out_a_change_is_named_until_its_replay() {
 }
 
 #[test]
-fn an_event_that_leaves_a_subscriptions_calendars_is_behind() {
+fn an_event_that_leaves_a_subscriptions_calendars_is_removed_there() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
     let system = WebhookSink::start().unwrap();
@@ -87,12 +87,12 @@ fn an_event_that_leaves_a_subscriptions_calendars_is_behind() {
         core.api().send("PUT", "/v1/events/vote", &event).unwrap();
     };
 
-    save("board");
-    shows(core, "subscription deliveries --status confirmed", "Board vote");
-    save("staff");
-    shows(core, "subscription deliveries", "behind");
-    save("board");
-    shows(core, "subscription deliveries", "all deliveries are confirmed");
+    let is_held = || Some(system.latest().get("vote")?["state"] != "cancelled");
+    for (calendar, should_hold) in [("board", true), ("staff", false), ("board", true)] {
+        save(calendar);
+        wait_for(calendar, || Ok(is_held() == Some(should_hold))).unwrap();
+        shows(core, "subscription deliveries", "all deliveries are confirmed");
+    }
 }
 
 #[test]
@@ -122,7 +122,7 @@ fn a_new_system_or_url_gets_what_has_not_ended_unless_it_starts_now() {
 }
 
 #[test]
-fn a_policy_that_is_moved_out_of_its_calendar_is_missing() {
+fn a_policy_that_is_moved_out_of_its_calendar_is_removed_without_content() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
     let system = WebhookSink::start().unwrap();
@@ -135,7 +135,8 @@ fn a_policy_that_is_moved_out_of_its_calendar_is_missing() {
 
     let moved = json!({"fasti:calendar": "default", "title": "Fees"});
     core.api().send("PATCH", "/v1/events/policy-P", &moved).unwrap();
-    shows(core, "status --policy P", "missing: CRM at Core");
+    wait_for("the removal", || Ok(system.latest()["policy-P"]["state"] == "cancelled")).unwrap();
+    assert!(!system.latest()["policy-P"].to_string().contains("Fees"));
 }
 
 #[test]

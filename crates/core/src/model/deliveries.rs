@@ -151,7 +151,7 @@ pub struct SubscriptionView {
     pub problem: Option<String>,
     /// The number of deliveries that are queued or being retried.
     pub pending: u64,
-    /// The number of dead-lettered deliveries.
+    /// The number of deliveries that have failed for five days. They are still retried.
     pub dead: u64,
     /// The time of the oldest unconfirmed delivery (Unix milliseconds).
     pub unconfirmed_since: Option<i64>,
@@ -207,7 +207,7 @@ pub enum DeliveryStatus {
     Pending,
     /// The system confirmed it.
     Confirmed,
-    /// Dead-lettered, and waiting for a replay.
+    /// Failing for five days, and still retried.
     Dead,
     /// The system holds an older version. It reported that and is being retried, or it was not sent a change, as with a filter.
     Behind,
@@ -387,7 +387,7 @@ pub struct SystemView {
     pub state: SystemState,
     /// The number of deliveries that are queued or being retried.
     pub pending: u64,
-    /// The number of dead-lettered deliveries.
+    /// The number of deliveries that have failed for five days. They are still retried.
     pub dead: u64,
     /// The time of the oldest unconfirmed delivery, by that office's clock (Unix milliseconds).
     pub unconfirmed_since: Option<i64>,

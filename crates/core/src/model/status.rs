@@ -153,6 +153,6 @@ pub struct DisputeView {
 pub struct Deliveries {
     /// Queued or being retried.
     pub pending: u64,
-    /// Dead-lettered, and waiting for a replay.
+    /// Failing for five days, and still retried.
     pub dead: u64,
 }

@@ -168,7 +168,7 @@ async fn repeat_delivery(
 
     let mut chosen = None;
     for delivery in app.handle.read(read).await? {
-        if is_current_copy(app, &delivery).await? {
+        if is_current_copy(app, subscription, &delivery).await? {
             chosen = Some(delivery);
             break;
         }
@@ -182,12 +182,17 @@ async fn repeat_delivery(
 }
 
 /// Whether a replay tells the system nothing new. It would also send a change that the subscription's filter left out.
-async fn is_current_copy(app: &AppState, confirmed: &DeliveryView) -> Result<bool, Problem> {
-    if confirmed.state == DeliveryState::Cancelled {
+async fn is_current_copy(
+    app: &AppState,
+    subscription: &Subscription,
+    confirmed: &DeliveryView,
+) -> Result<bool, Problem> {
+    let is_selected = subscription.filter.accepts(&confirmed.kind);
+    if !is_selected || confirmed.state == DeliveryState::Cancelled {
         return Ok(false);
     }
     let query = DeliveriesQuery {
-        system: Some(confirmed.subscription.to_string()),
+        system: Some(subscription.id.to_string()),
         uid: Some(confirmed.uid.clone()),
         limit: 1,
         ..DeliveriesQuery::default()
