@@ -127,7 +127,9 @@ fn a_filter_survives_a_change_of_direction() {
         delivers_all(node);
     }
     let sent = there.resources();
-    assert!(sent.len() == 1 && sent[0].contains("UID:policy-both"), "{sent:?}");
+    // The calendar catches up on the policy that it missed, and gets neither ordinary event.
+    let has = |uid: &str| sent.iter().any(|text| text.contains(&format!("UID:{uid}")));
+    assert!(sent.len() == 2 && has("policy-receive") && has("policy-both"), "{sent:?}");
 }
 
 #[test]

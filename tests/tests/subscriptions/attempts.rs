@@ -72,7 +72,7 @@ fn each_attempt_is_listed_with_its_result() {
     let first = node.api().get(&format!("{PATH}?limit=2")).unwrap();
     assert_eq!(first["attempts"], json!(log[..2]));
     // The log outlives an edit, and new attempts do not shift the next page.
-    node.call(&["system", "edit", "CRM", "--url", &closed_origin(), "--kind", "webhook"]).unwrap();
+    node.call(&["system", "edit", "CRM", "--url", &closed_origin(), "--from", "now"]).unwrap();
     node.api().publish("B", "2090-04-01", "Seniors").unwrap();
     wait_for("a failure", || Ok(!attempts(node, "uid=policy-B").is_empty())).unwrap();
     assert_eq!(attempts(node, "")[0]["error"], "connection refused");
