@@ -1068,7 +1068,7 @@ export interface components {
             pending: number;
             /**
              * Format: int64
-             * @description Dead-lettered, and waiting for a replay.
+             * @description Failing for five days, and still retried.
              */
             dead: number;
         };
@@ -1150,7 +1150,7 @@ export interface components {
          *
          *     - `pending`: Queued or being retried.
          *     - `confirmed`: The system confirmed it.
-         *     - `dead`: Dead-lettered, and waiting for a replay.
+         *     - `dead`: Failing for five days, and still retried.
          *     - `behind`: The system holds an older version. It reported that and is being retried, or it was not sent a change, as with a filter.
          * @enum {string}
          */
@@ -1421,11 +1421,11 @@ export interface components {
             callback_url?: string | null;
             kind?: components["schemas"]["SubscriptionKind"] | null;
             direction?: components["schemas"]["Direction"] | null;
-            /** @description Replaces all options. */
+            /** @description Changes these options and keeps the others, also within `headers`. Null removes an option or a header. */
             options?: {
                 [key: string]: unknown;
             } | null;
-            /** @description Changes these options and keeps the others. A key is a name or a path such as `headers/X-Key`. Null removes the option. */
+            /** @description Like `options`, but a key can be a path such as `oauth/client_secret`, and a value for `headers` replaces all of them. */
             set_options?: {
                 [key: string]: unknown;
             } | null;
@@ -1434,6 +1434,8 @@ export interface components {
             offices?: components["schemas"]["Id"][] | null;
             approved?: boolean | null;
             format?: components["schemas"]["DeliveryFormat"] | null;
+            /** @description The existing events to deliver, if the edit has another recipient, filter or version of policies. */
+            start?: string | null;
             /** @description Changes stay queued while delivery is paused. */
             paused?: boolean | null;
         };
@@ -2953,30 +2955,19 @@ export interface components {
             /** @description The UID of a policy that names it. */
             uid: string;
         };
-        /** @description The policies that are in force or upcoming at this office, and that a subscription selects but is not sent. */
-        MissingPolicies: {
-            /** Format: int64 */
-            count: number;
-            /** @description Whether there may be more, because the node stopped counting. */
-            more: boolean;
-            /** @description States their number, and how to send them. */
-            message: string;
-        };
         NewSubscription: {
             name: string;
             /** @description A webhook's URL, or another target from docs/systems.md. Credentials in it are never returned. */
             callback_url: string;
-            /**
-             * @description If omitted, an HTTP URL whose path ends in `.ics` is a feed. Any other HTTP URL gets a GET, which follows
-             *     redirects, and is refused if it returns iCalendar.
-             */
+            /** @description If omitted, an HTTP URL is a webhook, unless its path ends in `.ics`. Any other feed needs `feed`, or it is sent events. */
             kind?: components["schemas"]["SubscriptionKind"] | null;
             /** @description For a synced calendar. `send` imports nothing, and `receive` never writes to the calendar. The default is `both`. */
             direction?: components["schemas"]["Direction"] | null;
             /**
              * @description Options for the target. Webhooks accept `timeout_s` (15 by default), `ca` (PEM certificates that replace the
              *     system's), `headers`, `client_cert` and `client_key` (PEM text), `oauth`, and `accept_errors` (a 2xx response confirms even
-             *     if its body reports an error). With `effective`, a change to a policy is sent only once it is approved.
+             *     if its body reports an error or is a web page). Webhooks and brokers get adopted terms only. `proposals: true` adds first
+             *     proposals, and `effective: false` every edit, approved or not.
              */
             options?: {
                 [key: string]: unknown;
@@ -3002,7 +2993,10 @@ export interface components {
              *     book the resource.
              */
             room?: string | null;
-            /** @description The earliest changes to deliver: `now` (the default), `beginning`, a day or an RFC 3339 time. */
+            /**
+             * @description The existing events to deliver: none (`now`), all (`beginning`), or those changed since a day or an RFC 3339 time. The default
+             *     is all that have not ended, and `now` for mail.
+             */
             start?: string | null;
             /** @description The signing secret: `whsec_` and 24 to 64 bytes in Base64. The default is random. */
             secret?: string | null;
@@ -4000,14 +3994,15 @@ export interface components {
             offices: components["schemas"]["OfficeReach"][];
             /** @description Whether a change, a draft or a first proposal awaits approval. A system can then have confirmed without having those terms. */
             awaits_approval: boolean;
-            /** @description The unconfirmed systems whose delivery of the policy, its meeting or a deadline is or may be dead. It then needs a replay. */
+            /**
+             * @description The unconfirmed systems whose delivery of the policy, its meeting or a deadline is or may be dead: it has failed for five
+             *     days, and is still retried.
+             */
             dead: components["schemas"]["DeadSystem"][];
             /** @description The systems that are not sent the policy, because they are registered at an office outside its audience. Absent if there are none. */
             skipped?: components["schemas"]["SkippedSystem"][];
             /** @description The systems that should have the policy, and need a replay to get it. They count in no total. Absent if there are none. */
             missing?: components["schemas"]["SystemToReplay"][];
-            /** @description The systems that count as confirmed, but responded with a web page or a feed. Absent if there are none. */
-            web_pages?: components["schemas"]["WebPageReply"][];
         };
         /** @description The reason for a change or a decision. */
         Reason: {
@@ -4101,7 +4096,7 @@ export interface components {
             /** @description The line that `fasti key replace` printed at the office. */
             request: string;
         };
-        /** @description Selects deliveries by `uid` or by `since`. Without either, it selects dead-lettered deliveries, and those that await a retry. */
+        /** @description Selects deliveries by `uid` or by `since`. Without either, it retries the failed deliveries at once. */
         ReplayBody: {
             /** @description Replay this event. */
             uid?: string | null;
@@ -4702,7 +4697,7 @@ export interface components {
             pending: number;
             /**
              * Format: int64
-             * @description The number of dead-lettered deliveries.
+             * @description The number of deliveries that have failed for five days. They are still retried.
              */
             dead: number;
             /**
@@ -4730,7 +4725,7 @@ export interface components {
             /** @description The target's options, without secrets. */
             options: unknown;
             format: components["schemas"]["DeliveryFormat"];
-            /** @description Null for targets other than webhooks and feeds. */
+            /** @description Null for targets other than webhooks and feeds, and for an HTTP URL that is paused until an edit gives it a kind. */
             kind: components["schemas"]["SubscriptionKind"] | null;
             direction: components["schemas"]["Direction"];
             /** @description Whether its last test or check failed, and nothing has succeeded since. */
@@ -4742,13 +4737,8 @@ export interface components {
              * @description After a rotation: the expiration time of the previous secret (Unix milliseconds).
              */
             old_secret_until?: number;
-            /**
-             * @description After creation or an edit: for example, a filter that matches nothing or leaves out changes, or that the system gets
-             *     unapproved changes.
-             */
+            /** @description After creation or an edit: a name in the filter that matches nothing, or is ambiguous. */
             warnings?: string[];
-            /** @description After creation, or an edit of the target or filter. Absent if no policy is missing. */
-            missing?: components["schemas"]["MissingPolicies"];
         };
         /**
          * @description The purpose of an HTTP URL.
@@ -4799,7 +4789,7 @@ export interface components {
             pending: number;
             /**
              * Format: int64
-             * @description The number of dead-lettered deliveries.
+             * @description The number of deliveries that have failed for five days. They are still retried.
              */
             dead: number;
             /**
@@ -4889,8 +4879,9 @@ export interface components {
             after: number;
         };
         TestResult: {
+            /** @description Whether the test passed. */
             delivered: boolean;
-            /** @description The system's response, if it accepted the message. */
+            /** @description The system's response, if it did. */
             answer?: string;
             /** @description The error, if it did not. */
             problem?: string;
@@ -5237,15 +5228,6 @@ export interface components {
              */
             overdue: number;
         };
-        /** @description A system that confirmed a policy with a web page or a feed. That response may have come from a login form or a proxy. */
-        WebPageReply: {
-            /** @description The public key of the office at whose node it is registered. */
-            office: components["schemas"]["Id"];
-            /** @description That office's name. */
-            office_name: string;
-            /** @description The system's name. */
-            system: string;
-        };
         /**
          * @description The two acts that share the decision `withdrawn`.
          *
@@ -5465,7 +5447,6 @@ export type MemberList = components['schemas']['MemberList'];
 export type MergeBody = components['schemas']['MergeBody'];
 export type MergedValues = components['schemas']['MergedValues'];
 export type MissingDocument = components['schemas']['MissingDocument'];
-export type MissingPolicies = components['schemas']['MissingPolicies'];
 export type NewSubscription = components['schemas']['NewSubscription'];
 export type NumberedVersion = components['schemas']['NumberedVersion'];
 export type Occurrence = components['schemas']['Occurrence'];
@@ -5605,7 +5586,6 @@ export type UserErasurePlan = components['schemas']['UserErasurePlan'];
 export type UserList = components['schemas']['UserList'];
 export type VersionReport = components['schemas']['VersionReport'];
 export type VersionTotals = components['schemas']['VersionTotals'];
-export type WebPageReply = components['schemas']['WebPageReply'];
 export type Withdrawal = components['schemas']['Withdrawal'];
 export type Written = components['schemas']['Written'];
 export type $defs = Record<string, never>;
