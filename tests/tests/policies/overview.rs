@@ -12,7 +12,10 @@ fn a_row_names_sign_offs_on_another_version_and_unapproved_values() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
     let system = WebhookSink::start().unwrap();
-    does(core, &format!("subscription add CRM {} --kind webhook", system.url()));
+    does(
+        core,
+        &format!("subscription add CRM {} --kind webhook --option effective=false", system.url()),
+    );
     does(core, "policy four-eyes off");
     publish(core, "policy_start", json!({"start_date": "2020-01-01", "limit": 50}));
     does(core, "policy sign-off P");

@@ -47,7 +47,7 @@ impl Live {
     pub(super) fn past(OfficeNotes { confirmers, .. }: &OfficeNotes) -> Self {
         Self::Past {
             confirming: confirmers.by_last_day.clone(),
-            never_confirmed: confirmers.never.keys().copied().collect(),
+            never_confirmed: confirmers.never.clone(),
         }
     }
 

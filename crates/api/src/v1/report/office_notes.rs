@@ -56,7 +56,7 @@ impl OfficeNotes {
     /// Names the offices at the top of a report.
     pub(super) fn name_in(&self, report: &mut ReportView) {
         report.unheard.clone_from(&self.unheard);
-        report.never_confirmed = self.confirmers.names_of_never();
+        report.never_confirmed.clone_from(&self.confirmers.names_of_never);
     }
 
     /// Like [`Self::name_in`], for readers. No policy then lists a missing confirmation of an office that has never given one.
@@ -64,7 +64,7 @@ impl OfficeNotes {
         self.name_in(&mut report.report);
         for compliance in report.compliance.iter_mut().flatten() {
             compliance.confirmations.retain(|period| {
-                period.evidence.is_some() || !self.confirmers.never.contains_key(&period.office)
+                period.evidence.is_some() || !self.confirmers.never.contains(&period.office)
             });
         }
     }

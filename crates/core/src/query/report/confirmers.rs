@@ -1,6 +1,6 @@
 //! Finds the offices that had signed any confirmation by some time. The log has no other trace of an office's systems.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use fasti_base::disk::Disk;
@@ -9,7 +9,7 @@ use fasti_base::ids::OfficeId;
 use jiff::civil::Date;
 
 use super::Cut;
-use super::offices::Offices;
+use super::offices::{Office, Offices};
 use crate::model::AsOf;
 use crate::model::read_plan::ReadPlan;
 use crate::state::rules::adoption::Scope;
@@ -19,17 +19,10 @@ use crate::state::rules::adoption::Scope;
 pub struct Confirmers {
     /// All keys of the offices that had done so by the end of the report's last day.
     pub by_last_day: BTreeSet<OfficeId>,
-    /// The names of the offices that never have, by the key under which a report lists them.
-    pub never: BTreeMap<OfficeId, String>,
-}
-
-impl Confirmers {
-    /// The names in [`Self::never`], sorted.
-    pub fn names_of_never(&self) -> Vec<String> {
-        let mut names: Vec<String> = self.never.values().cloned().collect();
-        names.sort();
-        names
-    }
+    /// The offices that never have, by the key under which a report lists them.
+    pub never: BTreeSet<OfficeId>,
+    /// Their sorted names, without the offices that joined after the report's last day.
+    pub names_of_never: Vec<String>,
 }
 
 impl ReadPlan {
@@ -65,13 +58,22 @@ impl ReadPlan {
                 }
             }
 
-            let mut never = BTreeMap::new();
-            for office in Offices::new(log, calendars, &cut, last_day).all() {
-                if !office.keys().iter().any(|key| ever.contains(key)) {
-                    never.insert(office.newest_key, log.name_of(&office.newest_key));
+            let offices = Offices::new(log, calendars, &cut, last_day);
+            let had_joined = |office: &Office| office.joined(scope) <= last_day;
+            // The days of an imported policy can precede every admission. Its row then has all offices.
+            let precedes_network = !offices.all().iter().any(had_joined);
+
+            let mut confirmers = Confirmers { by_last_day, ..Confirmers::default() };
+            for office in offices.all() {
+                if office.keys().iter().any(|key| ever.contains(key)) {
+                    continue;
+                }
+                confirmers.never.insert(office.newest_key);
+                if precedes_network || had_joined(office) {
+                    confirmers.names_of_never.push(log.name_of(&office.newest_key));
                 }
             }
-            Ok(Confirmers { by_last_day, never })
+            Ok(confirmers)
         })
     }
 }
