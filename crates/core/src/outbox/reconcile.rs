@@ -161,9 +161,13 @@ fn copy_state(outbox: &Outbox, queue: &Queue, desired: &Desired<'_>, row: &Row) 
     let is_canceled = current.state_for(*interest) == DeliveryState::Cancelled;
     let has_same_terms = holding.content == revision::content(current, *interest);
     let has_same_status = holding.ruling.status == current.standing(*interest);
+    // Release 0.8 delivered a cleared last day as an empty string. Only the revision tells such a copy from one with null.
+    let has_blank_end = fasti_policy::has_blank_end(current.terms_for(*interest).object())
+        && !interest.is_calendar
+        && row.sent.revision != desired.revision();
     let is_equal = match row.confirmed_copy() {
         ConfirmedCopy::Canceled => is_canceled,
-        _ => has_same_terms && has_same_status,
+        _ => has_same_terms && has_same_status && !has_blank_end,
     };
     if is_equal { CopyState::Equal } else { CopyState::Different }
 }
