@@ -2,7 +2,7 @@
 //! servers.
 //!
 //! The notice does not list every confirmed delivery. It names the office's heads, and then only the exceptions: the
-//! events whose deliveries are pending or were abandoned.
+//! events whose deliveries are pending or dead.
 
 use std::collections::BTreeSet;
 
@@ -39,11 +39,11 @@ pub struct System {
     pub since: i64,
     /// Its health.
     pub state: SystemState,
-    /// The number of deliveries still being attempted. A backlog counts as one.
+    /// The number of unconfirmed deliveries that are not dead. A backlog counts as one.
     pub pending: u64,
-    /// The number of abandoned deliveries.
+    /// The number of deliveries that have failed for five days.
     pub dead: u64,
-    /// Some pending and abandoned deliveries, oldest first. Each has the event's [`name_of`], and the time since which
+    /// Some pending and dead deliveries, oldest first. Each has the event's [`name_of`], and the time since which
     /// it is unconfirmed, in Unix milliseconds by the office's clock.
     pub unconfirmed: Vec<(u64, i64)>,
 }
