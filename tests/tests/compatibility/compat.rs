@@ -121,13 +121,15 @@ fn queued(node: &Node) -> Vec<String> {
 /// Without its converted rows, a subscription would get an unchanged policy again, or a change as a second start.
 #[test]
 fn subscriptions_still_know_what_their_systems_hold() {
+    // The working copy lacks the last day that its successor sets.
+    const CORRECTION: &str = "Plain policy-SUPERSEDED policy_update";
     for release in ["0.3.0", "9dd289c2"] {
         let home = tempfile::tempdir().unwrap();
         crate::common::files::unpack(&Release(release.into()).fixture("tar.gz"), home.path());
         let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
         for _ in 0..2 {
             node.start().unwrap();
-            assert_eq!(queued(&node), [""; 0], "{release}");
+            assert_eq!(queued(&node), [CORRECTION], "{release}");
             node.stop().unwrap();
         }
         node.start().unwrap();
@@ -141,14 +143,14 @@ fn subscriptions_still_know_what_their_systems_hold() {
         queued.retain(|delivery| !delivery.starts_with("CRM"));
         let expected = [
             "Effective policy-APPROVED policy_start",
-            "ERP policy-APPROVED policy_update",
-            "Plain policy-APPROVED policy_update",
+            "ERP policy-APPROVED policy_start",
+            CORRECTION,
         ];
         assert_eq!(queued, expected, "{release}");
     }
 }
 
-/// Fasti 0.2 sent no withdrawal in the plain format, and canceled an approved policy before its successor's first day.
+/// Fasti 0.2 sent no withdrawal as a cancellation, and canceled an approved policy before its successor's first day.
 #[test]
 fn only_deliveries_that_0_2_got_wrong_are_corrected() {
     let home = tempfile::tempdir().unwrap();
@@ -156,11 +158,13 @@ fn only_deliveries_that_0_2_got_wrong_are_corrected() {
     let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
     node.start().unwrap();
     let queued = || queued(&node);
-    wait_for("the corrections", || Ok(queued().len() >= 2)).unwrap();
-    assert_eq!(
-        queued(),
-        ["Approved policy-SUPERSEDED policy_start", "Plain policy-WITHDRAWN policy_cancel"]
-    );
+    wait_for("the corrections", || Ok(queued().len() >= 3)).unwrap();
+    let expected = [
+        "Approved policy-SUPERSEDED policy_start",
+        "ERP policy-WITHDRAWN policy_cancel",
+        "Plain policy-WITHDRAWN policy_cancel",
+    ];
+    assert_eq!(queued(), expected);
 }
 
 /// `changes` has a recorded fact of each category and an altered one, which the check must notice.
@@ -177,7 +181,30 @@ fn assert_keeps(current: &Interface, fixture: &Path, changes: &[(&str, &str)]) {
 
 #[test]
 fn routes_fields_commands_flags_keys_and_metrics_still_exist() {
-    let current = Interface::of(&fasti()).with_old_names(&fasti());
+    let mut current = Interface::of(&fasti()).with_old_names(&fasti()).excusing(&[
+        // It is accepted, but left out of the help.
+        ("fasti subscription edit", "--keep-options"),
+        ("fasti system edit", "--keep-options"),
+        // The changelog has the upgrade steps for the others.
+        ("GET /v1/status 200 policy", "web_pages:array web_pages[]:object"),
+        (
+            "GET /v1/status 200 policy web_pages[]",
+            "office! office:string office_name! office_name:string system! system:string",
+        ),
+    ]);
+    for response in [
+        "GET /v1/subscriptions 200 subscriptions[]",
+        "GET /v1/subscriptions/{name} 200",
+        "PATCH /v1/subscriptions/{name} 200",
+        "POST /v1/subscriptions 201",
+        "POST /v1/subscriptions/{name}/rotate 200",
+    ] {
+        let member = format!("{response} missing");
+        current = current.excusing(&[
+            (response, "missing:object"),
+            (&member, "count! count:integer message! message:string more! more:boolean"),
+        ]);
+    }
     let changes = [
         ("PUT /v1/four-eyes", "PUT /v1/six-eyes"),
         ("to_decide:integer", "to_decide:string"),

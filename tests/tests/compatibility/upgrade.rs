@@ -72,6 +72,8 @@ pub(crate) fn still_says(then: &Value, now: &Value, at: &str) {
         }
         // An upgrade may add corrections to an empty queue. The `compat` tests check which.
         (Value::Null, Value::Number(_)) if at.ends_with("/unconfirmed_since") => {}
+        // A paused subscription has yet to be reconciled with the schedule.
+        (Value::Bool(false), Value::Bool(true)) if at.ends_with("/subscriptions/backlog") => {}
         // The fixtures use the default interval, which is shorter now.
         _ if at.ends_with("/look_every_s") && then == 10 => assert_eq!(now, 2, "{at}"),
         _ => match REWORDED.iter().find(|(old, _)| then == old) {

@@ -613,7 +613,7 @@ fn every_office_hears_which_systems_confirmed_a_policy_and_which_have_not() {
 }
 
 #[test]
-fn a_delivered_event_that_leaves_the_filter_is_behind() {
+fn a_delivered_event_that_leaves_the_filter_is_removed() {
     let (mut world, denver) = World::new();
     let filter = Filter { calendars: BTreeSet::from(["holidays".into()]), ..Filter::default() };
     subscribe(&mut world, denver, NewSubscription { filter, ..new("crm") });
@@ -627,9 +627,6 @@ fn a_delivered_event_that_leaves_the_filter_is_behind() {
     assert!(!confirm_all(&mut world, denver).is_empty());
     assert_eq!(deliveries(&mut world, denver, DeliveriesQuery::default()), []);
     world.patch(denver, "labor", json!({"fasti:calendar": "staff"}));
-    assert!(confirm_all(&mut world, denver).is_empty());
-
-    let listed = deliveries(&mut world, denver, DeliveriesQuery::default());
-    let listed: Vec<_> = listed.iter().map(|view| (view.uid.as_str(), view.status)).collect();
-    assert_eq!(listed, [("labor", DeliveryStatus::Behind)]);
+    assert_eq!(told(&confirm_all(&mut world, denver)), [("labor", DeliveryState::Cancelled)]);
+    assert_eq!(deliveries(&mut world, denver, DeliveriesQuery::default()), []);
 }

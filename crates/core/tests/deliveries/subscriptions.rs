@@ -18,10 +18,11 @@ use crate::common::systems::{answer, confirm_all, sent, taken};
 const PLAIN: &str = "plain";
 const CLOUD_EVENTS: &str = "cloudevents";
 
+/// Subscribes to working copies.
 fn subscribe(world: &mut World, at: OfficeId, format: &str, filter: Filter, start: Start) {
     let target = Target {
         url: "https://crm.example".into(),
-        options: json!({"format": format}).to_string(),
+        options: json!({"format": format, "effective": false}).to_string(),
     };
     let secret = Secret(vec![7; 32]);
     world.ask(at, NewSubscription { name: "crm".into(), target, filter, start, secret }).unwrap();
@@ -93,7 +94,7 @@ fn a_start_survives_coalescing_and_is_not_repeated_for_later_updates() {
 }
 
 #[test]
-fn every_type_reaches_a_node_that_was_down_and_a_late_subscriber() {
+fn every_true_type_reaches_a_node_that_was_down_and_a_late_subscriber() {
     for kind in ["policy_start", "policy_update", "policy_end", "policy_cancel"] {
         for is_late in [false, true] {
             let (mut world, denver, boston) = two_offices();
@@ -114,8 +115,10 @@ fn every_type_reaches_a_node_that_was_down_and_a_late_subscriber() {
             if is_late {
                 subscribe(&mut world, boston, CLOUD_EVENTS, only(kind), Start::Beginning);
             }
-            let last = run(&mut world, boston, []).pop().expect(kind);
-            assert_eq!((last.kind.as_str(), last.state), (kind, DeliveryState::Settled));
+            let last = run(&mut world, boston, []).pop();
+            // The policy is in force again, so its cancellation would be false.
+            let expected = (kind != "policy_cancel").then_some((kind, DeliveryState::Settled));
+            assert_eq!(last.as_ref().map(|last| (last.kind.as_str(), last.state)), expected);
         }
     }
 }
@@ -350,7 +353,7 @@ fn a_plain_callback_gets_a_start_before_its_end_and_no_end_that_was_undone() {
             );
             assert_eq!(
                 (kinds(&got), &json!(got[0].payload)["end_date"]),
-                (vec!["policy_update"], &json!(extension))
+                (vec!["policy_update"], &json!(Some(extension).filter(|day| !day.is_empty())))
             );
         }
         assert_eq!(

@@ -326,8 +326,8 @@ fn each_kind_of_subscription_gets_one_version_throughout() {
     let boston = offices.all[2];
     offices.subscribe(2, "caldavs://calendar.example", "{}", Filter::default());
     offices.subscribe(2, "smtps://mail.example", "{}", Filter::default());
-    offices.subscribe(2, "https://effective.example", r#"{"effective":true}"#, Filter::default());
-    offices.subscribe(2, "https://working.example", "{}", Filter::default());
+    offices.subscribe(2, "https://effective.example", "{}", Filter::default());
+    offices.subscribe(2, "https://working.example", r#"{"effective":false}"#, Filter::default());
     offices.publish("policy_cancel", json!({"start_date": "2030-05-01"})).unwrap();
     let attempts = confirm_all(&mut offices.world, boston);
     assert!(attempts.len() >= 4);

@@ -40,7 +40,7 @@ impl Network {
         let (mut world, ids) = World::of(2);
         activate(&mut world, ids[0]);
         let mut network = Self { world, core: ids[0], branch: ids[1] };
-        network.subscribe("crm", r#"{"format":"plain","effective":true}"#);
+        network.subscribe("crm", r#"{"format":"plain","proposals":true}"#);
         fields["start_date"] = json!("2023-11-01");
         network.publish(ids[0], "policy_start", fields).unwrap();
         network

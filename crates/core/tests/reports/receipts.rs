@@ -544,7 +544,7 @@ fn a_version_is_confirmed_when_every_system_that_was_sent_it_has_confirmed() {
 #[test]
 fn confirming_other_content_does_not_confirm_the_approved_version() {
     let (mut world, [core, second, _]) = network();
-    subscribe(&mut world, second, "payroll", "{}", Filter::default());
+    subscribe(&mut world, second, "payroll", r#"{"effective":false}"#, Filter::default());
     isolate(&mut world, second);
     publish_and_approve(&mut world, core);
     world.patch(core, UID, json!({ "title": "Pending" }));

@@ -169,7 +169,7 @@ fn record_this_release_subscriptions() {
     start("PUBLISHED", json!({ "budget": 3 }));
     start("APPROVED", json!({ "budget": 2 }));
     start("PENDING", json!({ "budget": 1 }));
-    start("PROPOSAL", json!({ "fasti:review": "propose" }));
+    start("PROPOSAL", json!({ "fasti:review": "proposal" }));
     let hearing =
         json!({ "uid": "hearing", "start": "2090-01-01T09:00:00", "fasti:calendar": "west" });
     node.api().send("POST", "/v1/events", &hearing).unwrap();

@@ -115,7 +115,7 @@ fn a_policy_is_unconfirmed_until_its_deadlines_arrive() {
 }
 
 #[test]
-fn a_filtered_version_is_not_confirmed_even_after_the_filter_is_removed() {
+fn a_filtered_version_is_confirmed_only_after_the_filter_is_removed_and_it_is_sent() {
     let mut network = Network::with(WEBHOOK, PLAIN, only("policy_start"));
     network.run([start()]);
     assert_eq!(network.counts(), (1, 1, 1));
@@ -123,8 +123,8 @@ fn a_filtered_version_is_not_confirmed_even_after_the_filter_is_removed() {
     assert_eq!(network.counts(), (0, 0, 0));
     let edit = SubscriptionEdit { filter: Some(Filter::default()), ..SubscriptionEdit::default() };
     network.world.ask(network.branch, EditSubscription { system: "crm".into(), edit }).unwrap();
-    assert_eq!(network.counts(), (0, 0, 0));
-    network.run([update(json!({"budget": 2}))]);
+    assert_eq!(network.counts(), (0, 0, 1));
+    assert_eq!(network.run([]).len(), 1);
     assert_eq!(network.counts(), (1, 1, 1));
 }
 

@@ -29,7 +29,7 @@ fn with_schedule() -> Network {
             json!({"policy_id": "ENDED", "end_date": "2021-01-01"}),
             json!({"policy_id": "CANCELED"}),
             json!({"policy_id": "DRAFT", "fasti:review": "draft"}),
-            json!({"policy_id": "PROPOSAL", "fasti:review": "propose"}),
+            json!({"policy_id": "PROPOSAL", "fasti:review": "proposal"}),
             json!({"policy_id": "ELSEWHERE", "fasti:offices": ["Core"]}),
         ]
         .map(|fields| publish("policy_start", fields)),

@@ -163,11 +163,10 @@ fn a_filter_of_offices_names_each_outdated_system() {
 }
 
 #[test]
-fn a_filter_of_calendars_names_each_outdated_system() {
+fn a_filter_of_calendars_leaves_no_system_outdated() {
     let calendars = ["team".to_owned(), "policies".to_owned()];
-    assert!(
-        count_outdated(|_| Filter { calendars: calendars.clone().into(), ..Filter::default() }) > 0
-    );
+    let filter = Filter { calendars: calendars.into(), ..Filter::default() };
+    assert_eq!(count_outdated(|_| filter.clone()), 0);
 }
 
 /// A connector skips an item that its owner has moved to another calendar.
