@@ -93,10 +93,10 @@ use jiff::civil::Date;
 
 pub use self::delivered::confirmed_deliveries;
 pub use self::failed_tests::has_failed_test;
+use self::progress::Extent;
 pub use self::progress::{receipts_since, sync_token};
 use self::queue::{Queue, QueuedDelivery};
 use self::recent::RecentPolicies;
-use self::reconcile::Extent;
 pub use self::refresh_tokens::rotated_refresh_token;
 pub use self::row::Mailing;
 use self::row::{Row, key};
@@ -118,6 +118,8 @@ pub use crate::state::calendars::copies::edit_notes;
 
 /// The key in [`Table::Meta`] of the highest version that a delivery was given.
 const VERSION: &[u8] = b"version";
+/// A time before every change.
+const BEGINNING: i64 = i64::MIN;
 /// The number of a backlog's events that one step examines.
 const BACKLOG_STEP: usize = 128;
 /// The interval between searches for dead deliveries.
@@ -273,7 +275,7 @@ impl Outbox {
             self.take_backlogs(cx);
             remarks::find_outdated_by_older_releases(self, cx);
         }
-        repeats::queue_due(self, cx);
+        self.queue_repeats(cx);
 
         // This comes last, so that a delivery can start in the step that queued it.
         let attempts = self.start_attempts(cx, is_paused, &mut cache);
@@ -311,8 +313,7 @@ impl Outbox {
             }
 
             let backlog = subscription.backlog.as_ref();
-            let is_from_beginning =
-                backlog.is_some_and(|backlog| backlog.since == backlog::BEGINNING);
+            let is_from_beginning = backlog.is_some_and(|backlog| backlog.since == BEGINNING);
             let start = if is_from_beginning || *gets_unended { 0 } else { first_new };
             progress::START.set(&mut self.pages, id, &start);
 

@@ -144,6 +144,7 @@ fn subscriptions_still_know_what_their_systems_hold() {
         let expected = [
             "Effective policy-APPROVED policy_start",
             "ERP policy-APPROVED policy_start",
+            "Plain policy-APPROVED policy_update",
             CORRECTION,
         ];
         assert_eq!(queued, expected, "{release}");

@@ -17,12 +17,9 @@ use super::desired::desired;
 use super::plan::plan;
 use super::queue::Queue;
 use super::row::Row;
-use super::{BACKLOG_STEP, Outbox, StepContext, former, progress, reconcile, rows};
+use super::{BACKLOG_STEP, BEGINNING, Outbox, StepContext, former, progress, reconcile, rows};
 use crate::model::systems::{Backlog, DeliveryState, Subscription, SubscriptionId};
 use crate::model::{CountReplay, PartialCount};
-
-/// A time before every change.
-pub(super) const BEGINNING: i64 = i64::MIN;
 
 impl Outbox {
     /// Starts a replay since a time. [`Self::take_backlogs`] queues its events.
@@ -166,7 +163,7 @@ fn may_have_received(pages: &Pages, queue: &Queue, current: &Current<'_>, since:
         // The record is gone if this node was restored, or the subscription was added again.
         None => {
             former::may_hold(pages, &queue.subscription, &current.uid)
-                || has_changed_without_entry(current)
+                || current.may_have_changed_without_entry()
         }
     }
 }
@@ -185,11 +182,4 @@ fn wants_again(outbox: &Outbox, queue: &Queue, current: &Current<'_>) -> bool {
         last.state = DeliveryState::Settled;
     }
     plan(&input).kind.is_some()
-}
-
-/// Whether a new day may have changed a policy, because an amendment or a successor began.
-pub(super) fn has_changed_without_entry(current: &Current<'_>) -> bool {
-    let Some(record) = &current.record else { return false };
-    let timeline = record.shown_timeline();
-    timeline.amended_on(current.calendars.today()).is_some() || !timeline.successors.is_empty()
 }

@@ -14,12 +14,11 @@ use fasti_events::place::is_calendar;
 use fasti_policy::parts;
 use fasti_replication::log::graph::Index;
 
-use super::backlog::BEGINNING;
 use super::current::Current;
 use super::finality::{self, Finality};
 use super::row::key;
 use super::step_cache::StepCache;
-use super::{Outbox, StepContext, missing};
+use super::{BEGINNING, Outbox, StepContext, missing};
 use crate::model::Appended;
 use crate::model::systems::Subscription;
 use crate::state::rules::history;

@@ -5,11 +5,10 @@
 
 use fasti_base::disk::Pages;
 
-use super::backlog::BEGINNING;
 use super::current::Current;
 use super::queue::Queue;
 use super::row::Row;
-use super::{Outbox, StepContext, progress, revision, rows};
+use super::{BEGINNING, Outbox, StepContext, progress, revision, rows};
 use crate::model::SystemStatus;
 use crate::model::systems::SubscriptionId;
 

@@ -3,8 +3,8 @@
 use fasti_base::error::CommandError;
 
 use super::current::Current;
-use super::reconcile::{self, Extent};
-use super::{BACKLOG_STEP, Outbox, Queue, StepContext, delivery};
+use super::progress::Extent;
+use super::{BACKLOG_STEP, Outbox, Queue, StepContext, delivery, reconcile};
 use crate::model::systems::subscription::check;
 use crate::model::systems::{Delivery, DeliveryState, NewSubscription, Owed, SubscriptionId};
 

@@ -8,10 +8,9 @@ use std::marker::PhantomData;
 
 use fasti_base::disk::{Disk, DiskError, Pages, Table, read};
 use fasti_replication::log::graph::Index;
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
-use super::reconcile::Extent;
 use crate::model::systems::{PROGRESS_ROWS, SubscriptionId};
 
 /// The first entry whose changes the subscription needs. An event's row can have a cursor of its own.
@@ -40,6 +39,19 @@ pub(super) const FAILED_TEST: Progress<String> = Progress("f", PhantomData);
 pub(super) const OUTDATED_SEARCH_AFTER: Progress<Option<String>> = Progress("a", PhantomData);
 /// See [`sync_token`].
 pub(super) const SYNC_TOKEN: Progress<String> = Progress("k", PhantomData);
+
+/// The unended events that a reconciliation adds. Each extent includes the earlier ones. Stored by position.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) enum Extent {
+    /// None: it only corrects the system's copies.
+    Corrections,
+    /// Policies, with their meetings and deadlines.
+    Policies,
+    /// All events.
+    Events,
+    /// Also the policies that a new day has ended. A restored node cannot know whether the system heard of that.
+    Restored,
+}
 
 /// The last token up to which a synced calendar's changes were imported.
 ///

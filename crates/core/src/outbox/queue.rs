@@ -231,7 +231,8 @@ impl Queue {
     pub(super) fn retry_now(&mut self, now: Now) {
         self.close_breaker();
         self.failed_lately.append(&mut self.singled_out);
-        for uid in self.failed_lately.clone() {
+        let waiting: Vec<String> = self.ready.iter().map(|(_, _, uid)| uid.clone()).collect();
+        for uid in waiting {
             self.make_due(&uid, now);
         }
     }

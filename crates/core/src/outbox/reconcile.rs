@@ -11,31 +11,17 @@
 //! That row is in backups. Up to store format 11 there was none, which tells `upgrade` that a subscription is older.
 
 use fasti_base::disk::{Pages, Table};
-use serde::{Deserialize, Serialize};
 
-use super::backlog::{BEGINNING, has_changed_without_entry};
 use super::current::Current;
 use super::desired::{Desired, desired};
 use super::plan::{Presence, plan};
+use super::progress::Extent;
 use super::queue::Queue;
 use super::row::{ConfirmedCopy, NotBinding, Row, key};
-use super::{Outbox, StepContext, former, missing, progress, revision};
+use super::{BEGINNING, Outbox, StepContext, former, missing, progress, revision};
 use crate::model::systems::{Backlog, DeliveryState, SubscriptionId, mailed};
 
 const ROWS: &[u8] = b"unended/";
-
-/// The unended events that a reconciliation adds. Each extent includes the earlier ones. Stored by position.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) enum Extent {
-    /// None: it only corrects the system's copies.
-    Corrections,
-    /// Policies, with their meetings and deadlines.
-    Policies,
-    /// All events.
-    Events,
-    /// Also the policies that a new day has ended. A restored node cannot know whether the system heard of that.
-    Restored,
-}
 
 /// Whether a subscription gets the unended events that predate it. `None` if an older release stored it.
 pub(super) fn gets_unended(pages: &Pages, id: SubscriptionId) -> Option<bool> {
@@ -180,7 +166,7 @@ fn is_in_extent(desired: &Desired<'_>, extent: Extent, wall: i64) -> bool {
         Extent::Corrections => false,
         Extent::Policies => current.record.is_some() && is_unended(),
         Extent::Events => is_unended(),
-        Extent::Restored => is_unended() || has_changed_without_entry(current),
+        Extent::Restored => is_unended() || current.may_have_changed_without_entry(),
     }
 }
 

@@ -16,13 +16,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::disk::{Pages, Table, decoded, key_text};
 use fasti_base::time::{Instant, Now, SECOND};
-use fasti_policy::PolicyKind;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use super::backlog::BEGINNING;
-use super::row::Row;
-use super::{Outbox, StepContext, due_after_restart, progress, wall_time_after};
+use super::{due_after_restart, progress, wall_time_after};
 use crate::model::systems::SubscriptionId;
 
 /// The wait before each repeat.
@@ -69,7 +66,9 @@ impl Repeats {
     /// Reads the stored state. The attempts that were in flight when the node stopped become open.
     pub(super) fn load(&mut self, pages: &mut Pages, now: Now) {
         for (uid, doubt) in self.rows::<Doubt>(pages, DOUBT_TAG) {
-            self.schedule(&uid, doubt, due_after_restart(doubt.due, now));
+            // The clock may have been set back.
+            let latest = now.monotonic.after(wait_for(doubt.next_repeat));
+            self.schedule(&uid, doubt, due_after_restart(doubt.due, now).min(latest));
         }
         for (uid, InFlight { version, closes }) in self.rows(pages, IN_FLIGHT_TAG) {
             self.ended(pages, &uid);
@@ -134,7 +133,7 @@ impl Repeats {
     }
 
     /// Advances the doubts that are due. Returns the events to repeat.
-    fn take_due(&mut self, pages: &mut Pages, now: Now) -> Vec<String> {
+    pub(super) fn take_due(&mut self, pages: &mut Pages, now: Now) -> Vec<String> {
         let expired = self.timers.iter().take_while(|(due, _)| *due <= now.monotonic);
         let uids: Vec<String> = expired.map(|(_, uid)| uid.clone()).collect();
 
@@ -156,7 +155,7 @@ impl Repeats {
         repeated
     }
 
-    /// Starts the wait for a repeat or, without one, for the open attempts to close.
+    /// Stores a doubt, and starts its wait.
     fn wait(
         &mut self,
         pages: &mut Pages,
@@ -165,7 +164,7 @@ impl Repeats {
         next_repeat: Option<usize>,
         now: Now,
     ) {
-        let wait = next_repeat.map_or(OPEN_FOR, |repeat| WAITS[repeat]);
+        let wait = wait_for(next_repeat);
         let doubt = Doubt { open_version, next_repeat, due: wall_time_after(wait, now) };
         self.store(pages, uid, doubt, now.monotonic.after(wait));
     }
@@ -193,22 +192,7 @@ impl Repeats {
     }
 }
 
-/// Queues the repeats that are due. A delivery that is queued already serves as one.
-pub(super) fn queue_due(outbox: &mut Outbox, cx: StepContext<'_>) {
-    let now = cx.now;
-    for id in outbox.ids(|queue| queue.repeats.next_due().is_some_and(|due| due <= now.monotonic)) {
-        let Some(queue) = outbox.queues.get_mut(&id) else { continue };
-        let mut uids = queue.repeats.take_due(&mut outbox.pages, now);
-        uids.retain(|uid| !queue.slots.contains_key(uid));
-
-        for uid in uids {
-            // A cancellation that commits late deletes the receiver's row, so a start is repeated as a start.
-            let last = Row::load(&outbox.pages, id, &uid).confirmed;
-            let was_start = last.is_some_and(|last| last.kind == PolicyKind::Start.as_str());
-            let missed_since = if was_start { BEGINNING } else { i64::MAX };
-
-            let current = outbox.watch.current(cx.log, cx.calendars, &uid);
-            outbox.queue_behind_changes(id, &current, missed_since, now);
-        }
-    }
+/// The wait for a repeat or, without one, for the open attempts to close.
+fn wait_for(next_repeat: Option<usize>) -> u64 {
+    next_repeat.and_then(|repeat| WAITS.get(repeat).copied()).unwrap_or(OPEN_FOR)
 }

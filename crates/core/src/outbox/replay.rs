@@ -12,12 +12,13 @@ use std::sync::Arc;
 
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::time::Now;
-use fasti_policy::parts;
+use fasti_policy::{PolicyKind, parts};
 
-use super::backlog::BEGINNING;
 use super::current::Current;
+use super::row::Row;
 use super::{
-    DeliveryState, Outbox, Owed, QueuedDelivery, StepContext, Subscription, SubscriptionId, origin,
+    BEGINNING, DeliveryState, Outbox, Owed, QueuedDelivery, StepContext, Subscription,
+    SubscriptionId, origin,
 };
 use crate::model::{Replay, Replayed};
 use crate::state::rules::history;
@@ -86,6 +87,27 @@ impl Outbox {
             }
         }
         count
+    }
+
+    /// Queues the [repeats](super::repeats) that are due. A delivery that is queued already serves as one.
+    pub(super) fn queue_repeats(&mut self, cx: StepContext<'_>) {
+        let now = cx.now;
+        for id in self.ids(|queue| queue.repeats.next_due().is_some_and(|due| due <= now.monotonic))
+        {
+            let Some(queue) = self.queues.get_mut(&id) else { continue };
+            let mut uids = queue.repeats.take_due(&mut self.pages, now);
+            uids.retain(|uid| !queue.slots.contains_key(uid));
+
+            for uid in uids {
+                // A cancellation that commits late deletes the receiver's row, so a start is repeated as a start.
+                let last = Row::load(&self.pages, id, &uid).confirmed;
+                let was_start = last.is_some_and(|last| last.kind == PolicyKind::Start.as_str());
+                let missed_since = if was_start { BEGINNING } else { i64::MAX };
+
+                let current = self.watch.current(cx.log, cx.calendars, &uid);
+                self.queue_behind_changes(id, &current, missed_since, now);
+            }
+        }
     }
 
     /// Queues an event after an import from a system, if that system wants it. Returns whether it did.

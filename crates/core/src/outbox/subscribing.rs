@@ -9,12 +9,12 @@ use fasti_base::disk::Table;
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::time::Now;
 
-use super::reconcile::{self, Extent};
+use super::progress::Extent;
 use super::refresh_tokens::RefreshTokens;
 use super::row::key;
 use super::{
     Filter, Outbox, Queue, SUBSCRIPTIONS_MAX, Subscription, SubscriptionId, TargetKind, former,
-    origin, progress,
+    origin, progress, reconcile,
 };
 use crate::model::SubscriptionView;
 use crate::model::systems::narrowing::has_other_recipient;

@@ -17,11 +17,11 @@ use fasti_replication::log::graph::Index;
 use super::current::Current;
 use super::desired::desired;
 use super::interest::Interest;
-use super::progress::UPGRADED;
-use super::reconcile::{self, Extent};
+use super::progress::{Extent, UPGRADED};
 use super::row::{Row, split};
 use super::{
-    DeliveryState, Outbox, Pause, Start, StepContext, Subscription, SubscriptionId, revision,
+    DeliveryState, Outbox, Pause, Start, StepContext, Subscription, SubscriptionId, reconcile,
+    revision,
 };
 use crate::model::systems::subscription::Matches as _;
 use crate::state::rules::policies;

@@ -173,6 +173,7 @@ fn record_this_release_subscriptions() {
     let hearing =
         json!({ "uid": "hearing", "start": "2090-01-01T09:00:00", "fasti:calendar": "west" });
     node.api().send("POST", "/v1/events", &hearing).unwrap();
+    does(node, "policy four-eyes off");
     for id in ["APPROVED", "PENDING"] {
         does(node, &format!("policy approve {id}"));
     }

@@ -127,6 +127,13 @@ impl Current<'_> {
         }
     }
 
+    /// Whether a new day may have changed a policy, because an amendment or a successor began.
+    pub(in crate::outbox) fn may_have_changed_without_entry(&self) -> bool {
+        let Some(record) = &self.record else { return false };
+        let timeline = record.shown_timeline();
+        timeline.amended_on(self.calendars.today()).is_some() || !timeline.successors.is_empty()
+    }
+
     /// The time of the last approval, withdrawal or supersession.
     pub(in crate::outbox) fn decided_at(&self) -> Option<i64> {
         Some(self.log.graph().node(self.last_decision()?).time)
