@@ -185,6 +185,10 @@ impl Http {
     ) -> Result<Answer, DeliveryError> {
         #[cfg(feature = "testing")]
         if let Some(response) = crate::testing::respond(&request) {
+            if response.extensions().get::<crate::testing::NoResponse>().is_some() {
+                tokio::time::sleep(self.timeout).await;
+                return Err(DeliveryError::Timeout(self.timeout));
+            }
             let (parts, body) = response.into_parts();
             return Ok(Answer { status: parts.status, headers: parts.headers, body: body.into() });
         }

@@ -14,6 +14,10 @@ thread_local! {
     static NOW: Cell<Option<Timestamp>> = const { Cell::new(None) };
 }
 
+/// As an extension of a response, this makes the request time out instead.
+#[derive(Clone, Copy)]
+pub struct NoResponse;
+
 /// From now on, `server` gets every HTTP request that a connector makes on this thread. It gets each mail as a POST of
 /// its iCalendar part to the mail server's host, with a `to` header for each recipient.
 pub fn serve_on_this_thread(server: impl FnMut(Request<String>) -> Response<String> + 'static) {

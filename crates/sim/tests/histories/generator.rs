@@ -8,6 +8,7 @@ mod drafts;
 mod level_4;
 mod level_5;
 mod mail;
+mod naive;
 mod occupancy;
 mod offices;
 mod revocations;
@@ -183,6 +184,9 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     }
     if seed >= OCCUPANCY_SEEDS.end {
         generator.maybe_compete_for_suite(seed);
+    }
+    if inputs == Inputs::All {
+        generator.maybe_add_naive_user(seed);
     }
     generator.steps
 }

@@ -16,6 +16,7 @@ pub(crate) mod holders;
 pub(crate) mod invitations;
 pub(crate) mod meetings;
 pub(crate) mod merges;
+pub(crate) mod naive;
 pub(crate) mod network_document;
 pub(crate) mod occupancy;
 pub(crate) mod offices;
@@ -53,6 +54,7 @@ pub(crate) enum Rule {
     HistoryDoesNotMatter,
     FiltersSelect,
     HoldersAreCurrent,
+    SystemsFollow,
     WritesReadBack,
     NewestWins,
     MergesKeepPassages,
@@ -143,6 +145,7 @@ impl fmt::Display for Fault {
             Rule::HoldersAreCurrent => {
                 "Each holder of a copy has the current version, or the status names it as behind"
             }
+            Rule::SystemsFollow => "A system follows the adopted schedule without an operator",
             Rule::NewestWins => "The newest timed change wins in every order of arrival",
             Rule::MergesKeepPassages => "A merge invents, doubles and loses no passage",
             Rule::RejectedTextStaysOut => "A rejected or removed passage stays out of force",

@@ -5,6 +5,7 @@ mod audits;
 mod calendars;
 mod clients;
 mod drafts;
+mod naive;
 mod network_document;
 mod occupancy;
 mod offices;
@@ -37,6 +38,7 @@ use super::oracles::evidence::Audits;
 use super::oracles::filters::{self, Matches};
 use super::oracles::invitations::Responses;
 use super::oracles::merges::{Partition, Written};
+use super::oracles::naive::AdoptedValues;
 use super::oracles::network_document::Roaming;
 use super::oracles::outcomes::{self, SentTimes};
 use super::oracles::overwrites::LastValues;
@@ -103,6 +105,7 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         roaming: Roaming::default(),
         apps: None,
         audits: Audits::default(),
+        adopted_values: AdoptedValues::default(),
         has_forked: false,
     };
     let result = catch_unwind(AssertUnwindSafe(|| {
@@ -116,6 +119,7 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
             Rule::HistoryDoesNotMatter,
             Rule::FiltersSelect,
             Rule::HoldersAreCurrent,
+            Rule::SystemsFollow,
             Rule::NewestWins,
             Rule::MergesKeepPassages,
             Rule::RejectedTextStaysOut,
@@ -137,6 +141,7 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
                 return;
             }
         }
+        run.let_listener_recover();
         if wants(&[Rule::HistoryDoesNotMatter, Rule::FiltersSelect]) {
             subscribers::check(&mut run.world, &run.matches, &mut run.findings);
         }
@@ -154,6 +159,9 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         if wants(&[Rule::RoomsHaveOneHolder]) {
             run.book_whole_days(history);
             run.compete_for_suite(history);
+        }
+        if wants(&[Rule::SystemsFollow]) {
+            run.reject_many(history);
         }
         if wants(&[Rule::PastStays, Rule::TrafficStops, Rule::OutputsAgree]) {
             history.iter().for_each(|step| run.change_office(step));
@@ -213,6 +221,7 @@ struct Run {
     roaming: Roaming,
     apps: Option<Apps>,
     audits: Audits,
+    adopted_values: AdoptedValues,
     has_forked: bool,
 }
 
@@ -228,6 +237,7 @@ impl Run {
         self.perform(step);
         super::transcript::read_cached_outputs(&mut self.world);
         self.unadopted.update(&mut self.world);
+        self.check_listener();
         self.requests.check_results(&mut self.world, &mut self.findings);
 
         // Each office thus derives its document in other batches.
@@ -270,6 +280,7 @@ impl Run {
             Step::EditInClient(edit) => self.edit_in_client(edit),
             Step::Draft(step) => self.perform_draft_step(step),
             Step::Audit(step) => self.perform_audit_step(*step),
+            Step::Naive(step) => self.perform_naive_step(*step),
             Step::SyncClient(by) => return self.sync_client(*by),
             Step::UseTextUrls(office) => return self.use_text_urls(*office),
             Step::Race(race) => return self.race(race),
@@ -595,5 +606,6 @@ impl Run {
         self.world.editing_urls.retain(|by, _| by.0 != office);
         self.reconnect();
         self.world.restart(office, Arc::new(backup));
+        self.resubscribe_after_restore(office);
     }
 }

@@ -4,6 +4,7 @@ mod audits;
 mod calendars;
 mod clients;
 mod drafts;
+mod naive;
 mod occupancy;
 
 use std::fmt;
@@ -18,6 +19,7 @@ pub(crate) use self::calendars::{
 };
 pub(crate) use self::clients::{ClientEdit, Ending, Operation, Session};
 pub(crate) use self::drafts::DraftStep;
+pub(crate) use self::naive::{Condition, NaiveStep, Symptom};
 pub(crate) use self::occupancy::{OccupancyStep, SUITE};
 
 pub(crate) const POLICIES: [&str; 3] = ["A", "B", "C"];
@@ -110,6 +112,7 @@ pub(crate) enum Step {
     SyncClient(Actor),
     Draft(DraftStep),
     Audit(AuditStep),
+    Naive(NaiveStep),
     /// The office's users get text URLs, and their clients start again.
     UseTextUrls(Office),
     /// A publication, write-back or client's edit that says that it was made this many seconds ago.
@@ -497,6 +500,7 @@ impl fmt::Display for Step {
             Self::EditInClient(edit) => write!(f, "{edit}"),
             Self::Draft(step) => step.fmt(f),
             Self::Audit(step) => step.fmt(f),
+            Self::Naive(step) => step.fmt(f),
             Self::SyncClient(by) => write!(f, "The Automerge client of {by} syncs"),
             Self::UseTextUrls(office) => write!(f, "The users at {office} get text URLs"),
             Self::Reconnect => write!(f, "All links recover"),

@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::calendar_server::{CalendarServer, status};
 use super::icalendar::Calendar;
+use super::listener::{Listener, NAIVE};
 use super::step::{Connection, Fields, Filter, Format, Office, Version};
 
 /// The name of the subscription that mails guests.
@@ -19,6 +20,7 @@ pub(crate) type Invitations = BTreeMap<String, Calendar>;
 pub(crate) struct Systems {
     pub(crate) webhooks: Vec<Webhook>,
     pub(crate) trials: Vec<Trial>,
+    pub(crate) listener: Option<Listener>,
     pub(crate) lists: Vec<MailingList>,
     /// The office that mails the guests of meetings.
     pub(crate) guest_mailer: Option<Office>,
@@ -68,13 +70,17 @@ pub(crate) struct Record {
 }
 
 impl Systems {
-    /// Hosts are named `webhook-N.invalid`, `trial-N.invalid`, `list-N.invalid`, `guests-N.invalid` and `calendar-N.invalid`.
+    /// Hosts are named `webhook-N.invalid`, `trial-N.invalid`, `naive-N.invalid`, `list-N.invalid`, `guests-N.invalid` and
+    /// `calendar-N.invalid`.
     pub(crate) fn respond(&mut self, request: &Request<String>) -> Response<String> {
         let host = request.uri().host().unwrap().strip_suffix(".invalid").unwrap();
         let (kind, number) = host.split_once('-').unwrap();
         let number: usize = number.parse().unwrap();
         if kind == "trial" {
             return self.respond_as_trial(number, request.body());
+        }
+        if kind == NAIVE {
+            return self.respond_as_listener(request);
         }
         let office = match kind {
             "webhook" => self.webhooks[number].office,
@@ -104,6 +110,14 @@ impl Systems {
         }
         self.webhooks[number].receive(serde_json::from_str(request.body()).unwrap());
         status(204)
+    }
+
+    fn respond_as_listener(&mut self, request: &Request<String>) -> Response<String> {
+        let listener = self.listener.as_mut().unwrap();
+        let rows_before = listener.new_rows.len();
+        let response = listener.respond(request, self.down.contains(&listener.office));
+        self.writes += u64::from(listener.new_rows.len() > rows_before);
+        response
     }
 
     fn respond_as_trial(&mut self, number: usize, body: &str) -> Response<String> {

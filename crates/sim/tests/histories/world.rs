@@ -1,6 +1,6 @@
 //! The network and its systems as users reach them: by HTTP requests, and by waiting.
 
-use std::cell::RefCell;
+use std::cell::{RefCell, RefMut};
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 use std::sync::{Arc, mpsc};
@@ -15,6 +15,7 @@ use tokio::runtime::{Builder, Runtime};
 
 use super::calendar_server::COLLECTION;
 use super::icalendar::zone;
+use super::listener::{Listener, NAIVE};
 use super::network::Network;
 use super::node::{Storage, office_id};
 use super::step::{
@@ -160,6 +161,19 @@ impl World {
         self.expect(office.operator(), "POST /v1/subscriptions", &settings);
     }
 
+    /// The office of the naive user, once she has subscribed.
+    pub(crate) fn naive_office(&self) -> Option<Office> {
+        self.systems.borrow().listener.as_ref().map(|listener| listener.office)
+    }
+
+    /// The naive user's receiver, which must exist.
+    pub(crate) fn listener(&self) -> RefMut<'_, Listener> {
+        let systems = self.systems.borrow_mut();
+        let mut listener = RefMut::map(systems, |systems| systems.listener.as_mut().unwrap());
+        listener.finish_late_commits();
+        listener
+    }
+
     pub(crate) fn add_room(&mut self, owner: Office) {
         self.expect(owner.operator(), "POST /v1/resources", &json!({ "name": ROOM }));
         self.room_owner = Some(owner);
@@ -210,13 +224,16 @@ impl World {
         self.runtime.block_on(self.network.serve(office, work(&self.servers[&office])))
     }
 
-    /// Restores all links and systems, and does what the manual tells operators to do afterward.
+    /// Restores all links and systems, and does what the manual tells operators to do afterward. The naive user does nothing.
     pub(crate) fn recover(&mut self) {
         self.reconnect();
         self.systems.borrow_mut().down.clear();
         self.settle();
         for by in Office::ALL.map(Office::operator) {
             for subscription in items(&self.get(by, "/v1/subscriptions")["subscriptions"]) {
+                if subscription["name"] == NAIVE {
+                    continue;
+                }
                 let path = format!("/v1/subscriptions/{}", text(&subscription["name"]));
                 if subscription["pending"] != 0 {
                     self.expect(by, &format!("PATCH {path}"), &json!({ "paused": false }));
@@ -342,6 +359,9 @@ impl World {
 
     /// Completes the start of a node.
     fn resume(&mut self, office: Office) {
+        if self.naive_office() == Some(office) {
+            self.listener().has_seen_restart = true;
+        }
         self.start_server(office);
         // A restored node waits for five seconds before it has caught up.
         self.wait(7);

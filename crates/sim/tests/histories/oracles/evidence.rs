@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use jiff::civil::Date;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{Fault, Findings, Rule, holders, tables};
 use crate::histories::step::{Format, Office, POLICIES, Version, policy_uid};
@@ -284,8 +284,12 @@ impl OfficeHolding {
     }
 }
 
-/// Whether an office's systems are down, or another office's calendar server that it syncs.
+/// Whether an office's systems are down, or another office's calendar server that it syncs. The naive user's system may
+/// still be behind after its faults.
 fn has_outage(world: &World, office: Office) -> bool {
+    if world.naive_office() == Some(office) && world.listener().is_disturbed() {
+        return true;
+    }
     let systems = world.systems.borrow();
     let host = systems.connections.get(&office).map_or(office, |connection| connection.host);
     systems.down.contains(&office) || systems.down.contains(&host)
@@ -310,6 +314,18 @@ fn held_by(world: &World, office: Office, policy: &str) -> Vec<Held> {
         let record = trial.records.get(&uid).cloned();
         all.push(Held { record, is_working_copy: false, sees_decisions: false });
     }
+    // The node cannot see a late commit, so `naive` checks such a row.
+    if let Some(listener) = &systems.listener
+        && listener.office == office
+        && !listener.overwritten.contains_key(&uid)
+    {
+        let as_record = |row: &Value| Record { body: json!({ "payload": row }), edits: None };
+        all.extend(listener.table.get(&uid).map(|row| Held {
+            record: Some(as_record(row)),
+            is_working_copy: false,
+            sees_decisions: false,
+        }));
+    }
     all
 }
 
@@ -318,6 +334,7 @@ fn has_other_receiver(world: &World, office: Office, policy: &str) -> bool {
     let systems = world.systems.borrow();
     let mut trials = systems.trials.iter().filter(|trial| trial.office == office);
     systems.connections.contains_key(&office)
+        || world.naive_office() == Some(office)
         || systems.lists.iter().any(|list| list.office == office)
         || trials.any(|trial| trial.records.contains_key(&policy_uid(policy)))
 }
