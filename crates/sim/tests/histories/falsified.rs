@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::client::{Client, Content};
 use super::icalendar::Calendar;
+use super::listener::{Listener, NAIVE};
 use super::oracles::answers::{self, Answered, Policy, Upload};
 use super::oracles::copies::{self, Originals};
 use super::oracles::documents::{self, Unadopted, Urls};
@@ -12,7 +13,7 @@ use super::oracles::evidence::{self, Audits};
 use super::oracles::invitations::{self, InviteeEdit, Responses};
 use super::oracles::outcomes::{Sent, SentTimes};
 use super::oracles::rooms::{self, Locations};
-use super::oracles::{Fault, Findings, Rule, own_values, read_back};
+use super::oracles::{Fault, Findings, Rule, naive, own_values, read_back, types};
 use super::step::Office::{Boston, Core};
 use super::step::{
     Actor, Connection, Edit, FIRST_DAY, Filter, Format, Invitation, Office, Operation, ROOM, User,
@@ -54,6 +55,47 @@ fn a_confirmation_of_terms_that_a_receiver_lacks_is_found() {
         records.last_mut().unwrap().body["payload"]["limit"] = json!(limit);
         drop(systems);
         Audits::default().check(&mut world, findings);
+    });
+}
+
+#[test]
+fn a_wrong_row_of_the_naive_user_is_found() {
+    let (mut world, _) = start();
+    let listener = Listener::new(Boston, Format::Plain);
+    let settings = json!({ "name": NAIVE, "callback_url": listener.url() });
+    world.systems.borrow_mut().listener = Some(listener);
+    world.expect(Boston.operator(), "POST /v1/subscriptions", &settings);
+    world.settle();
+
+    for fault in [naive::DELAYED, naive::DIVERGED, naive::MISREPORTED] {
+        assert_finds(fault, [1, 2], |limit, findings| {
+            world.listener().table.get_mut("policy-A").unwrap()["limit"] = json!(limit);
+            naive::check_now(&mut world, findings);
+            naive::check_end(&mut world, findings);
+        });
+    }
+
+    world.expect(Actor(Office::Denver, User::Ann), "POST /v1/policies/A/approve", &json!({}));
+    world.settle();
+    publish(&mut world, &json!({ "limit": 999 }));
+    assert_finds(naive::UNADOPTED, [1, 999], |limit, findings| {
+        world.listener().new_rows.push(("policy-A".into(), json!({ "limit": limit })));
+        naive::AdoptedValues::default().check(&mut world, findings);
+    });
+}
+
+#[test]
+fn a_false_type_is_found() {
+    let (mut world, _) = start();
+    world.add_webhook(Boston, Version::Effective, Format::CloudEvents, Filter::default());
+    world.expect(Core.operator(), "DELETE /v1/events/policy-A", &Value::Null);
+    world.settle();
+    assert_finds(types::FALSE_TYPE, ["policy_cancel", "policy_start"], |kind, findings| {
+        let mut systems = world.systems.borrow_mut();
+        let records = systems.webhooks[0].records.get_mut("policy-A").unwrap();
+        records.last_mut().unwrap().body["type"] = json!(kind);
+        drop(systems);
+        types::check(&world, findings);
     });
 }
 

@@ -8,6 +8,7 @@ mod drafts;
 mod level_4;
 mod level_5;
 mod mail;
+mod moves;
 mod naive;
 mod occupancy;
 mod offices;
@@ -186,6 +187,7 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
         generator.maybe_compete_for_suite(seed);
     }
     if inputs == Inputs::All {
+        generator.maybe_move_an_event(seed);
         generator.maybe_add_naive_user(seed);
     }
     generator.steps

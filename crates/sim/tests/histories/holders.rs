@@ -35,6 +35,29 @@ fn a_filter_of_offices_leaves_a_system_with_an_old_event() {
 }
 
 #[test]
+fn an_event_that_leaves_a_filters_calendars_is_removed() {
+    let filter = Filter { calendars: vec!["default"], ..Filter::default() };
+    assert_passes(&[
+        Step::Webhook(Boston, Version::Effective, Format::CloudEvents),
+        Step::FilteredWebhook(Boston, Version::Effective, Format::CloudEvents, filter),
+        create_lunch(),
+        edit_lunch(Denver, &json!({ "fasti:calendar": "policies" })),
+    ]);
+}
+
+#[test]
+fn a_canceled_policy_does_not_arrive_as_a_start() {
+    let filter = Filter { types: vec!["policy_start"], ..Filter::default() };
+    assert_passes(&[
+        Step::Webhook(Boston, Version::Effective, Format::CloudEvents),
+        Step::FilteredWebhook(Boston, Version::Effective, Format::CloudEvents, filter),
+        Step::Outage(Boston),
+        start(),
+        publish("policy_cancel", &json!({})),
+    ]);
+}
+
+#[test]
 fn a_restore_hides_no_outdated_copy() {
     let filter = Filter { offices: vec![Core], ..Filter::default() };
     assert_passes(&[

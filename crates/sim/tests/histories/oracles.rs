@@ -38,6 +38,7 @@ pub(crate) mod subscribers;
 pub(crate) mod surprises;
 pub(crate) mod tables;
 pub(crate) mod times;
+pub(crate) mod types;
 pub(crate) mod waiting;
 
 use std::collections::BTreeSet;

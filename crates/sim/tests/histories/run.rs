@@ -48,7 +48,7 @@ use super::oracles::rooms::{self, Locations};
 use super::oracles::waiting::Waiting;
 use super::oracles::{
     Fault, Findings, Rule, agreement, effects, quiet, read_back, replays, stages, subscribers,
-    times,
+    times, types,
 };
 use super::step::{
     Actor, Connection, Edit, Fields, Filter, GUEST, Office, POLICIES, ROOM, Row, Step, User,
@@ -396,6 +396,7 @@ impl Run {
         agreement::check(&mut self.world, &mut self.findings);
         filters::check(&mut self.world, &self.matches, &mut self.findings);
         super::oracles::holders::check(&mut self.world, &mut self.findings);
+        types::check(&self.world, &mut self.findings);
         stages::check(&mut self.world, &mut self.findings);
         times::check_deliveries(&self.world, &mut self.findings);
         self.check_passages();

@@ -383,6 +383,13 @@ impl Office {
     }
 }
 
+impl Version {
+    /// A webhook's options. They ask for first proposals, which only the naive user goes without.
+    pub(crate) fn options(self) -> Value {
+        json!({ "effective": self != Self::Working, "proposals": true })
+    }
+}
+
 impl User {
     pub(crate) fn name(self) -> String {
         format!("{self:?}").to_lowercase()

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::http::{Request, Response};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::calendar_server::{CalendarServer, status};
 use super::icalendar::Calendar;
@@ -35,7 +35,7 @@ pub(crate) struct Systems {
     pub(crate) writes: u64,
 }
 
-/// A receiver as `docs/receiving.md` describes it.
+/// A receiver that compares versions, and answers with the one that it holds.
 pub(crate) struct Webhook {
     pub(crate) office: Office,
     pub(crate) version: Version,
@@ -108,8 +108,8 @@ impl Systems {
             }
             return status(204);
         }
-        self.webhooks[number].receive(serde_json::from_str(request.body()).unwrap());
-        status(204)
+        let applied = self.webhooks[number].receive(serde_json::from_str(request.body()).unwrap());
+        Response::new(json!({ "status": "ok", "applied": applied.to_string() }).to_string())
     }
 
     fn respond_as_listener(&mut self, request: &Request<String>) -> Response<String> {
@@ -156,12 +156,20 @@ impl Webhook {
         self.filter != Filter::default()
     }
 
-    fn receive(&mut self, body: Value) {
+    /// Whether its filter selects the calendar of a delivery's event.
+    pub(crate) fn follows_calendar_of(&self, record: &Record) -> bool {
+        let calendar = record.event()["fasti:calendar"].as_str().unwrap_or("default");
+        self.filter.calendars.is_empty() || self.filter.calendars.contains(&calendar)
+    }
+
+    /// Returns the version that it holds afterward.
+    fn receive(&mut self, body: Value) -> u64 {
         let record = Record { body, edits: None };
         let all = self.records.entry(record.data()["uid"].as_str().unwrap().into()).or_default();
         if all.last().is_none_or(|last| last.version() < record.version()) {
             all.push(record);
         }
+        all.last().unwrap().version()
     }
 }
 

@@ -131,7 +131,7 @@ impl World {
         let settings = json!({
             "name": format!("webhook-{number}"), "callback_url": format!("http://webhook-{number}.invalid/"),
             "kind": "webhook", "format": format!("{format:?}").to_lowercase(), "start": "beginning",
-            "approved": version == Version::Approved, "options": { "effective": version == Version::Effective },
+            "approved": version == Version::Approved, "options": version.options(),
             "types": filter.types, "offices": offices, "calendars": filter.calendars,
         });
         let webhook = Webhook { office, version, format, filter, records: BTreeMap::new() };
@@ -224,7 +224,7 @@ impl World {
         self.runtime.block_on(self.network.serve(office, work(&self.servers[&office])))
     }
 
-    /// Restores all links and systems, and does what the manual tells operators to do afterward. The naive user does nothing.
+    /// Restores all links and systems, and resumes the subscriptions, so that their retries come at once. The naive user waits.
     pub(crate) fn recover(&mut self) {
         self.reconnect();
         self.systems.borrow_mut().down.clear();
@@ -234,12 +234,9 @@ impl World {
                 if subscription["name"] == NAIVE {
                     continue;
                 }
-                let path = format!("/v1/subscriptions/{}", text(&subscription["name"]));
-                if subscription["pending"] != 0 {
-                    self.expect(by, &format!("PATCH {path}"), &json!({ "paused": false }));
-                }
-                if subscription["dead"] != 0 {
-                    self.expect(by, &format!("POST {path}/replay"), &json!({}));
+                let line = format!("PATCH /v1/subscriptions/{}", text(&subscription["name"]));
+                if subscription["pending"] != 0 || subscription["dead"] != 0 {
+                    self.expect(by, &line, &json!({ "paused": false }));
                 }
             }
         }

@@ -13,6 +13,7 @@ use crate::histories::world::{World, items, text};
 
 pub(crate) const MISSED: Fault = Fault(Rule::FiltersSelect, "a matching change is missed");
 const UNWANTED: Fault = Fault(Rule::FiltersSelect, "an unwanted delivery");
+const LEFT_BEHIND: Fault = Fault(Rule::FiltersSelect, "an event of another calendar");
 const STALE: Fault = Fault(Rule::FiltersSelect, "a withdrawal or an erasure is missed");
 
 /// What the history so far requires of the webhooks with a filter.
@@ -138,11 +139,10 @@ pub(crate) fn check(world: &mut World, matches: &Matches, findings: &mut Finding
     let gone = BTreeMap::from_iter(gone);
     let systems = world.systems.borrow();
     for (_, webhook, twin) in pairs(&systems) {
-        let (twin, Filter { types, offices, calendars }) =
-            (&systems.webhooks[twin], &webhook.filter);
-        let is_in_calendar = |record: &Record| {
-            accepts(calendars, &record.event()["fasti:calendar"].as_str().unwrap_or("default"))
-        };
+        let twin = &systems.webhooks[twin];
+        let Filter { types, offices, .. } = &webhook.filter;
+        let is_in_calendar = |record: &Record| webhook.follows_calendar_of(record);
+        check_removals(webhook, twin, findings);
         for (uid, record) in webhook.live() {
             let is_wanted = matches.has_erasure || accepts(types, &text(&record.body["type"]));
             if !is_wanted || !is_in_calendar(record) {
@@ -165,6 +165,22 @@ pub(crate) fn check(world: &mut World, matches: &Matches, findings: &mut Finding
                 selected.map(|(uid, record)| format!("{uid}: {}", terms(record))).collect()
             };
             findings.compare_sets(MISSED, &webhook.to_string(), &held(twin), &held(webhook));
+        }
+    }
+}
+
+/// An event that has left a filter's calendars is removed there, whatever the other filters. No delivery has its later content.
+fn check_removals(webhook: &Webhook, twin: &Webhook, findings: &mut Findings) {
+    for (uid, _) in twin.live().filter(|(_, record)| !webhook.follows_calendar_of(record)) {
+        if let Some(held) = webhook.newest(uid).filter(|record| record.is_live()) {
+            findings.add(LEFT_BEHIND, format!("{webhook} still has {}", held.body));
+        }
+    }
+
+    for record in webhook.records.values().flatten() {
+        let has_content = !text(&record.event()["title"]).is_empty();
+        if has_content && !webhook.follows_calendar_of(record) {
+            findings.add(UNWANTED, format!("{webhook} got {}", record.body));
         }
     }
 }

@@ -94,6 +94,8 @@ fn in_webhooks(world: &mut World, office: Office) -> Vec<Difference> {
         });
         for uid in webhook.records.keys().filter(|_| webhook.is_filtered()) {
             let current = twin.and_then(|(_, twin)| twin.newest(uid));
+            // `filters` checks that the event of another calendar is removed.
+            let current = current.filter(|record| webhook.follows_calendar_of(record));
             if let Some((held, current)) = webhook.newest(uid).zip(current) {
                 compare(WEBHOOK, uid, summary(held), summary(current));
             }

@@ -58,8 +58,8 @@ pub(crate) fn check_latecomer(world: &mut World, findings: &mut Findings) {
     let Some(number) = unfiltered else { return };
     let Webhook { office, version, .. } = world.systems.borrow().webhooks[number];
     let settings = json!({
-        "name": "late", "callback_url": format!("http://webhook-{number}.invalid/"), "kind": "webhook",
-        "approved": version == Version::Approved, "options": { "effective": version == Version::Effective },
+        "name": "late", "callback_url": format!("http://webhook-{number}.invalid/"), "kind": "webhook", "start": "now",
+        "approved": version == Version::Approved, "options": version.options(),
     });
     world.expect(office.operator(), "POST /v1/subscriptions", &settings);
     world.settle();
