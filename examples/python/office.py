@@ -1,6 +1,4 @@
-"""An office's system: a Flask application that syncs policies in SQLite both ways.
-
-Usage: python office.py DATABASE [PORT]
+"""Syncs an office's SQLite database both ways. Usage: python office.py DATABASE [PORT]
 
 Fasti posts to /sync. Staff change dates with PATCH /policies/ID, and GET /edits lists the
 edits that Fasti has not adopted. Authenticate staff before exposing it beyond localhost.
@@ -25,11 +23,14 @@ CREATE TABLE IF NOT EXISTS policies (id PRIMARY KEY, start_date, end_date);
 CREATE TABLE IF NOT EXISTS deliveries (id PRIMARY KEY, version, base);
 CREATE TABLE IF NOT EXISTS outbox (number INTEGER PRIMARY KEY, record);
 CREATE TABLE IF NOT EXISTS refused (record, reason);
+CREATE TABLE IF NOT EXISTS secrets (secret);
 """
 SAVE = "REPLACE INTO policies VALUES (:policy_id, :start_date, :end_date)"
 SAVE_VERSION = "REPLACE INTO deliveries (id, version, base) VALUES (:policy_id, :version, :base)"
 RECORD = """SELECT id AS policy_id, start_date, end_date, base AS "fasti:base"
 FROM policies JOIN deliveries USING (id) WHERE id = ?"""
+FORGET_ADOPTED = """DELETE FROM refused WHERE json_array(:policy_id, :start_date, :end_date)
+= json_extract(record, '$.policy_id', '$.start_date', '$.end_date')"""
 EDITS = "SELECT record, reason FROM refused UNION ALL SELECT record, 'queued' FROM outbox"
 
 app = Flask(__name__)
@@ -43,7 +44,8 @@ class Database(sqlite3.Connection):
         return next((row["version"] for row in rows), None)
 
     def update(self, delivery: Delivery) -> None:
-        self.execute(SAVE, {"end_date": None, **delivery.payload})
+        for statement in (SAVE, FORGET_ADOPTED):
+            self.execute(statement, {"end_date": None, **delivery.payload})
         self.execute(SAVE_VERSION, vars(delivery))
 
     def cancel(self, delivery: Delivery) -> None:
@@ -126,13 +128,14 @@ def write_back(engine: SyncEngine) -> None:
 
 def main(path: str = "office.db", port: str = "0") -> None:
     app.config["DATABASE"] = path
-    with transaction() as database:
-        database.executescript(SCHEMA)
     server, engine = make_server("127.0.0.1", int(port), app), SyncEngine()
     url = f"http://127.0.0.1:{server.port}"
-
     subscription = engine.subscribe(name="Schedule", callback_url=f"{url}/sync")
-    secret = subscription.secret or engine.rotate_secret("Schedule")
+    with transaction() as database:
+        database.executescript(SCHEMA)
+        stored = next((row["secret"] for row in database.execute("SELECT * FROM secrets")), None)
+        secret = subscription.secret or stored or engine.rotate_secret("Schedule")
+        database.execute("REPLACE INTO secrets (rowid, secret) VALUES (1, ?)", [secret])
     listener = EventListener(secret, transaction=lambda delivery: transaction())
     app.post("/sync")(lambda: listener.handle(request.get_data(), request.headers))
 

@@ -138,13 +138,17 @@ class EditTest(unittest.TestCase):
         self.expect_refusal(day(31), "newer")
         eventually(self.row, (day(45), day(90)))
 
-    def test_an_edit_that_needs_approval_is_listed(self):
+    def test_an_edit_is_listed_until_it_is_approved(self):
         call("PUT", f"{NODE['http']}/v1/four-eyes", {"on": False}, NODE["token"])
         self.engine.approve(self.policy_id)
         self.engine.wait_for_delivery(self.policy_id)
         self.edit(start_date=day(31))
         self.expect_refusal(day(31), "approval")
         eventually(self.row, (day(30), day(90)))
+
+        self.engine.approve(self.policy_id)
+        eventually(self.row, (day(31), day(90)))
+        self.assertEqual(self.listed(), [])
 
     def test_a_cleared_last_day_is_null(self):
         self.publish("policy_update", end_date="")
