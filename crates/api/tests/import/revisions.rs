@@ -101,6 +101,20 @@ fn rows_in_a_hidden_or_unrecognized_sheet_are_not_missing_under_any_name() {
 }
 
 #[test]
+fn the_whole_file_restores_the_policies_that_a_truncated_one_canceled() {
+    let node = TestNode::start();
+    let truncated = "ID,Start,End\nA,2087-06-14,\n";
+    let whole = format!("{truncated}B,2087-06-15,2088-01-31\n");
+    import(&node, POLICIES, whole.as_bytes());
+    assert_eq!(missing(&import(&node, POLICIES, truncated.as_bytes())), json!(["B"]));
+
+    let report = import(&node, POLICIES, whole.as_bytes());
+    assert_eq!((&report["changed"], messages(&report).len()), (&json!(1), 0), "{report}");
+    assert_eq!(member(&node, "/status"), json!(["confirmed", "confirmed"]));
+    assert_eq!(member(&node, "/fasti:policy/end")[1], "2088-01-31");
+}
+
+#[test]
 fn a_removed_link_is_cleared_but_csv_cannot_remove_one() {
     let node = TestNode::start();
     import(&node, POLICIES, &case("revision-first.xlsx"));

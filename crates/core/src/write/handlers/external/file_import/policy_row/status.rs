@@ -1,4 +1,4 @@
-//! Cancels a policy whose row has the status "ended", and reinstates it if that status is corrected.
+//! Cancels a policy whose row has the status "ended", and reinstates it if that status is corrected or a missing row returns.
 //!
 //! A row's baseline gets the [`ENDED`] marker when the row's status cancels the policy. So an import cancels a policy only once,
 //! and undoes only its own cancellation, never a user's.
@@ -33,6 +33,11 @@ pub(super) fn follow(
     outcome: &mut SourceOutcome,
     warnings: &mut Vec<String>,
 ) -> Result<(), CommandError> {
+    if has_returned(tx, row) {
+        reinstate_policy(tx, &row.recorded.uid, warnings)?;
+        note_status_change(outcome);
+    }
+
     let marker = Tag::of(ENDED);
     match row.source.context.status {
         Some(RowStatus::Ended) if is_running(tx, row) => {
@@ -45,9 +50,7 @@ pub(super) fn follow(
             if is_canceled {
                 warnings.push(REPEALED.into());
                 row.recorded.baseline.insert(marker, marker);
-                if *outcome == SourceOutcome::Unchanged {
-                    *outcome = SourceOutcome::Changed(vec!["status".into()]);
-                }
+                note_status_change(outcome);
             }
         }
         Some(RowStatus::Current) if *outcome != SourceOutcome::Unchanged => {
@@ -81,6 +84,20 @@ pub(super) fn cancellation_warning(
     let record = tx.policy(uid);
     let is_pending = record.protected().is_some_and(|event| Status::of(event) != Status::Canceled);
     Some(if is_pending { CANCELING } else { CANCELED }.into())
+}
+
+/// Whether the policy is canceled because an earlier file lacked this row, as a truncated export does.
+fn has_returned(tx: &Transaction<'_>, row: &PolicyRow<'_>) -> bool {
+    let was_missing = row.recorded.is_canceled && row.recorded.amendment.is_none();
+    let has_ended = row.source.context.status == Some(RowStatus::Ended);
+    let is_canceled = || tx.working_copy(&row.recorded.uid).is_some_and(|copy| copy.is_canceled());
+    was_missing && !has_ended && is_canceled()
+}
+
+fn note_status_change(outcome: &mut SourceOutcome) {
+    if *outcome == SourceOutcome::Unchanged {
+        *outcome = SourceOutcome::Changed(vec!["status".into()]);
+    }
 }
 
 /// Whether the policy would go on without a cancellation.
