@@ -168,8 +168,10 @@ fn a_publishers_write_back_does_not_adopt_the_pending_fields_that_it_returns() {
     publish(&json!({ "type": "policy_start", "payload": payload }));
     let pending = json!({ "type": "policy_update", "payload": { "policy_id": "P", "fee": 2 } });
     node.api().send("POST", "/v1/publish", &pending).unwrap();
-    run(node, &format!("system add Core {} --kind webhook --format plain", receiver.url()));
-    run(node, "system replay Core --since beginning");
+    run(
+        node,
+        &format!("system add Core {} --format plain --option effective=false", receiver.url()),
+    );
     let mut delivery = deliveries.recv_timeout(Duration::from_secs(60)).unwrap();
     assert_eq!(delivery["payload"]["fee"], 2);
     delivery["payload"]["limit"] = json!(2);

@@ -348,7 +348,7 @@ fn deletions_restores_and_reminders_stay_at_their_office() {
     network.becomes(|| network.problem(DENVER).contains("cannot be deleted"), true);
     network.assert_all_follow(&meetings, &[]);
     assert_eq!(history(), before);
-    network.run(CORE, "policy publish policy_update --policy A --title Fire");
+    network.run(CORE, "policy publish policy_update --policy A --title Fire --meeting-title Drill");
     network.becomes(|| network.has(DENVER, "SUMMARY:Fire") && !network.has(DENVER, "undone"), true);
     for (name, text) in network.items(DENVER) {
         assert!(text.contains("TRIGGER:-PT15M") && text.contains("COLOR:teal"), "{name}: {text}");

@@ -14,12 +14,16 @@ use fasti_base::disk::{Pages, Table};
 
 use super::current::Current;
 use super::desired::{Desired, desired};
+use super::origin::{self, CopyOrigin};
 use super::plan::{Presence, plan};
 use super::progress::Extent;
 use super::queue::Queue;
 use super::row::{ConfirmedCopy, NotBinding, Row, key};
-use super::{BEGINNING, Outbox, StepContext, former, missing, progress, revision};
+use super::{
+    BEGINNING, Outbox, StepContext, former, missing, progress, remarks, restored, revision,
+};
 use crate::model::systems::{Backlog, DeliveryState, SubscriptionId, mailed};
+use crate::state::rules::history;
 
 const ROWS: &[u8] = b"unended/";
 
@@ -105,9 +109,12 @@ pub(super) fn missed_since(
         // The system has the policy's start, so the newest change suffices.
         CopyState::Different if planned.kind.is_some() => return Some(i64::MAX),
         CopyState::Different | CopyState::Unreliable => true,
-        CopyState::Absent | CopyState::Unknown => {
-            let was_subscribed = former::may_hold(&outbox.pages, &queue.subscription, &current.uid);
-            was_subscribed || is_in_extent(&desired, extent, wall)
+        CopyState::Unknown => is_in_extent(&desired, extent, wall),
+        // Without a record, it may still hold a copy from before the event ended.
+        CopyState::Absent => {
+            is_in_extent(&desired, extent, wall)
+                || former::may_hold(&outbox.pages, &queue.subscription, &current.uid)
+                || restored::was_confirmed(&outbox.pages, &queue.subscription, current)
         }
     };
     let is_selected = is_needed && outbox.select(queue, current, Some(BEGINNING)).is_some();
@@ -129,6 +136,9 @@ enum CopyState {
 
 fn copy_state(outbox: &Outbox, queue: &Queue, desired: &Desired<'_>, row: &Row) -> CopyState {
     let Desired { current, interest, .. } = desired;
+    if is_unchanged_original(&outbox.pages, queue.subscription.id, current) {
+        return CopyState::Equal;
+    }
     if row.confirmed.is_none() {
         return CopyState::Absent;
     }
@@ -156,6 +166,16 @@ fn copy_state(outbox: &Outbox, queue: &Queue, desired: &Desired<'_>, row: &Row) 
         _ => has_same_terms && has_same_status && !has_blank_end,
     };
     if is_equal { CopyState::Equal } else { CopyState::Different }
+}
+
+/// Whether an event came from this synced calendar, and has not changed since. If that calendar moves to another server, its
+/// user moves the original, and a delivery would add a copy.
+fn is_unchanged_original(pages: &Pages, id: SubscriptionId, current: &Current<'_>) -> bool {
+    if origin::of(pages, id, &current.uid) != Some(CopyOrigin::Original) {
+        return false;
+    }
+    let heads = history::heads(current.log, current.calendars, &current.uid);
+    !remarks::was_synced_at_other_heads(pages, id, &current.uid, &heads)
 }
 
 /// Whether a reconciliation adds an event that the system may lack.
@@ -191,10 +211,16 @@ fn keep_equal_copy(outbox: &mut Outbox, id: SubscriptionId, current: &Current<'_
     let Some(digests) = desired.digests() else { return };
     let ruling = revision::ruling(current, desired.interest);
     Row::update(&mut outbox.pages, id, &current.uid, |row| {
-        if let Some(holding) = &mut row.holding
-            && holding.content == digests.content
-            && holding.ruling.status == ruling.status
-        {
+        let has_dropped = row.confirmed_copy() == ConfirmedCopy::Canceled;
+        let Some(holding) = row.holding.as_mut().filter(|holding| holding.has_content()) else {
+            return;
+        };
+
+        // The terms of a policy that the system has dropped do not matter.
+        let is_rightly_dropped = has_dropped && ruling.status == Some(NotBinding::Cancelled);
+        let has_terms = is_rightly_dropped || holding.content == digests.content;
+        if has_terms && holding.ruling.status == ruling.status {
+            holding.content = digests.content;
             holding.ruling = ruling;
             row.sent.revision = Some(digests.revision);
         }

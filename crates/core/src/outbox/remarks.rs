@@ -136,7 +136,7 @@ pub(super) fn after_skip(
 }
 
 /// Whether a calendar's copy was last written or read as another version than the one with these `heads`.
-fn was_synced_at_other_heads(
+pub(super) fn was_synced_at_other_heads(
     pages: &Pages,
     id: SubscriptionId,
     uid: &str,

@@ -24,10 +24,13 @@ use super::progress::CATCH_UP;
 use super::{Outbox, StepContext};
 use crate::model::systems::subscription::Facts;
 use crate::model::systems::subscription::Matches as _;
-use crate::model::systems::{Filter, Subscription};
+use crate::model::systems::{Filter, Subscription, SubscriptionId};
 use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
+
+/// The node keeps its own range under this ID, for the subscriptions that are added later. Real IDs have 48 bits.
+const NODE: SubscriptionId = SubscriptionId(2 << 48);
 
 /// Records which entries arrive while the node catches up. At the end, warns of events that it cannot cancel.
 pub(super) fn track_catch_up(outbox: &mut Outbox, cx: StepContext<'_>, is_catching_up: bool) {
@@ -50,13 +53,15 @@ pub(super) fn track_catch_up(outbox: &mut Outbox, cx: StepContext<'_>, is_catchi
 /// or else [`Index::MAX`].
 fn record_catch_up(outbox: &mut Outbox, log: &Replica, is_catching_up: bool) -> Index {
     let mut first_fetched = Index::MAX;
-    for id in outbox.queues.keys() {
+    for id in outbox.queues.keys().chain([&NODE]) {
         let range = match (CATCH_UP.get(&outbox.pages, *id), is_catching_up) {
             // The catch-up begins.
             (None, true) => (outbox.entries, Index::MAX),
             // It has just ended.
             (Some((first, Index::MAX)), false) => {
-                first_fetched = first_fetched.min(first);
+                if *id != NODE {
+                    first_fetched = first_fetched.min(first);
+                }
                 (first, log.graph().len())
             }
             _ => continue,
@@ -64,6 +69,40 @@ fn record_catch_up(outbox: &mut Outbox, log: &Replica, is_catching_up: bool) -> 
         CATCH_UP.set(&mut outbox.pages, *id, &range);
     }
     first_fetched
+}
+
+/// Treats a new subscription like one from before this node's restore or recovery, which may have lost it. Its system can
+/// then hold a policy that was canceled while the node was down.
+pub(super) fn include_subscription(pages: &mut Pages, id: SubscriptionId) {
+    // Until the node has caught up, `record_catch_up` includes every subscription.
+    if let Some((_, caught_up_at)) = CATCH_UP.get(pages, NODE)
+        && caught_up_at != Index::MAX
+    {
+        CATCH_UP.set(pages, id, &(caught_up_at, caught_up_at));
+    }
+}
+
+/// Whether a program may hold a policy that this office confirmed before a restore, so that it must hear of that policy's end.
+pub(super) fn was_confirmed(
+    pages: &Pages,
+    subscription: &Subscription,
+    current: &Current<'_>,
+) -> bool {
+    let Some((_, caught_up_at)) = CATCH_UP.get(pages, subscription.id) else { return false };
+    let Current { log, calendars, source, .. } = current;
+    let mut receipts = own_receipts(log, calendars, history::entries(calendars, source));
+    !subscription.target.is_calendar() && receipts.any(|at| at < caught_up_at)
+}
+
+/// This office's receipts that confirm any of these entries.
+fn own_receipts(
+    log: &Replica,
+    calendars: &CalendarState,
+    entries: impl IntoIterator<Item = Index>,
+) -> impl Iterator<Item = Index> {
+    let receipts =
+        entries.into_iter().flat_map(|at| calendars.receipts().naming(at, Claim::Confirmed));
+    receipts.filter(|at| log.is_own_key(&log.graph().author(*at)))
 }
 
 /// Whether a system may have received, before a restore, a policy that was erased or no longer applies to this office.
@@ -87,9 +126,7 @@ pub(super) fn may_hold(pages: &Pages, subscription: &Subscription, current: &Cur
 
     if facts.gone {
         // Only this office's receipts still tell a delivered policy from a draft.
-        let mut receipts =
-            entries.iter().flat_map(|at| calendars.receipts().naming(*at, Claim::Confirmed));
-        return receipts.any(|at| log.is_own_key(&log.graph().author(at)));
+        return own_receipts(log, calendars, entries).next().is_some();
     }
     !calendars.projection().is_draft(uid) && ever_covered_this_office(log, calendars, uid, &entries)
 }

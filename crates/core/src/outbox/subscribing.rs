@@ -14,7 +14,7 @@ use super::refresh_tokens::RefreshTokens;
 use super::row::key;
 use super::{
     Filter, Outbox, Queue, SUBSCRIPTIONS_MAX, Subscription, SubscriptionId, TargetKind, former,
-    origin, progress, reconcile,
+    origin, progress, reconcile, restored,
 };
 use crate::model::SubscriptionView;
 use crate::model::systems::narrowing::has_other_recipient;
@@ -92,6 +92,7 @@ impl Outbox {
         self.change(id, |_| {});
         self.set_gets_unended(id, gets_unended);
         if gets_unended {
+            restored::include_subscription(&mut self.pages, id);
             self.begin_reconciliation(id, Extent::Events);
         }
         Ok(view(&self.queues[&id]))

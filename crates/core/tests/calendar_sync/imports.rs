@@ -432,3 +432,18 @@ fn moving_a_policy_in_a_synced_calendar_moves_its_first_day() {
         assert_eq!(it.at(it.boston, UID)["fasti:policy"]["start"], "2030-05-01");
     }
 }
+
+#[test]
+fn a_calendar_at_a_new_url_gets_copies_but_not_its_own_events() {
+    let mut beside = Beside::new();
+    beside.says("lunch", &json!({"title": "Lunch", "start": "2090-04-03T12:00:00"})).unwrap();
+    beside.confirm_all();
+
+    let url = "caldav://new.example/office/".into();
+    let target = Some(Target { url, options: "{}".into() });
+    let edit = fasti_core::outbox::SubscriptionEdit { target, ..Default::default() };
+    let request = fasti_core::command::EditSubscription { system: "calendar".into(), edit };
+    beside.world.ask(beside.denver, request).unwrap();
+    let sent: Vec<Value> = beside.confirm_all().iter().map(|event| event["uid"].clone()).collect();
+    assert_eq!(sent, ["policy-YSP"]);
+}

@@ -103,9 +103,16 @@ impl Oracles {
                 return Some(format!("office {at} has not looked at all for {}", subscription.id));
             }
             let entries = entries_by_event(&world.offices[at].disk.rows);
+            let events = self.calendars.get(&at).and_then(|calendar| calendar.events.as_ref());
+            let is_canceled = |uid: &str| {
+                events
+                    .into_iter()
+                    .flatten()
+                    .any(|view| view.uid == uid && is_cancelled(&view.event))
+            };
             let mut known = self.deliveries.known.iter().filter(|(_, known)| known.at == at);
             known.find_map(|(id, known)| {
-                let lost = self.publications.lost(world, *id, known);
+                let lost = self.publications.lost(world, *id, known, is_canceled);
                 lost.or_else(|| self.difference(world, at, *id, known, &entries))
             })
         })

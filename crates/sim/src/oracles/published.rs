@@ -45,12 +45,14 @@ impl Publications {
         }
     }
 
-    /// Describes a publication that the subscription wants and has not confirmed.
+    /// Describes a publication that the subscription wants and has not confirmed. No delivery may have a false type, so a
+    /// canceled policy needs only its cancellation, and any other policy needs none.
     pub(crate) fn lost(
         &self,
         world: &World,
         id: SubscriptionId,
         coverage: &Coverage,
+        is_canceled: impl Fn(&str) -> bool,
     ) -> Option<String> {
         let types = &coverage.filter.types;
         let types_only = Filter { types: types.clone(), ..Filter::default() };
@@ -67,12 +69,14 @@ impl Publications {
             let (uid, kind) = self.0.get(&row.hash)?;
             // A delivery covers the publication if it was made from that entry or a later one.
             let covers = |attempt: &Attempt| {
-                types.contains(&attempt.delivery.kind)
-                    && rows[index..].iter().any(|later| attempt.heads.contains(&later.hash))
+                let kind = &attempt.delivery.kind;
+                let is_wanted = types.contains(kind) || kind == PolicyKind::Cancel.as_str();
+                is_wanted && rows[index..].iter().any(|later| attempt.heads.contains(&later.hash))
             };
             let confirmed = world.systems.all.get(&id).and_then(|system| system.confirmed.get(uid));
             let is_lost = row.verdict == Verdict::Accepted
                 && types.contains(kind.as_str())
+                && (*kind == PolicyKind::Cancel) == is_canceled(uid)
                 && !confirmed.is_some_and(|all| all.values().any(|attempt| covers(attempt)))
                 && !is_draft(rows, uid);
             is_lost.then(|| {

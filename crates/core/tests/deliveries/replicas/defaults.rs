@@ -173,3 +173,26 @@ fn an_event_that_leaves_the_calendars_is_removed_without_content() {
         assert_eq!(network.run([]).pop().unwrap().event["description"], "Closed session");
     }
 }
+
+#[test]
+fn a_subscription_that_a_restore_lost_hears_of_what_has_ended_since() {
+    let mut network = Network::new();
+    let backup = network.world.offices[&network.branch].disk.restored();
+    network.subscribe_by_default(WEBHOOK, SEED, Filter::default());
+    network.run(["CANCELED", "MOVED"].map(|id| publish("policy_start", json!({"policy_id": id}))));
+    network.world.settle();
+
+    crate::common::records::isolate(&mut network.world, network.branch);
+    network.write([
+        publish("policy_cancel", json!({"policy_id": "CANCELED"})),
+        update(json!({"policy_id": "MOVED", "fasti:offices": ["Core"]})),
+        publish("policy_start", json!({"policy_id": "ENDED", "end_date": "2021-01-01"})),
+    ]);
+    network.world.restore(network.branch, backup);
+    crate::common::records::heal(&mut network.world);
+    network.world.settle();
+
+    network.subscribe_by_default(WEBHOOK, SEED, Filter::default());
+    let cancellations = ["policy_cancel policy-CANCELED null", "policy_cancel policy-MOVED null"];
+    assert_eq!(network.accepted(), cancellations);
+}
