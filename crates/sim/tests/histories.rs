@@ -56,8 +56,8 @@ use std::ops::Range;
 use std::sync::Mutex;
 
 use self::generator::{
-    APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS, OCCUPANCY_SEEDS, SEND_BACK_SEEDS,
-    TEXT_SEEDS,
+    APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS, NAIVE_SEEDS, OCCUPANCY_SEEDS,
+    SEND_BACK_SEEDS, TEXT_SEEDS,
 };
 use self::known::KNOWN;
 use self::oracles::{Fault, Finding};
@@ -104,6 +104,11 @@ fn the_rules_hold_with_many_seeds() {
 #[test]
 fn the_rules_hold_when_approvers_correct_each_other() {
     Sweep::run(SEND_BACK_SEEDS.start..SEND_BACK_SEEDS.start + 2, 1).assert_nothing_new();
+}
+
+#[test]
+fn a_naive_system_follows_the_schedule() {
+    Sweep::run(NAIVE_SEEDS.start..NAIVE_SEEDS.start + 3, 1).assert_nothing_new();
 }
 
 #[test]

@@ -99,6 +99,8 @@ pub(crate) const CURRENT_SEEDS: u64 = 1_000_000;
 pub(crate) const OCCUPANCY_SEEDS: Range<u64> = 1_100_000..1_200_000;
 /// In these, the four-eyes rule stays on, and both approvers write the same change.
 pub(crate) const SEND_BACK_SEEDS: Range<u64> = 1_200_000..1_300_000;
+/// These have only policies, the naive user and many faults.
+pub(crate) const NAIVE_SEEDS: Range<u64> = 1_300_000..1_400_000;
 
 pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     let inputs = match seed {
@@ -136,6 +138,9 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     }
     if OCCUPANCY_SEEDS.contains(&seed) {
         return generator.occupancy_history(length);
+    }
+    if NAIVE_SEEDS.contains(&seed) {
+        return generator.naive_history(length);
     }
     generator.set_up();
     let mut enabled: Vec<Activity> = vec![Generator::start_policy];

@@ -7,7 +7,7 @@ use super::sample::{approve, publish, start, update};
 use super::step::NaiveStep::{Become, Reject, RejectMany, Replace, Stall, Subscribe};
 use super::step::Office::Boston;
 use super::step::Step::Naive;
-use super::step::{Condition, Format, Step, Symptom};
+use super::step::{Condition, Format, Step, Symptom, policy_uid};
 
 const SUBSCRIBE: Step = Naive(Subscribe(Boston, Format::Plain));
 
@@ -89,6 +89,29 @@ fn a_request_in_flight_at_a_restart_does_not_undo_its_successor() {
         Step::Restart(Boston),
         move_to("2090-03-15"),
         Step::Restart(Boston),
+    ]);
+}
+
+#[test]
+fn a_request_from_before_a_restore_does_not_undo_its_successor() {
+    assert_passes(&[
+        SUBSCRIBE,
+        start(),
+        Step::BackUpNode(Boston),
+        Naive(Stall { seconds: 200, symptom: Symptom::GatewayTimeout }),
+        move_to("2090-03-08"),
+        move_to("2090-03-15"),
+        Step::RestoreNode(Boston),
+    ]);
+}
+
+#[test]
+fn a_late_start_does_not_bring_back_an_erased_policy() {
+    assert_passes(&[
+        SUBSCRIBE,
+        Naive(Stall { seconds: 200, symptom: Symptom::GatewayTimeout }),
+        start(),
+        Step::Erase { uid: policy_uid("A"), only_history: false },
     ]);
 }
 

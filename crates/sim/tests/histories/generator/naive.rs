@@ -1,14 +1,54 @@
-//! Adds the naive user, and the faults of her listener, to a finished history.
+//! The naive user and the faults of her listener, in a history of their own or added to a finished one.
 
 use fasti_sim::Rng;
 
-use super::{DAYS_MAX, Generator};
+use super::{Activity, DAYS_MAX, Generator};
 use crate::histories::step::{Condition, FIRST_DAY, Format, NaiveStep, Office, Step, Symptom};
 
 /// The node's timeout is 15 seconds. These fall before, between and after its first two repeats.
 const STALL_SECONDS: [i64; 4] = [20, 45, 200, 540];
 
+/// Everything that changes the adopted schedule or disturbs its delivery, with weights.
+const ACTIVITIES: [(u64, Activity); 13] = [
+    (2, Generator::start_policy),
+    (3, Generator::correct),
+    (3, Generator::amend),
+    (2, Generator::stay),
+    (2, Generator::end),
+    (4, Generator::decide),
+    (2, Generator::succeed),
+    (1, Generator::undo),
+    (1, Generator::erase),
+    (3, Generator::wait),
+    (3, Generator::disconnect),
+    (2, Generator::restore_node),
+    (6, Generator::disturb_listener),
+];
+
 impl Generator {
+    pub(super) fn naive_history(mut self, length: usize) -> Vec<Step> {
+        self.steps.extend([Step::ActivateLevel5, Step::FourEyes(false)]);
+        self.steps.extend(self.rng.chance(0.3).then_some(Step::RequireApproval(true)));
+
+        let mut enabled: Vec<Activity> = vec![Self::correct];
+        for (weight, activity) in ACTIVITIES {
+            if self.rng.chance(0.7) {
+                enabled.extend((0..weight).map(|_| activity));
+            }
+        }
+        self.start_policy();
+        while self.steps.len() < length {
+            self.pick(&enabled)(&mut self);
+        }
+
+        let office = self.office();
+        let subscribe = self.subscribe(office);
+        let position = self.rng.below(length as u64 / 2) as usize;
+        self.steps.insert(position, Step::Naive(subscribe));
+        self.add_crashes();
+        self.steps
+    }
+
     /// It has random numbers of its own, so the other steps of a seed do not depend on it.
     pub(super) fn maybe_add_naive_user(&mut self, seed: u64) {
         let shared = std::mem::replace(&mut self.rng, Rng::new(seed.rotate_left(29)));
@@ -20,8 +60,8 @@ impl Generator {
 
     fn add_naive_user(&mut self) {
         let office = self.office();
-        let format = self.pick(&[Format::Plain, Format::CloudEvents]);
-        let subscribed = self.insert_from(0, NaiveStep::Subscribe(office, format));
+        let subscribe = self.subscribe(office);
+        let subscribed = self.insert_from(0, subscribe);
 
         for _ in 0..self.rng.below(4) {
             let fault = self.listener_fault();
@@ -38,6 +78,17 @@ impl Generator {
             3 => self.steps.push(Step::Naive(NaiveStep::RejectMany(20))),
             _ => {}
         }
+    }
+
+    fn subscribe(&mut self, office: Office) -> NaiveStep {
+        NaiveStep::Subscribe(office, self.pick(&[Format::Plain, Format::CloudEvents]))
+    }
+
+    fn disturb_listener(&mut self) {
+        let is_repaired = self.rng.chance(0.2);
+        let step =
+            if is_repaired { NaiveStep::Become(Condition::Working) } else { self.listener_fault() };
+        self.steps.push(Step::Naive(step));
     }
 
     fn listener_fault(&mut self) -> NaiveStep {
