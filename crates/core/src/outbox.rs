@@ -321,6 +321,7 @@ impl Outbox {
             let is_restored = progress::RECONCILING.get(&self.pages, id).is_none();
             if *gets_unended && is_restored {
                 self.begin_reconciliation(id, Extent::Restored);
+                self.queues.entry(id).and_modify(|queue| queue.repeats.note_restore(now));
             }
         }
     }

@@ -5,6 +5,7 @@
 //!
 //! - A timeout, a lost connection, a gateway's error and a restart in flight leave an attempt open.
 //! - The first repeat decides: until it is confirmed, the newer state stays queued.
+//! - A restored node has no record of its open attempts. For an hour, its deliveries count at once, and get the later repeats.
 //! - A receiver that answers with `applied` compares versions, so it needs no repeat.
 //!
 //! ```text
@@ -37,6 +38,8 @@ pub(super) struct Repeats {
     /// By UID, with the time at which each is due.
     doubts: BTreeMap<String, (Doubt, Instant)>,
     timers: BTreeSet<(Instant, String)>,
+    /// Until then, an attempt from before a restore may be open for any event.
+    unrecorded_until: Instant,
 }
 
 /// Stored by position.
@@ -60,7 +63,12 @@ struct InFlight {
 
 impl Repeats {
     pub(super) fn new(id: SubscriptionId) -> Self {
-        Self { id, doubts: BTreeMap::new(), timers: BTreeSet::new() }
+        Self {
+            id,
+            doubts: BTreeMap::new(),
+            timers: BTreeSet::new(),
+            unrecorded_until: Instant::default(),
+        }
     }
 
     /// Reads the stored state. The attempts that were in flight when the node stopped become open.
@@ -99,6 +107,17 @@ impl Repeats {
                 self.store(pages, uid, Doubt { open_version, ..doubt }, due);
             }
             _ => self.wait(pages, uid, open_version, None, now),
+        }
+    }
+
+    pub(super) fn note_restore(&mut self, now: Now) {
+        self.unrecorded_until = now.monotonic.after(OPEN_FOR);
+    }
+
+    /// Schedules the later repeats of a confirmed state, if an attempt from before a restore may still overwrite it.
+    pub(super) fn cover_unrecorded(&mut self, pages: &mut Pages, uid: &str, now: Now) {
+        if now.monotonic < self.unrecorded_until && !self.doubts.contains_key(uid) {
+            self.wait(pages, uid, None, Some(1), now);
         }
     }
 

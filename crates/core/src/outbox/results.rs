@@ -96,6 +96,8 @@ impl Outbox {
         let compares_versions = applied.as_ref().is_some_and(|text| text.parse::<u64>().is_ok());
         if compares_versions {
             queue.repeats.forget(&mut self.pages, uid);
+        } else if flight.is_webhook {
+            queue.repeats.cover_unrecorded(&mut self.pages, uid, now);
         }
         // The end that follows a start is the state to repeat.
         if !flight.end_follows
