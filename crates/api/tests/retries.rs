@@ -44,7 +44,11 @@ fn concurrent_retries_create_one_object_and_get_the_same_response() {
         ("resources", json!({"name": "Hall"})),
         ("bookings", json!({"resource": "Hall", "uid": "b", "event": meeting()})),
         ("erasures", json!({"events": ["b"]})),
-        ("subscriptions", json!({"name": "CRM", "callback_url": "https://crm.example"})),
+        // A backlog would change its counts between requests.
+        (
+            "subscriptions",
+            json!({"name": "CRM", "callback_url": "https://crm.example", "start": "now"}),
+        ),
     ] {
         let path = format!("/v1/{list}");
         let request = || {

@@ -321,7 +321,9 @@ impl Outbox {
             let is_restored = progress::RECONCILING.get(&self.pages, id).is_none();
             if *gets_unended && is_restored {
                 self.begin_reconciliation(id, Extent::Restored);
-                self.queues.entry(id).and_modify(|queue| queue.repeats.note_restore(now));
+                if let Some(queue) = self.queues.get_mut(&id) {
+                    queue.repeats.note_restore(now);
+                }
             }
         }
     }

@@ -434,9 +434,8 @@ fn status_shows_dead_deliveries_at_every_office() {
         .with_env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
     let mut cluster = Cluster::of(&program, &["Ohio", "Texas"]).unwrap();
     let [ohio, texas] = &mut cluster.nodes[..] else { unreachable!() };
-    let system = System::start(0).unwrap();
-    run(texas, &format!("system add HR {} --kind webhook", system.url));
-    run(texas, "system pause HR");
+    let system = fasti_tests::mocks::Responder::start(|_, _| (503, String::new())).unwrap();
+    run(texas, &format!("system add HR {} --kind webhook", system.url()));
     run(texas, "policy publish policy_start --policy A --start 2024-01-01");
     wait_for_output(ohio, "system deliveries --office Texas", "policy-A");
     // A later state would be queued anew.
@@ -450,6 +449,7 @@ fn status_shows_dead_deliveries_at_every_office() {
     wait_for_output(texas, "status --policy A", "dead, retried hourly");
     wait_for_output(ohio, "status --policy A", "pending or dead");
     assert_prints(ohio, "system deliveries --office Texas", "1 dead, 0 pending");
+    run(texas, "system pause HR");
     run(texas, "policy publish policy_start --policy B --start 2024-01-01");
     wait_for_output(texas, "status --policy B", "pending, queued");
     let office = texas.api().get("/v1/status").unwrap()["office"].take();
