@@ -183,10 +183,7 @@ fn assert_keeps(current: &Interface, fixture: &Path, changes: &[(&str, &str)]) {
 #[test]
 fn routes_fields_commands_flags_keys_and_metrics_still_exist() {
     let mut current = Interface::of(&fasti()).with_old_names(&fasti()).excusing(&[
-        // It is accepted, but left out of the help.
-        ("fasti subscription edit", "--keep-options"),
-        ("fasti system edit", "--keep-options"),
-        // The changelog has the upgrade steps for the others.
+        // The changelog has the upgrade steps for these.
         ("GET /v1/status 200 policy", "web_pages:array web_pages[]:object"),
         (
             "GET /v1/status 200 policy web_pages[]",

@@ -119,7 +119,7 @@ pub enum SystemCall {
         #[arg(long, value_name = "WHEN")]
         from: Option<Moment>,
         /// Has no effect, because an edit always keeps the other options
-        #[arg(long, hide = true)]
+        #[arg(long)]
         keep_options: bool,
     },
     /// Pause delivery; changes stay queued
