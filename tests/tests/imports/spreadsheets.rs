@@ -418,7 +418,7 @@ fn imports_and_exports_call_a_change_pending_only_while_it_is() {
     approve();
     assert!(warnings("Sewers").contains("is pending"));
     assert_eq!(warnings("Water"), "[]");
-    revise(&cluster, 0, "policy", list, &[]);
+    says(cluster.nodes[0].dir(), &["policy", "publish", "policy_cancel", "--policy", "W"]);
     assert!(warnings("Water").contains("cancellation is pending"));
     assert_marked(">Pending<");
     approve();
@@ -487,7 +487,7 @@ fn a_canceled_policy_for_another_office_stays_canceled_with_a_pending_edit() {
     says(dir, &["policy", "four-eyes", "off"]);
     import("W,2031-01-01,Water,Boston");
     says(dir, &["policy", "approve", "W"]);
-    import("");
+    says(dir, &["policy", "publish", "policy_cancel", "--policy", "W"]);
     assert_marked(">Pending<");
     says(dir, &["policy", "approve", "W"]);
     assert!(import("W,2031-01-01,Sewers,Boston").to_string().contains("change is pending"));

@@ -188,10 +188,9 @@ fn review_confirmation(
     let written = entries.into_iter().map(|at| current.log.graph().node(at).time).min();
     let predates_confirmation =
         written.is_none_or(|time| time <= last.at.saturating_add(CLOCK_SKEW_MAX));
-    // Those releases sent a program the working copy by default.
-    let working_copy = Interest { shows_effective: target.is_calendar(), ..interest };
+    let as_sent = Interest { shows_effective: target.showed_effective_in_format_11(), ..interest };
     let had_same_terms =
-        revision::content(current, working_copy) == revision::content(current, interest);
+        revision::content(current, as_sent) == revision::content(current, interest);
     if subscription.filter.matches(&current.facts(interest))
         && predates_confirmation
         && had_same_terms

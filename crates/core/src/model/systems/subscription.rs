@@ -127,6 +127,11 @@ impl Target {
         self.is_calendar() || self.common().effective.unwrap_or(true)
     }
 
+    /// Whether it got effective versions up to store format 11, when working copies were the default.
+    pub(crate) fn showed_effective_in_format_11(&self) -> bool {
+        self.is_calendar() || self.common().effective == Some(true)
+    }
+
     /// Whether the system gets a policy only once it is adopted.
     ///
     /// Calendars label a first proposal, so they get it. Other systems need `proposals=true`, which `effective=false` implies.
