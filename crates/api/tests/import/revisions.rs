@@ -186,7 +186,7 @@ fn an_import_warns_exactly_while_a_policy_is_canceled() {
     let (node, both) = (TestNode::start(), b"ID,Start\nA,2027-06-14\nB,2027-06-14");
     import(&node, POLICIES, both);
     for repeats in [2, 0] {
-        import(&node, POLICIES, b"ID,Start\nA,2027-06-14");
+        json(&node, "POST /v1/publish", r#"{"type":"policy_cancel","payload":{"policy_id":"B"}}"#);
         for _ in 0..repeats {
             assert_warns(&import(&node, POLICIES, both), "is canceled");
         }

@@ -78,6 +78,7 @@ fn a_wrong_row_of_the_naive_user_is_found() {
     world.expect(Actor(Office::Denver, User::Ann), "POST /v1/policies/A/approve", &json!({}));
     world.settle();
     publish(&mut world, &json!({ "limit": 999 }));
+    world.settle();
     assert_finds(naive::UNADOPTED, [1, 999], |limit, findings| {
         world.listener().new_rows.push(("policy-A".into(), json!({ "limit": limit })));
         naive::AdoptedValues::default().check(&mut world, findings);
