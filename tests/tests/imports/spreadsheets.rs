@@ -190,6 +190,12 @@ fn an_outdated_workbook_keeps_a_later_audience() {
     );
 }
 
+/// Cancels a policy at the first office, without an import.
+fn cancel(cluster: &Cluster, id: &str) {
+    let publication = json!({ "type": "policy_cancel", "payload": { "policy_id": id } });
+    cluster.nodes[0].api().send("POST", "/v1/publish", &publication).unwrap();
+}
+
 /// Imports a revision of `list.csv` at one office, and returns the report.
 fn revise(cluster: &Cluster, office: usize, subject: &str, text: &str, flags: &[&str]) -> Value {
     let file = path(cluster, "list.csv");
@@ -418,7 +424,7 @@ fn imports_and_exports_call_a_change_pending_only_while_it_is() {
     approve();
     assert!(warnings("Sewers").contains("is pending"));
     assert_eq!(warnings("Water"), "[]");
-    says(cluster.nodes[0].dir(), &["policy", "publish", "policy_cancel", "--policy", "W"]);
+    cancel(&cluster, "W");
     assert!(warnings("Water").contains("cancellation is pending"));
     assert_marked(">Pending<");
     approve();
@@ -487,7 +493,7 @@ fn a_canceled_policy_for_another_office_stays_canceled_with_a_pending_edit() {
     says(dir, &["policy", "four-eyes", "off"]);
     import("W,2031-01-01,Water,Boston");
     says(dir, &["policy", "approve", "W"]);
-    says(dir, &["policy", "publish", "policy_cancel", "--policy", "W"]);
+    cancel(&cluster, "W");
     assert_marked(">Pending<");
     says(dir, &["policy", "approve", "W"]);
     assert!(import("W,2031-01-01,Sewers,Boston").to_string().contains("change is pending"));
