@@ -270,6 +270,10 @@ fn rolling_upgrade(original: &Fasti, intermediate: Option<&Fasti>) {
     for node in &cluster.nodes {
         assert_eq!(level(node)["active"], level(admin)["supported"]);
     }
+    // The adopted terms differ from these working copies: one is canceled, and the other has a last day.
+    for (id, count) in delivered.iter_mut().flatten() {
+        *count += usize::from(["WITHDRAWN", "SUPERSEDED"].contains(id));
+    }
     assert_eq!(count_deliveries(&cluster), delivered, "an unchanged policy was sent again");
     for id in ["PUBLISHED", "APPROVED", "SUCCESSOR"] {
         let evidence = || policies::evidence(admin, id);

@@ -66,6 +66,9 @@ impl Mirror {
         if self.awaits_invitation(&delivery.event) || self.reread_occurrences(&delivery.uid) {
             return Ok(skipped(None));
         }
+        if self.request_unread_original(delivery).await? {
+            return Ok(skipped(None));
+        }
         self.write(attempt, &self.outgoing(delivery, None), None).await
     }
 

@@ -68,6 +68,27 @@ impl Mirror {
         hrefs.count() > 0
     }
 
+    /// Whether the calendar has its own item of a meeting, which the importer has yet to read. If so, requests that.
+    ///
+    /// For example, Bob's calendar brought in Ann's meeting, and Ann's is connected next. A write would take her original for
+    /// Fasti's copy. The import delivers the event again.
+    pub(super) async fn request_unread_original(
+        &self,
+        delivery: &Delivery,
+    ) -> Result<bool, DeliveryError> {
+        if !self.is_read() || !is_invited_elsewhere(&delivery.event) {
+            return Ok(false);
+        }
+        let Some((href, item)) = self.remote.find(&delivery.uid).await? else { return Ok(false) };
+        if self.new_record(&delivery.uid, &href, item).origin == Some(Provenance::Copy) {
+            return Ok(false);
+        }
+
+        lock(&self.rereads).insert(href);
+        self.wake_importer.notify_one();
+        Ok(true)
+    }
+
     /// Whether a missing copy went to another calendar. Only its owner can move an event.
     pub(super) async fn has_moved(&self, record: &SyncRecord) -> Result<bool, DeliveryError> {
         Ok(record.owner.invitee().is_none() && self.remote.has_moved(&record.href).await?)
