@@ -24,6 +24,9 @@ const OF_THE_NETWORK: [&str; 6] = [
 const OF_THE_OFFICE: [&str; 2] = ["/v1/events", "/v1/subscriptions"];
 pub(crate) const CONFIRMED: &str = "/v1/deliveries?system=CRM&uid=policy-CONFIRMED";
 
+/// Earlier releases sent working copies. In the adopted terms, one of these is canceled, and the other has a last day.
+const CORRECTED: [&str; 2] = ["WITHDRAWN", "SUPERSEDED"];
+
 pub(crate) fn releases() -> PathBuf {
     fasti_tests::tests_dir().join("releases")
 }
@@ -136,20 +139,20 @@ fn check_archive(archive: &Path) {
 
 #[test]
 fn a_running_network_is_restarted_node_by_node() {
-    rolling_upgrade(&fasti(), None);
+    rolling_upgrade(&fasti(), None, &[]);
 }
 
 #[test]
 #[ignore = "needs the releases' binaries; run .ci/compat"]
 fn a_network_of_each_previous_release_is_upgraded_node_by_node() {
-    Release::all().for_each(|release| rolling_upgrade(&release.binary(), None));
+    Release::all().for_each(|release| rolling_upgrade(&release.binary(), None, &CORRECTED));
 }
 
 #[test]
 #[ignore = "needs the releases' binaries; run .ci/compat"]
 fn a_level_1_network_is_upgraded_by_way_of_each_previous_release() {
     for release in Release::all().filter(|release| !release.is_first()) {
-        rolling_upgrade(&Release::first().binary(), Some(&release.binary()));
+        rolling_upgrade(&Release::first().binary(), Some(&release.binary()), &CORRECTED);
     }
 }
 
@@ -209,7 +212,8 @@ fn alarms_and_private_events_of_the_previous_release_keep_their_audience() {
 }
 
 /// Founds a network with `original`, optionally moves it to `intermediate`, and upgrades it to this build while it is in use.
-fn rolling_upgrade(original: &Fasti, intermediate: Option<&Fasti>) {
+/// Each system gets the `corrected` policies once more.
+fn rolling_upgrade(original: &Fasti, intermediate: Option<&Fasti>, corrected: &[&str]) {
     let mut cluster = Cluster::of(original, &["Denver", "Boston", "Austin"]).unwrap();
     does(&cluster.nodes[0], "resource add Hall");
     // Austin has no system, so it signs only that it stored each policy.
@@ -270,9 +274,8 @@ fn rolling_upgrade(original: &Fasti, intermediate: Option<&Fasti>) {
     for node in &cluster.nodes {
         assert_eq!(level(node)["active"], level(admin)["supported"]);
     }
-    // The adopted terms differ from these working copies: one is canceled, and the other has a last day.
     for (id, count) in delivered.iter_mut().flatten() {
-        *count += usize::from(["WITHDRAWN", "SUPERSEDED"].contains(id));
+        *count += usize::from(corrected.contains(id));
     }
     assert_eq!(count_deliveries(&cluster), delivered, "an unchanged policy was sent again");
     for id in ["PUBLISHED", "APPROVED", "SUCCESSOR"] {
