@@ -126,11 +126,14 @@ impl Outbox {
             let state = self.watch.finality(&part);
             let current = LazyCell::new(|| Current::of(log, calendars, &part, state));
             let lacking = self.ids(|queue| {
-                let may_lack = || missing::may_lack(&self.pages, queue.subscription.id, &part);
-                queue.slots.contains_key(uid)
-                    && !queue.slots.contains_key(&part)
-                    && (queue.has_outdated_copy(&part) || may_lack())
-                    && self.select(queue, &current, None).is_some()
+                let sends_policy_alone =
+                    queue.slots.contains_key(uid) && !queue.slots.contains_key(&part);
+                if !sends_policy_alone {
+                    return false;
+                }
+                let needs_part = queue.has_outdated_copy(&part)
+                    || missing::may_lack(&self.pages, queue.subscription.id, &part);
+                needs_part && self.select(queue, &current, None).is_some()
             });
 
             for id in lacking {

@@ -2,7 +2,7 @@
 //!
 //! An operator can replay one event, the failed deliveries of a period, or everything since a time. For example, a payroll
 //! system is restored from Monday's backup, and needs all changes since then. An import also replays an event if the system's
-//! copy differs from the result.
+//! copy differs from the result, and the node repeats a state that an open attempt may overwrite.
 //!
 //! A subscription's [`Queue`](super::Queue) has one [`QueuedDelivery`] for each unconfirmed event, with its stored delivery
 //! ([`Owed`]).
