@@ -280,7 +280,7 @@ fn compressed(node: &Node, entries: Range<u64>) -> anyhow::Result<usize> {
         bundles.push(bundle);
         true
     })?;
-    let bytes = postcard::to_stdvec(&bundles)?;
+    let bytes = postcard::to_vec(&bundles)?;
     Ok(zstd::bulk::compress(&bytes, 1)?.len())
 }
 

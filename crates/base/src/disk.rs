@@ -10,7 +10,6 @@ use std::sync::{Arc, PoisonError, RwLock};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::codec::exactly;
 pub use crate::person::Viewer;
 
 /// A table of the database. The module that writes a table defines its keys and rows.
@@ -205,7 +204,7 @@ pub trait Scratch: Disk {
 
 /// Decodes a row. The error names `table` as damaged.
 pub fn decoded<T: DeserializeOwned>(table: Table, row: &[u8]) -> Result<T, DiskError> {
-    exactly(row).map_err(|_| DiskError::damaged(table))
+    postcard::from_bytes_exact(row).map_err(|_| DiskError::damaged(table))
 }
 
 /// Reads and decodes the row under a key, if there is one.
@@ -340,7 +339,7 @@ impl Pages {
 
     /// Like [`Self::put`], for a value to encode with postcard.
     pub fn put_as(&mut self, table: Table, key: &[u8], value: &impl Serialize) {
-        self.put(table, key, postcard::to_stdvec(value).unwrap_or_default());
+        self.put(table, key, postcard::to_vec(value).unwrap_or_default());
     }
 
     /// Buffers the deletion of a row.

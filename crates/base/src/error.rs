@@ -1,5 +1,6 @@
 //! The preconditions, results and errors that most commands share.
 
+use std::convert::Infallible;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -12,6 +13,9 @@ use crate::person::{PersonRole, UserRole};
 
 /// An event in JSCalendar (RFC 8984): a JSON object.
 pub type Object = Map<String, Value>;
+
+/// Why bytes are not the postcard encoding of a value.
+pub type MalformedBytes = postcard::DeserializerError<postcard::UnexpectedEnd, Infallible>;
 
 /// A precondition on an event's present state (RFC 9110, `If-Match` and `If-None-Match`).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -154,7 +154,7 @@ mod tests {
     fn ids_are_hex_in_text_and_unprefixed_bytes_on_the_wire() {
         let id = OfficeId([0xab; 32]);
         assert_eq!(serde_json::to_value(id).unwrap(), "ab".repeat(32));
-        assert_eq!(postcard::to_stdvec(&id).unwrap(), [0xab; 32]);
+        assert_eq!(postcard::to_vec(&id).unwrap(), [0xab; 32]);
         assert_eq!("ab".repeat(32).parse::<OfficeId>().unwrap(), id);
         assert!("ab".repeat(31).parse::<OfficeId>().is_err());
     }

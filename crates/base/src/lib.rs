@@ -9,7 +9,7 @@
 //! - This crate reads no clock, file or socket. Time, salts and random seeds are arguments.
 //! - A step reads its own writes, and the disk does not change until the caller commits them.
 //! - After a failed read, [`disk::Pages::take`] returns the error instead of writes that may rest on missing data.
-//! - [`codec::exactly`] rejects trailing bytes, so a row or message holds exactly one value.
+//! - A stored row holds exactly one value: trailing bytes are damage.
 //! - Without the `mutations` feature, only this crate's own tests can inject a fault.
 //!
 //! This crate is internal to Fasti: only the items that a released crate re-exports keep their paths and signatures.
@@ -19,7 +19,6 @@
 //! | [`ids`] | Identifies offices, networks, logs, entries, resources and documents |
 //! | [`time`] | Monotonic and wall-clock time, and seeded random numbers |
 //! | [`disk`] | The storage interface, its tables and a step's write buffer |
-//! | [`codec`] | Strict decoding of postcard |
 //! | [`field`] | An event as a flat map from paths to values |
 //! | [`level`] | Feature levels, which let a network upgrade one node at a time |
 //! | [`capacity`] | The size limits on an edit at each level |
@@ -62,7 +61,6 @@
 pub mod account;
 pub mod actor;
 pub mod capacity;
-pub mod codec;
 pub mod disk;
 pub mod error;
 pub mod field;

@@ -144,7 +144,7 @@ pub fn open_requests(before: &Flat, edits: &mut FieldEdits) {
         let path = if period == ORIGINAL { REQUEST.path() } else { path_in(period, REQUEST.name) };
         if !edits.contains_key(&path) {
             // Offices that make the same edit concurrently open the same request.
-            let input = postcard::to_stdvec(&(before.get(&path), &*edits)).unwrap_or_default();
+            let input = postcard::to_vec(&(before.get(&path), &*edits)).unwrap_or_default();
             edits.insert(path, Some(Leaf::Text(hex::encode(&Sha256::digest(input)[..4]))));
         }
     }

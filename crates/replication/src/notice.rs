@@ -6,7 +6,7 @@ mod presence;
 pub mod systems;
 mod users;
 
-use fasti_base::codec::exactly;
+use fasti_base::error::MalformedBytes;
 use fasti_base::ids::{Digest, EntryHash, Incarnation, OfficeId};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -81,7 +81,7 @@ impl SignedNotice {
     /// Encodes and signs a notice.
     pub fn new(signer: &Signer, topic: Topic, counter: u64, body: &impl Serialize) -> Self {
         let office = signer.office();
-        let body = postcard::to_stdvec(body).unwrap_or_default();
+        let body = postcard::to_vec(body).unwrap_or_default();
         let signature = signer.sign(&digest(&office, topic, counter, &body));
         Self { office, topic, counter, body, signature }
     }
@@ -95,14 +95,14 @@ impl SignedNotice {
 
     /// Encodes the notice for storage.
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 
     /// Decodes a stored notice.
     ///
     /// # Errors
     /// If the bytes do not start with a notice.
-    pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
+    pub fn decode(bytes: &[u8]) -> Result<Self, MalformedBytes> {
         postcard::from_bytes(bytes)
     }
 
@@ -123,7 +123,7 @@ impl SignedNotice {
 
     /// The decoded body. `None` if the notice has another topic, or is malformed.
     fn body_as<T: DeserializeOwned>(&self, topic: Topic) -> Option<T> {
-        if self.topic == topic { exactly(&self.body).ok() } else { None }
+        if self.topic == topic { postcard::from_bytes_exact(&self.body).ok() } else { None }
     }
 }
 

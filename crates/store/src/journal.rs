@@ -93,7 +93,7 @@ impl Journal {
         let (file, capacity) =
             location.open().map_err(failed)?.ok_or_else(|| damaged("is missing"))?;
         let mut bytes = vec![0; capacity];
-        file.read(0, &mut bytes).map_err(|error| match error.kind() {
+        file.read(0, &mut bytes).map_err(io::Error::from).map_err(|error| match error.kind() {
             io::ErrorKind::UnexpectedEof => damaged("is truncated"),
             _ => failed(error),
         })?;
@@ -113,7 +113,8 @@ impl Journal {
         // The last record may be only in the system's cache, after a crash before its sync or a failed one.
         if end > BLOCK {
             let records = bytes.get(BLOCK..end).ok_or_else(|| damaged("is truncated"))?;
-            file.write(BLOCK as u64, records).and_then(|()| file.sync_data()).map_err(failed)?;
+            file.write(BLOCK as u64, records).map_err(ReadError::storage)?;
+            file.sync_data().map_err(ReadError::storage)?;
         }
         Ok(Self { file, position_file: location.open_position(), capacity, journal_id, end, rows })
     }

@@ -93,14 +93,14 @@ pub(crate) fn while_locked<T>(
 ) -> Result<T, OpenError> {
     let open = File::options().read(true).write(true).open(path);
     let file = open.map_err(|source| io_error(path, source))?;
-    let backend = FileBackend::new(file).map_err(|error| open_error(path, error))?;
+    let backend = FileBackend::new(file);
     match backend.try_lock_range(Bound::Unbounded, Bound::Unbounded) {
         Ok(true) | Err(BackendError::Unsupported) => {}
         Ok(false) => return Err(OpenError::InUse { path: path.to_owned() }),
         Err(error) => return Err(io_error(path, error.into())),
     }
     let result = work(&backend);
-    backend.close().and(result).map_err(|source| io_error(path, source))
+    backend.close().map_err(io::Error::from).and(result).map_err(|source| io_error(path, source))
 }
 
 fn rewrite_blocks(backend: &FileBackend) -> io::Result<()> {
@@ -116,7 +116,7 @@ fn rewrite_blocks(backend: &FileBackend) -> io::Result<()> {
             }
         }
     }
-    backend.sync_data()
+    Ok(backend.sync_data()?)
 }
 
 pub(crate) fn open_file(

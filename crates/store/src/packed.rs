@@ -110,7 +110,7 @@ pub(crate) fn range(
     // The row whose pieces are being collected.
     let mut key = Vec::new();
     let mut packed = Vec::new();
-    for item in rows.range::<&[u8]>(from..).map_err(ReadError::storage)? {
+    for item in rows.range(from..).map_err(ReadError::storage)? {
         let (piece_key, checksummed) = item.map_err(ReadError::storage)?;
         let piece = strip_checksum(piece_key.value(), checksummed.value())?;
         let Some((row_key, number)) = piece_key.value().split_last_chunk::<2>() else { continue };

@@ -11,7 +11,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use fasti_core::{DiskError, Table};
-use redb::{Database, Durability};
+use redb::{CompactionMode, Database, Durability, ReadableTable as _};
 
 use crate::change::{Change, put_settings};
 use crate::checksum::strip_checksum;
@@ -80,7 +80,7 @@ fn replace(disk: &Reopenable, new: &Path, cache_bytes: usize) -> Result<(), Comm
             break;
         }
     }
-    database.compact().map_err(CommitError::storage)?;
+    database.compact(CompactionMode::Balanced).map_err(CommitError::storage)?;
     let retired = disk.switch_to(database, new, replay)?;
     let end = Instant::now() + READERS_WAIT_MAX;
     while retired.has_readers() && Instant::now() < end {
@@ -115,7 +115,7 @@ fn copy_table(old: &Snapshot, new: &Database, table: Table) -> Result<(), Commit
         {
             let mut copied = txn.open_table(rows_of(table)).map_err(CommitError::storage)?;
             let mut bytes = 0;
-            for item in rows.range::<&[u8]>(&first[..]..).map_err(read_failed)? {
+            for item in rows.range(&first[..]..).map_err(read_failed)? {
                 let (key, value) = item.map_err(read_failed)?;
                 strip_checksum(key.value(), value.value()).map_err(DiskError::from)?;
                 if bytes > BATCH_BYTES {

@@ -88,7 +88,7 @@ impl Reopenable {
         let name = path.clone();
         let opener = move |check| {
             let backend = make().map_err(|source| io_error(&name, source))?;
-            if backend.len().map_err(|source| io_error(&name, source))? == 0 {
+            if backend.len().map_err(|source| io_error(&name, source.into()))? == 0 {
                 return Err(OpenError::Missing { path: name.clone() });
             }
             let database = builder(CACHE_BYTES, check).create_with_backend(backend);

@@ -81,7 +81,7 @@ fn copy_to_file(rows: &Memory) -> Result<Store, DiskError> {
         })?;
     }
     let file = tempfile::tempfile().map_err(failed)?;
-    let backend = move || FileBackend::new(file.try_clone()?).map_err(io::Error::other);
+    let backend = move || file.try_clone().map(FileBackend::new);
     let meta = Meta { network: NetworkId([0; 32]), office: OfficeId([0; 32]), name: String::new() };
     Store::create_on(backend, &meta, &[], &writes).map_err(failed)
 }

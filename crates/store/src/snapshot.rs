@@ -140,7 +140,7 @@ impl Snapshot {
         if table == Table::Young {
             return young::range(self.rows(table)?, from, each);
         }
-        for row in self.rows(table)?.range::<&[u8]>(from..).map_err(ReadError::storage)? {
+        for row in self.rows(table)?.range(from..).map_err(ReadError::storage)? {
             let (key, value) = row.map_err(ReadError::storage)?;
             if !each(key.value(), strip_checksum(key.value(), value.value())?) {
                 break;

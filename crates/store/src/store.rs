@@ -12,7 +12,7 @@ use std::sync::Arc;
 use fasti_core::disk::Each;
 use fasti_core::{Disk, DiskError, OfficeId, Table, Write};
 use redb::backends::FileBackend;
-use redb::{Database, StorageBackend};
+use redb::{Database, ReadableTable as _, StorageBackend};
 
 use crate::change::{Change, apply, put_settings};
 use crate::checksum::{ChecksummedRow, strip_checksum};
@@ -63,9 +63,7 @@ impl Store {
         // Filled under another name, so that no crash leaves half a store. Only its owner may read it.
         let file =
             tempfile::Builder::new().prefix("fasti.redb.").tempfile_in(folder).map_err(io_error)?;
-        let backend = file.reopen().map_err(io_error).and_then(|file| {
-            FileBackend::new(file).map_err(|error| opening::open_error(&path, error).into())
-        })?;
+        let backend = FileBackend::new(file.reopen().map_err(io_error)?);
         fill(backend, &path, meta, settings, writes)?;
         file.persist_noclobber(&path).map_err(|error| match error.error.kind() {
             io::ErrorKind::AlreadyExists => CreateError::Exists { path: path.clone() },

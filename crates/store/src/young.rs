@@ -47,7 +47,7 @@ pub(crate) fn get(
     let first = [key, PACKED, &[0; 2]].concat();
     let last = [key, PACKED, &[u8::MAX; 2]].concat();
     let mut pieces = Vec::new();
-    for item in rows.range::<&[u8]>(&first[..]..=&last[..]).map_err(ReadError::storage)? {
+    for item in rows.range(&first[..]..=&last[..]).map_err(ReadError::storage)? {
         let (key, piece) = item.map_err(ReadError::storage)?;
         pieces.extend_from_slice(strip_checksum(key.value(), piece.value())?);
     }
@@ -59,7 +59,7 @@ pub(crate) fn range(
     from: &[u8],
     each: &mut Each<'_>,
 ) -> Result<(), ReadError> {
-    for item in rows.range::<&[u8]>(from..).map_err(ReadError::storage)? {
+    for item in rows.range(from..).map_err(ReadError::storage)? {
         let (key, checksummed) = item.map_err(ReadError::storage)?;
         let value = strip_checksum(key.value(), checksummed.value())?;
         let wants_more = match as_piece(key.value()) {

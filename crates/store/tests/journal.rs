@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use fasti_core::{Disk as _, Table, Write};
 use fasti_store::{CACHE_BYTES, CommitError, FORMAT, OpenError, Store};
-use redb::{Database, ReadableDatabase as _, TableDefinition};
+use redb::{Database, ReadableDatabase as _, ReadableTable as _, TableDefinition};
 
 use crate::common::disk::{Disk, Fault, Random};
 use crate::common::model::{Act, Model};

@@ -13,7 +13,7 @@ use common::model::{Act, Model};
 use common::{event, events, gone, meta, row};
 use fasti_core::{Disk as _, OfficeId, Table, Write};
 use fasti_store::{CACHE_BYTES, CreateError, FORMAT, OpenError, ReadError, Store};
-use redb::{Database, ReadableDatabase as _, TableDefinition};
+use redb::{Database, ReadableDatabase as _, ReadableTable as _, TableDefinition};
 
 const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
 const ENTRIES: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("entries");

@@ -253,7 +253,7 @@ impl Derivation {
         let is_needed = replaces_rows || !rows.is_empty();
         let is_far_ahead = checkpoint.position >= self.stored_position + UNSTORED_ENTRIES_MAX;
         if is_needed || is_far_ahead {
-            rows.insert(checkpoint_key(), postcard::to_stdvec(&checkpoint).map_err(unavailable)?);
+            rows.insert(checkpoint_key(), postcard::to_vec(&checkpoint).map_err(unavailable)?);
         }
 
         if is_needed {

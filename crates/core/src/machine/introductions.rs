@@ -268,11 +268,11 @@ pub(super) fn message(
 
     let proof = log.writer().signer.sign(&proof_digest(log, recipient));
     let message = Message { key: log.office(), proof, chain, revocation };
-    let mut bytes = postcard::to_stdvec(&message).unwrap_or_default();
+    let mut bytes = postcard::to_vec(&message).unwrap_or_default();
 
     let revocations = disputes::revocations(log);
     if !revocations.is_empty() {
-        bytes.extend(postcard::to_stdvec(&revocations).unwrap_or_default());
+        bytes.extend(postcard::to_vec(&revocations).unwrap_or_default());
     }
     Ok(bytes)
 }

@@ -60,7 +60,7 @@ impl Question {
     }
 
     pub(crate) fn digest(&self) -> [u8; 32] {
-        let bytes = postcard::to_stdvec(self).unwrap_or_default();
+        let bytes = postcard::to_vec(self).unwrap_or_default();
         Sha256::new().chain_update(b"fasti/report/1\0").chain_update(bytes).finalize().into()
     }
 }

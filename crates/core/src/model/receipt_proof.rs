@@ -11,7 +11,6 @@ mod admissions;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_base::codec::exactly;
 use fasti_base::error::Object;
 use fasti_base::ids::{EntryHash, NetworkId, OfficeId};
 use fasti_events::event;
@@ -145,7 +144,7 @@ impl ReceiptProof {
 
     /// The file's content.
     pub fn encode(&self) -> Vec<u8> {
-        let body = postcard::to_stdvec(self).unwrap_or_default();
+        let body = postcard::to_vec(self).unwrap_or_default();
         [&Self::MAGIC[..], &FORMAT.to_be_bytes(), &body].concat()
     }
 
@@ -160,7 +159,7 @@ impl ReceiptProof {
         let rest = bytes.strip_prefix(Self::MAGIC).ok_or(ReceiptProofError::Malformed)?;
         let (format, body) = rest.split_first_chunk().ok_or(ReceiptProofError::Malformed)?;
         match u32::from_be_bytes(*format) {
-            FORMAT => exactly(body).map_err(|_| ReceiptProofError::Malformed),
+            FORMAT => postcard::from_bytes_exact(body).map_err(|_| ReceiptProofError::Malformed),
             other => Err(ReceiptProofError::Format(other)),
         }
     }

@@ -122,7 +122,7 @@ fn delivered_row(
 
     let base = Base::new(salt, delivery::delivered(current, subscription.into(), &delivery.kind));
     let copies = Copies::of(salt, &delivery.event);
-    let bytes = postcard::to_stdvec(&(entry, &base, copies, &base.schedule)).ok()?;
+    let bytes = postcard::to_vec(&(entry, &base, copies, &base.schedule)).ok()?;
 
     let digests = [&base.digest()[..], &Sha256::digest(&bytes)[..]].concat();
     Some(EncodedRow { hash: *digests.first_chunk()?, bytes })

@@ -8,7 +8,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_base::codec::exactly;
 use fasti_base::error::CommandError;
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_replication::gossip::Gossip;
@@ -279,7 +278,8 @@ impl OfficeSystems {
 
 /// An office's systems, from its reply to a poll or else from its notice.
 pub(super) fn latest_systems(gossip: &Gossip, office: &OfficeId) -> Option<Systems> {
-    let replied = gossip.replied_systems(office).and_then(|body| exactly(body).ok());
+    let replied =
+        gossip.replied_systems(office).and_then(|body| postcard::from_bytes_exact(body).ok());
     replied.or_else(|| said(gossip, office))
 }
 

@@ -88,7 +88,7 @@ pub(crate) fn systems(outbox: &Outbox, log: &Replica) -> Systems {
 
     let mut bytes_left = STATEMENT_BYTES_MAX;
     let fits = |system: &System| {
-        let size = postcard::to_stdvec(system).map_or(usize::MAX, |bytes| bytes.len());
+        let size = postcard::to_vec(system).map_or(usize::MAX, |bytes| bytes.len());
         bytes_left = bytes_left.saturating_sub(size);
         bytes_left > 0
     };

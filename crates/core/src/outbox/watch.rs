@@ -5,7 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_base::codec::exactly;
 use fasti_base::disk::{Disk, DiskError, Pages, Table, key_text};
 use fasti_base::ids::LogId;
 use fasti_base::time::{Instant, MILLISECOND, Now};
@@ -37,7 +36,7 @@ impl Watch {
     pub(super) fn load(disk: &dyn Disk, now: Now) -> Result<Self, DiskError> {
         Ok(Self {
             states: rows::all(disk, Table::Watched, |uid| Some(key_text(uid)))?,
-            held: rows::all(disk, Table::Held, |log| exactly(log).ok())?,
+            held: rows::all(disk, Table::Held, |log| postcard::from_bytes_exact(log).ok())?,
             due: Some(now.monotonic),
             not_before: now.monotonic,
         })
@@ -122,7 +121,7 @@ impl Watch {
         let finality = Finality::of_all(cx.log, cx.calendars, cx.gossip, &self.held, uids);
         for (id, seq) in finality.advanced_logs(cx.log, &self.held) {
             self.held.insert(id, seq);
-            pages.put_as(Table::Held, &postcard::to_stdvec(&id).unwrap_or_default(), &seq);
+            pages.put_as(Table::Held, &postcard::to_vec(&id).unwrap_or_default(), &seq);
         }
         uids.iter().map(|uid| (uid.clone(), finality.of(cx.log, cx.calendars, uid))).collect()
     }

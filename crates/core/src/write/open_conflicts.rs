@@ -147,7 +147,7 @@ impl OpenConflicts {
         let Lasting { origins, rival, is_narrowed } = lasting.conflict;
 
         if rival.is_some() {
-            let encoded = postcard::to_stdvec(&(&*edits, &*notes, &rival));
+            let encoded = postcard::to_vec(&(&*edits, &*notes, &rival));
             let size = encoded.map_or(0, |bytes| bytes.len());
             let fits = size + RESERVED_BYTES <= scope.log.capacity().bytes;
             let has_other_rival = notes.get(path).is_some_and(|note| note.rival.is_some());

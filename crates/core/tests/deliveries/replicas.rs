@@ -277,7 +277,7 @@ fn a_policy_that_an_earlier_release_canceled_returns_as_a_start() {
     let writes = Vec::from_iter(rows.into_iter().map(|(uid, confirmed)| Write {
         table: Table::Confirmed,
         key: [&id.0.to_be_bytes(), uid.as_bytes()].concat(),
-        value: postcard::to_stdvec(&confirmed).ok(),
+        value: postcard::to_vec(&confirmed).ok(),
     }));
     assert_eq!(writes.len(), 2);
     disk.commit(&writes);

@@ -146,7 +146,7 @@ fn an_office_admitted_under_later_rules_is_heard() {
 #[test]
 fn an_office_admitted_in_a_way_that_is_new_is_heard() {
     admitted_by(|newer, admit| {
-        let body = postcard::to_stdvec(&admit).unwrap();
+        let body = postcard::to_vec(&admit).unwrap();
         Link { kind: 41, ..newer.with_body(body) }
     });
 }

@@ -510,7 +510,7 @@ fn a_lifted_stay_gives_30_days_except_in_a_bundle_of_an_earlier_release() {
     let evidence = network.world.ask(network.core, query).unwrap();
     let mut question = evidence.question.clone();
     question.version = fasti_core::level::Level::NEWEST.tag("0.4.0+selections+rules.3+report.2");
-    let signed = [b"fasti/report/1\0", &postcard::to_stdvec(&question).unwrap()[..]].concat();
+    let signed = [b"fasti/report/1\0", &postcard::to_vec(&question).unwrap()[..]].concat();
     let signature = signer(1).sign(&Sha256::digest(signed).into());
     let mut check = Check::default();
     check.take(Record::Question(question, signature)).unwrap();

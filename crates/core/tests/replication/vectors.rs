@@ -181,11 +181,11 @@ fn put_entry(put: &mut impl FnMut(&str, String), name: &str, row: &Row) {
     let body = body.as_ref().unwrap();
     let commitment = body.commitment();
     let header = (log, seq, prev, rules, parents, time, kind, about, counter, commitment);
-    let header = postcard::to_stdvec(&header).unwrap();
+    let header = postcard::to_vec(&header).unwrap();
     let hash = sha2::Sha256::new().chain_update(b"fasti/entry/1\0").chain_update(&header);
     assert_eq!(hash.finalize()[..], row.hash.0);
     put(&format!("{name}.header"), hex::encode(header));
-    put(&format!("{name}.body"), hex::encode(postcard::to_stdvec(body).unwrap()));
+    put(&format!("{name}.body"), hex::encode(postcard::to_vec(body).unwrap()));
     put(&format!("{name}.hash"), row.hash.to_string());
     put(&format!("{name}.signature"), hex::encode(row.signature.unwrap().to_bytes()));
 }
@@ -199,7 +199,7 @@ fn notice(
     let body =
         Acknowledgement { incarnation, seq: 2, understands: true, digest, heads: vec![head.hash] };
     let notice = SignedNotice::new(signer, Topic::Acknowledgement, WALL as u64, &body);
-    hex::encode(postcard::to_stdvec(&notice).unwrap())
+    hex::encode(postcard::to_vec(&notice).unwrap())
 }
 
 fn no_notices() -> [u8; 16] {

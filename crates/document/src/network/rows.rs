@@ -61,7 +61,7 @@ impl<'a> Rows<'a> {
     }
 
     pub(super) fn put(&mut self, key: Vec<u8>, value: &impl Serialize) -> Result<(), Error> {
-        let bytes = postcard::to_stdvec(value).map_err(|_| Error::Damaged)?;
+        let bytes = postcard::to_vec(value).map_err(|_| Error::Damaged)?;
         self.unstored.insert(key, bytes);
         Ok(())
     }

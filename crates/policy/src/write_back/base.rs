@@ -140,7 +140,7 @@ impl Base {
     /// A digest that is the same for the records that [match](Self::matches). It is salted, because their digests are.
     pub fn digest(&self) -> [u8; 8] {
         let amendments: Vec<_> = self.amendments().collect();
-        let record = postcard::to_stdvec(&(&self.fields, self.is_ended, amendments));
+        let record = postcard::to_vec(&(&self.fields, self.is_ended, amendments));
         let hash = Sha256::digest(record.unwrap_or_default());
         std::array::from_fn(|at| hash[at])
     }

@@ -4,6 +4,7 @@
 //! Two nodes compare their frontiers, which have one line for the last entry of each log, with `Hello` and `Frontier`. They fetch
 //! the difference with `Want` and `Chunk`. `docs/protocol.md` specifies each message.
 
+use fasti_base::error::MalformedBytes;
 use fasti_base::ids::{Digest, LogId, OfficeId};
 use serde::{Deserialize, Serialize};
 
@@ -159,7 +160,7 @@ pub enum FrameError {
     },
     /// The bytes are not a message.
     #[error("not a message: {0}")]
-    Malformed(#[from] postcard::Error),
+    Malformed(#[from] MalformedBytes),
     /// This many bytes follow the message.
     #[error("{0} trailing bytes after the message")]
     TooLong(usize),
@@ -177,7 +178,8 @@ pub enum FrameError {
 impl Message {
     /// Encodes the message as a frame.
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_extend(self, vec![WIRE]).unwrap_or_default()
+        let mut frame = vec![WIRE];
+        postcard::to_extend(self, &mut frame).map(|()| frame).unwrap_or_default()
     }
 
     /// Decodes a frame.

@@ -13,7 +13,6 @@ mod replying;
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
-use fasti_base::codec::exactly;
 use fasti_base::ids::{Digest, EntryHash, OfficeId};
 use fasti_base::level::Level;
 use fasti_base::time::{Instant, MILLISECOND, Now};
@@ -238,7 +237,7 @@ fn verify<T: DeserializeOwned>(
         && replica.roster().member(&notice.office).is_some()
         && last.is_none_or(|last| last.notice.counter < notice.counter)
         && notice.is_genuine(replica.context().verifier);
-    if is_valid { exactly(&notice.body).ok() } else { None }
+    if is_valid { postcard::from_bytes_exact(&notice.body).ok() } else { None }
 }
 
 /// Identifies the members that can write. An author that has not heard of a new member has not waited for it.

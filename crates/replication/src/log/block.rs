@@ -12,7 +12,6 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::sync::Arc;
 
-use fasti_base::codec::exactly;
 use fasti_base::ids::EntryHash;
 use serde::{Deserialize, Serialize};
 
@@ -250,12 +249,12 @@ impl Block {
     // ---- On the disk ----
 
     pub(crate) fn encode(&self) -> Vec<u8> {
-        postcard::to_stdvec(&Columns::of(self)).unwrap_or_default()
+        postcard::to_vec(&Columns::of(self)).unwrap_or_default()
     }
 
     /// `None` if the bytes are not a valid block. `first` is the index of its first entry.
     pub(crate) fn decode(first: Index, bytes: &[u8]) -> Option<Self> {
-        let mut columns: Columns = exactly(bytes).ok()?;
+        let mut columns: Columns = postcard::from_bytes_exact(bytes).ok()?;
         if !columns.has_valid_lengths() {
             return None;
         }

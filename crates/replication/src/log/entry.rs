@@ -163,7 +163,7 @@ fn hash(log: &LogId, seq: u64, prev: &EntryHash, link: &Link) -> EntryHash {
     sha.update(ENTRY_DOMAIN);
     let Link { rules, parents, time, kind, about, counter, .. } = link;
     let header = (log, seq, prev, rules, parents, time, kind, about, counter, link.commitment());
-    sha.update(postcard::to_stdvec(&header).unwrap_or_default());
+    sha.update(postcard::to_vec(&header).unwrap_or_default());
     EntryHash(sha.finalize().into())
 }
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use fasti_base::codec::exactly;
+use fasti_base::error::MalformedBytes;
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
 use serde::{Deserialize, Serialize};
@@ -31,14 +31,14 @@ pub struct JoinRequestV2 {
 impl JoinRequestV2 {
     /// Encodes the request for the wire.
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 
     /// Decodes a request. Trailing bytes are ignored, so that later releases can append fields.
     ///
     /// # Errors
     /// If the bytes do not start with a request.
-    pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
+    pub fn decode(bytes: &[u8]) -> Result<Self, MalformedBytes> {
         postcard::from_bytes(bytes)
     }
 }
@@ -67,43 +67,43 @@ pub struct Admitted {
 impl JoinRequest {
     /// Encodes the request for the wire.
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 
     /// Decodes a request.
     ///
     /// # Errors
     /// If the bytes are not exactly one request.
-    pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
-        exactly(bytes)
+    pub fn decode(bytes: &[u8]) -> Result<Self, MalformedBytes> {
+        postcard::from_bytes_exact(bytes)
     }
 }
 
 impl JoinAnswer {
     /// Encodes a response for `/fasti/join/2`.
     pub fn encode_with(&self, admitted: &Admitted) -> Vec<u8> {
-        postcard::to_stdvec(&(self, admitted)).unwrap_or_default()
+        postcard::to_vec(&(self, admitted)).unwrap_or_default()
     }
 
     /// Decodes a response of either join protocol. Further bytes are ignored, so that later releases can append fields.
     ///
     /// # Errors
     /// If the bytes do not start with a response.
-    pub fn decode_with(bytes: &[u8]) -> Result<(Self, Option<Admitted>), postcard::Error> {
+    pub fn decode_with(bytes: &[u8]) -> Result<(Self, Option<Admitted>), MalformedBytes> {
         let (answer, rest) = postcard::take_from_bytes(bytes)?;
         Ok((answer, (!rest.is_empty()).then(|| postcard::from_bytes(rest)).transpose()?))
     }
 
     /// Encodes the response without an [`Admitted`].
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 
     /// Decodes a response without an [`Admitted`].
     ///
     /// # Errors
     /// If the bytes are not exactly one response.
-    pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
-        exactly(bytes)
+    pub fn decode(bytes: &[u8]) -> Result<Self, MalformedBytes> {
+        postcard::from_bytes_exact(bytes)
     }
 }

@@ -1,7 +1,6 @@
 //! Tickets: the single line of text with which an office joins a network.
 
 use data_encoding::BASE64URL_NOPAD;
-use fasti_base::codec::exactly;
 use fasti_base::ids::{NetworkId, TicketId};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
@@ -69,7 +68,7 @@ impl Ticket {
 
     /// The text to give to the newcomer. It is a secret: any holder can join once.
     pub fn to_text(&self) -> String {
-        let mut bytes = postcard::to_stdvec(self).unwrap_or_default();
+        let mut bytes = postcard::to_vec(self).unwrap_or_default();
         let check = Sha256::digest(&bytes);
         bytes.extend_from_slice(&check[..4]);
         let text = format!("{PREFIX}{}", BASE64URL_NOPAD.encode(&bytes));
@@ -89,7 +88,7 @@ impl Ticket {
         if Sha256::digest(body)[..4] != check[..] {
             return Err(TicketError::Damaged);
         }
-        exactly(body).map_err(|_| TicketError::Damaged)
+        postcard::from_bytes_exact(body).map_err(|_| TicketError::Damaged)
     }
 }
 

@@ -6,7 +6,6 @@
 
 use std::collections::BTreeMap;
 
-use fasti_base::codec;
 use fasti_base::error::Object;
 use fasti_base::field::{self, Leaf};
 use fasti_base::level::{Feature, Level};
@@ -106,12 +105,12 @@ impl Annotation {
         if *self == Self::default() {
             return Vec::new();
         }
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 
     /// `None` if the bytes are not a well-formed annotation of this statement.
     pub(super) fn decode(statement: &Statement, bytes: &[u8]) -> Option<Self> {
-        let annotation: Self = codec::exactly(bytes).ok()?;
+        let annotation: Self = postcard::from_bytes_exact(bytes).ok()?;
         let Self { reason, time, cause, fields } = &annotation;
         let fits_statement = match statement {
             Statement::Edit(edit) => fields.iter().all(|(path, note)| {

@@ -27,56 +27,50 @@ impl Statement {
     /// The number of its kind and its body. Numbers are never reused.
     pub fn encode(&self) -> (u16, Vec<u8>) {
         let (kind, body) = match self {
-            Self::Found(found) => (kinds::FOUND, postcard::to_stdvec(found)),
-            Self::Invite(invite) => (kinds::INVITE, postcard::to_stdvec(invite)),
-            Self::Admit(admit) => (kinds::ADMIT, postcard::to_stdvec(admit)),
-            Self::Edit(edit) => (kinds::EDIT, postcard::to_stdvec(edit)),
-            Self::Remove(remove) => (kinds::REMOVE, postcard::to_stdvec(remove)),
-            Self::Succeed(succeed) => (kinds::SUCCEED, postcard::to_stdvec(succeed)),
+            Self::Found(found) => (kinds::FOUND, postcard::to_vec(found)),
+            Self::Invite(invite) => (kinds::INVITE, postcard::to_vec(invite)),
+            Self::Admit(admit) => (kinds::ADMIT, postcard::to_vec(admit)),
+            Self::Edit(edit) => (kinds::EDIT, postcard::to_vec(edit)),
+            Self::Remove(remove) => (kinds::REMOVE, postcard::to_vec(remove)),
+            Self::Succeed(succeed) => (kinds::SUCCEED, postcard::to_vec(succeed)),
             Self::Reservation(reservation) => match reservation {
-                Reservation::Define(body) => (kinds::DEFINE, postcard::to_stdvec(body)),
-                Reservation::Describe(body) => (kinds::DESCRIBE, postcard::to_stdvec(body)),
-                Reservation::Book(body) => (kinds::BOOK, postcard::to_stdvec(body)),
-                Reservation::Grant(body) => (kinds::GRANT, postcard::to_stdvec(body)),
-                Reservation::Assign(body) => (kinds::ASSIGN, postcard::to_stdvec(body)),
+                Reservation::Define(body) => (kinds::DEFINE, postcard::to_vec(body)),
+                Reservation::Describe(body) => (kinds::DESCRIBE, postcard::to_vec(body)),
+                Reservation::Book(body) => (kinds::BOOK, postcard::to_vec(body)),
+                Reservation::Grant(body) => (kinds::GRANT, postcard::to_vec(body)),
+                Reservation::Assign(body) => (kinds::ASSIGN, postcard::to_vec(body)),
             },
-            Self::Approval(Approval::Propose(body)) => (kinds::PROPOSE, postcard::to_stdvec(body)),
-            Self::Approval(Approval::Approve(body)) => (kinds::APPROVE, postcard::to_stdvec(body)),
-            Self::Approval(Approval::Withdraw(body)) => {
-                (kinds::WITHDRAW, postcard::to_stdvec(body))
-            }
-            Self::Approval(Approval::Reject(reject)) => {
-                (kinds::REJECT, postcard::to_stdvec(reject))
-            }
+            Self::Approval(Approval::Propose(body)) => (kinds::PROPOSE, postcard::to_vec(body)),
+            Self::Approval(Approval::Approve(body)) => (kinds::APPROVE, postcard::to_vec(body)),
+            Self::Approval(Approval::Withdraw(body)) => (kinds::WITHDRAW, postcard::to_vec(body)),
+            Self::Approval(Approval::Reject(reject)) => (kinds::REJECT, postcard::to_vec(reject)),
             Self::Approval(Approval::Retract(retract)) => {
-                (kinds::RETRACT, postcard::to_stdvec(retract))
+                (kinds::RETRACT, postcard::to_vec(retract))
             }
-            Self::Review(body) => (kinds::REVIEW, postcard::to_stdvec(body)),
-            Self::Erase(body) => (kinds::ERASE, postcard::to_stdvec(body)),
-            Self::Keep(body) => (kinds::KEEP, postcard::to_stdvec(body)),
-            Self::FourEyes(body) => (kinds::FOUR_EYES, postcard::to_stdvec(body)),
-            Self::Activate(activate) => (kinds::ACTIVATE, postcard::to_stdvec(activate)),
-            Self::Cleanup(Cleanup::Expire(events)) => (kinds::EXPIRE, postcard::to_stdvec(events)),
+            Self::Review(body) => (kinds::REVIEW, postcard::to_vec(body)),
+            Self::Erase(body) => (kinds::ERASE, postcard::to_vec(body)),
+            Self::Keep(body) => (kinds::KEEP, postcard::to_vec(body)),
+            Self::FourEyes(body) => (kinds::FOUR_EYES, postcard::to_vec(body)),
+            Self::Activate(activate) => (kinds::ACTIVATE, postcard::to_vec(activate)),
+            Self::Cleanup(Cleanup::Expire(events)) => (kinds::EXPIRE, postcard::to_vec(events)),
             Self::Cleanup(Cleanup::ErasePerson(names)) => {
-                (kinds::ERASE_PERSON, postcard::to_stdvec(names))
+                (kinds::ERASE_PERSON, postcard::to_vec(names))
             }
             Self::Cleanup(Cleanup::PersonErased(result)) => {
-                (kinds::PERSON_ERASED, postcard::to_stdvec(result))
+                (kinds::PERSON_ERASED, postcard::to_vec(result))
             }
-            Self::Receipt(receipt) => (kinds::RECEIPT, postcard::to_stdvec(receipt)),
-            Self::SignOff(sign_off) => (kinds::SIGN_OFF, postcard::to_stdvec(sign_off)),
-            Self::Amend(amend) => (kinds::AMEND, postcard::to_stdvec(amend)),
+            Self::Receipt(receipt) => (kinds::RECEIPT, postcard::to_vec(receipt)),
+            Self::SignOff(sign_off) => (kinds::SIGN_OFF, postcard::to_vec(sign_off)),
+            Self::Amend(amend) => (kinds::AMEND, postcard::to_vec(amend)),
             Self::SignOffRequests(sign_off, requests) => {
-                (kinds::SIGN_OFF_REQUESTS, postcard::to_stdvec(&(sign_off, requests)))
+                (kinds::SIGN_OFF_REQUESTS, postcard::to_vec(&(sign_off, requests)))
             }
             Self::RetractSignOff(retraction) => {
-                (kinds::RETRACT_SIGN_OFF, postcard::to_stdvec(retraction))
+                (kinds::RETRACT_SIGN_OFF, postcard::to_vec(retraction))
             }
-            Self::Setting(setting) => (kinds::SETTING, postcard::to_stdvec(setting)),
-            Self::Replace(replace) => (kinds::REPLACE, postcard::to_stdvec(replace)),
-            Self::Revocations(revocations) => {
-                (kinds::REVOKE_ACCESS, postcard::to_stdvec(revocations))
-            }
+            Self::Setting(setting) => (kinds::SETTING, postcard::to_vec(setting)),
+            Self::Replace(replace) => (kinds::REPLACE, postcard::to_vec(replace)),
+            Self::Revocations(revocations) => (kinds::REVOKE_ACCESS, postcard::to_vec(revocations)),
         };
         (kind, body.unwrap_or_default())
     }

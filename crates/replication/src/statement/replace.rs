@@ -1,7 +1,6 @@
 //! The statement with which an admin gives an office a new key.
 
 use data_encoding::BASE64URL_NOPAD;
-use fasti_base::codec::exactly;
 use fasti_base::ids::OfficeId;
 use fasti_base::level::{Feature, Level};
 use serde::{Deserialize, Serialize};
@@ -42,14 +41,14 @@ impl KeyRequest {
 
     /// One line for an operator to send to an admin.
     pub fn to_text(&self) -> String {
-        let bytes = postcard::to_stdvec(self).unwrap_or_default();
+        let bytes = postcard::to_vec(self).unwrap_or_default();
         format!("{PREFIX}{}", BASE64URL_NOPAD.encode(&bytes))
     }
 
     /// Reads the result of [`Self::to_text`]. `None` if it is incomplete or was changed.
     pub fn from_text(text: &str) -> Option<Self> {
         let bytes = BASE64URL_NOPAD.decode(text.trim().strip_prefix(PREFIX)?.as_bytes()).ok()?;
-        let request: Self = exactly(&bytes).ok()?;
+        let request: Self = postcard::from_bytes_exact(&bytes).ok()?;
         request.is_proved(&Ed25519).then_some(request)
     }
 

@@ -154,7 +154,7 @@ fn create(
     addresses: Vec<String>,
 ) -> Result<Recovered, RecoverError> {
     let Recovered { office, network, peer } = recovered;
-    let peers = postcard::to_stdvec(&BTreeMap::from([(peer, addresses)])).unwrap_or_default();
+    let peers = postcard::to_vec(&BTreeMap::from([(peer, addresses)])).unwrap_or_default();
     let meta = Meta { network, office, name: folder::UNKNOWN_NAME.into() };
     Store::create(dir, &meta, &[(settings::BOOTSTRAP, &peers[..])], &[backup::require_rebuild()])?;
     Ok(recovered)

@@ -108,7 +108,8 @@ pub async fn join_and_report(dir: impl AsRef<Path>, ticket: &Ticket) -> Result<J
     let (had_key, signer) = blocking(move || (keys::exists(&claimed), claim(&claimed))).await;
     let signer = signer?;
     let (peers, admitted) = request_admission(ticket, signer.office()).await?;
-    let peers = postcard::to_stdvec(&peers).map_err(JoinError::InvalidResponse)?;
+    let peers =
+        postcard::to_vec(&peers).map_err(|error| JoinError::InvalidResponse(error.into()))?;
     let (name, joined) = match admitted {
         Some(admitted) => (admitted.name.clone(), Joined::Confirmed(admitted)),
         None if had_key => (folder::UNKNOWN_NAME.into(), Joined::Unconfirmed),
@@ -168,7 +169,7 @@ pub enum JoinError {
     },
     /// The member's response cannot be decoded.
     #[error("cannot read the response: the other office runs another version of fasti")]
-    InvalidResponse(#[source] postcard::Error),
+    InvalidResponse(#[source] Box<dyn std::error::Error + Send + Sync>),
     /// The data directory cannot be used.
     #[error(transparent)]
     Directory(#[from] DirectoryError),
@@ -195,8 +196,8 @@ async fn request_admission(
     let request = JoinRequestV2 { level: Level::NEWEST, version, admit }.encode();
     let addresses: Vec<_> = ticket.addresses.iter().filter_map(|text| text.parse().ok()).collect();
     let response = fasti_net::join_v2(*ticket.secret(), &addresses, request, fallback).await?;
-    let (JoinAnswer(answer), admitted) =
-        JoinAnswer::decode_with(&response).map_err(JoinError::InvalidResponse)?;
+    let (JoinAnswer(answer), admitted) = JoinAnswer::decode_with(&response)
+        .map_err(|error| JoinError::InvalidResponse(error.into()))?;
     let mut peers = answer.map_err(|reason| JoinError::Refused { reason })?;
 
     // The ticket's own addresses are added, because members may not announce all of them.

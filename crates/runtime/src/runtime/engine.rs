@@ -15,6 +15,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fasti_api::internal::QueuedCall;
 use fasti_api::services::Health as _;
+use fasti_base::error::MalformedBytes;
 use fasti_core::command::Request;
 use fasti_core::internal::{Call, Response};
 use fasti_core::join::{JoinRequest, JoinRequestV2};
@@ -437,7 +438,7 @@ impl Engine {
     fn answer_join(
         &self,
         ticket: net::Key,
-        request: Result<JoinRequestV2, postcard::Error>,
+        request: Result<JoinRequestV2, MalformedBytes>,
         protocol: Protocol,
         reply: oneshot::Sender<Vec<u8>>,
     ) {

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fasti_base::error::MalformedBytes;
 use fasti_core::DiskError;
 
 use crate::folder::DirectoryError;
@@ -31,7 +32,7 @@ pub enum StartError {
     Log(#[from] fasti_core::OpenError),
     /// The stored addresses of the first peers cannot be decoded.
     #[error("the stored bootstrap addresses are damaged")]
-    DamagedPeers(#[source] postcard::Error),
+    DamagedPeers(#[source] MalformedBytes),
     /// The key and the database in this directory belong to different offices.
     #[error("the key in {} belongs to a different office than the database; restore both from the same backup", .0.display())]
     KeyMismatch(PathBuf),

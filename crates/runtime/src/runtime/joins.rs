@@ -1,6 +1,7 @@
 //! A member's side of the join protocol: admits an office that presents a ticket. `embed::setup` has the other side.
 
 use fasti_api::Client;
+use fasti_base::error::MalformedBytes;
 use fasti_core::command::{DescribeMembers, DescribeNode, MemberStatus};
 use fasti_core::join::{Admitted, JoinAnswer, JoinRequestV2};
 use fasti_core::{CommandError, OfficeId, TicketId};
@@ -19,7 +20,7 @@ pub(crate) enum Protocol {
 pub(crate) async fn answer(
     handle: Client,
     ticket: TicketId,
-    request: Result<JoinRequestV2, postcard::Error>,
+    request: Result<JoinRequestV2, MalformedBytes>,
     protocol: Protocol,
     reply: oneshot::Sender<Vec<u8>>,
 ) {

@@ -11,7 +11,7 @@ use std::{fs, io};
 
 use fasti_api::internal::NetworkStore;
 use redb::backends::FileBackend;
-use redb::{Database, ReadableDatabase as _, TableDefinition};
+use redb::{Database, ReadableDatabase as _, ReadableTable as _, TableDefinition};
 
 use self::verified::VerifiedFile;
 use crate::folder::host;
@@ -53,7 +53,7 @@ impl NetworkFile {
     fn open(&self) -> Result<Database, redb::Error> {
         let mut options = fs::File::options();
         options.read(true).write(true).create(true).truncate(false).mode(0o600);
-        let backend = VerifiedFile::new(FileBackend::new(options.open(&self.path)?)?);
+        let backend = VerifiedFile::new(FileBackend::new(options.open(&self.path)?));
 
         let mut builder = Database::builder();
         builder.set_cache_size(CACHE_BYTES).set_check_integrity_on_open(true);

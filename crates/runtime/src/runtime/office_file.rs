@@ -17,7 +17,7 @@ use std::{fs, io};
 
 use fasti_api::DocumentStore;
 use redb::backends::FileBackend;
-use redb::{Database, ReadableDatabase as _, TableDefinition};
+use redb::{Database, ReadableDatabase as _, ReadableTable as _, TableDefinition};
 
 pub(super) const FILE_NAME: &str = "automerge.redb";
 const ROWS: TableDefinition<'_, &[u8], &[u8]> = TableDefinition::new("document");
@@ -55,7 +55,7 @@ impl DocumentFile {
         Ok(builder
             .set_cache_size(CACHE_BYTES)
             .set_check_integrity_on_open(true)
-            .create_with_backend(FileBackend::new(file)?)?)
+            .create_with_backend(FileBackend::new(file))?)
     }
 
     /// Differs in a copy. A copy must not continue the document, because clients may have later changes.

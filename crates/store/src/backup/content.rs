@@ -99,7 +99,7 @@ impl Store {
     pub fn try_restore(folder: &Path, source: impl Read) -> Result<(Self, Contents), RestoreError> {
         let file = tempfile::tempfile_in(folder)
             .map_err(|source| CreateError::Io { path: folder.to_owned(), source })?;
-        let make = move || Unsynced::over(file.try_clone()?);
+        let make = move || file.try_clone().map(Unsynced::over);
         let (store, contents) =
             Self::restore_to(source, |meta| Self::create_on(make, meta, &[], &[]))?;
         store.reopen().map_err(CreateError::from)?;

@@ -46,7 +46,7 @@ impl<W: Write> Packer<W> {
 }
 
 fn encode(value: &impl serde::Serialize) -> Result<Vec<u8>, BackupError> {
-    match postcard::to_stdvec(value) {
+    match postcard::to_vec(value) {
         Ok(bytes) if bytes.len() <= BLOCK_BYTES_MAX => Ok(bytes),
         Ok(bytes) => Err(unsound(format!("a record of {} bytes", bytes.len()))),
         Err(error) => Err(BackupError::Write(io::Error::other(error))),

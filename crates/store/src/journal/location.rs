@@ -40,13 +40,13 @@ impl Location {
         let file = options().create_new(true).open(path)?;
         options().create_new(true).open(position_path(path))?;
         sync_directory(path)?;
-        Ok((backend(file)?, FILE_BYTES))
+        Ok((backend(file), FILE_BYTES))
     }
 
     pub(super) fn open(&self) -> io::Result<Option<Storage>> {
         match self {
             Self::File(path) => match options().open(path) {
-                Ok(file) => Ok(Some((backend(file)?, FILE_BYTES))),
+                Ok(file) => Ok(Some((backend(file), FILE_BYTES))),
                 Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
                 Err(error) => Err(error),
             },
@@ -70,7 +70,7 @@ impl Location {
 
     pub(super) fn open_position(&self) -> Option<Arc<dyn StorageBackend>> {
         let Self::File(path) = self else { return None };
-        options().create(true).truncate(false).open(position_path(path)).and_then(backend).ok()
+        options().create(true).truncate(false).open(position_path(path)).map(backend).ok()
     }
 
     /// Call this before the database loses its journal ID, which would otherwise look like a rollback.
@@ -110,8 +110,8 @@ fn options() -> OpenOptions {
     options
 }
 
-fn backend(file: File) -> io::Result<Arc<dyn StorageBackend>> {
-    Ok(Arc::new(FileBackend::new(file).map_err(io::Error::other)?))
+fn backend(file: File) -> Arc<dyn StorageBackend> {
+    Arc::new(FileBackend::new(file))
 }
 
 /// Windows cannot open directories, and does not need to.

@@ -96,11 +96,13 @@ fn parse<'a>(bytes: &'a [u8], offset: usize, journal_id: &JournalId) -> Option<R
     Some(Record { generation: found.generation, body: checksummed.and_then(body) })
 }
 
-pub(super) fn encode(writes: &[Write]) -> Result<Vec<u8>, postcard::Error> {
+pub(super) fn encode(
+    writes: &[Write],
+) -> Result<Vec<u8>, impl std::error::Error + Send + Sync + use<>> {
     let rows = writes.iter().map(|Write { table, key, value }| {
         (table.name(), Bytes::new(key), value.as_deref().map(Bytes::new))
     });
-    postcard::to_stdvec(&rows.collect::<Vec<Row<'_>>>())
+    postcard::to_vec(&rows.collect::<Vec<Row<'_>>>())
 }
 
 fn decode(body: &[u8]) -> Option<Vec<Write>> {

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fasti_store::{OpenError, Store};
-use redb::StorageBackend;
+use redb::{BackendError, StorageBackend};
 
 /// What is written at once or not at all.
 const SECTOR: usize = 512;
@@ -182,35 +182,35 @@ impl State {
 }
 
 impl StorageBackend for Disk {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(Disk::len(self))
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        self.read_at(offset + JOURNAL as u64, out)
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
+        Ok(self.read_at(offset + JOURNAL as u64, out)?)
     }
 
-    fn set_len(&self, length: u64) -> io::Result<()> {
+    fn set_len(&self, length: u64) -> Result<(), BackendError> {
         let mut state = self.lock();
         state.pass()?;
         if state.capacity.is_some_and(|capacity| length > capacity) {
-            return Err(io::ErrorKind::StorageFull.into());
+            return Err(BackendError::Io(io::ErrorKind::StorageFull.into()));
         }
         state.current.resize(JOURNAL + length as usize, 0);
         state.unsynced.push(Op::SetLen(JOURNAL + length as usize));
         Ok(())
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         while self.lock().is_stalled {
             self.lock().has_waited = true;
             std::thread::sleep(Duration::from_millis(1));
         }
-        self.write_at(offset + JOURNAL as u64, data)
+        Ok(self.write_at(offset + JOURNAL as u64, data)?)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
-        self.sync_file(false)
+    fn sync_data(&self) -> Result<(), BackendError> {
+        Ok(self.sync_file(false)?)
     }
 }
 
@@ -238,24 +238,24 @@ impl Disk {
 }
 
 impl StorageBackend for JournalPart {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(JOURNAL as u64)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
-        self.0.read_at(offset, out)
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
+        Ok(self.0.read_at(offset, out)?)
     }
 
-    fn set_len(&self, _: u64) -> io::Result<()> {
-        Err(io::ErrorKind::Unsupported.into())
+    fn set_len(&self, _: u64) -> Result<(), BackendError> {
+        Err(BackendError::Unsupported)
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.0.write_at(offset, data)
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
+        Ok(self.0.write_at(offset, data)?)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
-        self.0.sync_file(true)
+    fn sync_data(&self) -> Result<(), BackendError> {
+        Ok(self.0.sync_file(true)?)
     }
 }
 

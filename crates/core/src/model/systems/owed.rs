@@ -123,7 +123,7 @@ pub struct Agreed {
 impl Agreed {
     /// The bytes to store.
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 }
 

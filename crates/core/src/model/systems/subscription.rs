@@ -4,6 +4,7 @@
 use std::fmt;
 
 use fasti_base::error::CommandError;
+use fasti_base::error::MalformedBytes;
 use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_policy::PolicyKind;
 use fasti_replication::membership::roster::Roster;
@@ -373,15 +374,15 @@ impl Subscription {
 
     /// The bytes to store.
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 
     /// Decodes a stored subscription.
     ///
     /// # Errors
     /// If the bytes are not the result of [`Subscription::encode`].
-    pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
-        fasti_base::codec::exactly(bytes)
+    pub fn decode(bytes: &[u8]) -> Result<Self, MalformedBytes> {
+        postcard::from_bytes_exact(bytes)
     }
 }
 

@@ -14,8 +14,8 @@ mod verified_log;
 
 use std::sync::Arc;
 
-use fasti_base::codec::exactly;
 use fasti_base::disk::Scratch;
+use fasti_base::error::MalformedBytes;
 use fasti_replication::log::entry::{Ed25519, Run, Signature, Verifier};
 use fasti_replication::notice::SignedNotice;
 use serde::{Deserialize, Serialize};
@@ -64,21 +64,21 @@ impl Record {
     ///
     /// # Errors
     /// If the bytes do not start with a record.
-    pub fn take(bytes: &[u8]) -> Result<(Self, &[u8]), postcard::Error> {
+    pub fn take(bytes: &[u8]) -> Result<(Self, &[u8]), MalformedBytes> {
         postcard::take_from_bytes(bytes)
     }
 
     /// The bytes that [`Record::take`] decodes.
     pub fn encode(&self) -> Vec<u8> {
-        postcard::to_stdvec(self).unwrap_or_default()
+        postcard::to_vec(self).unwrap_or_default()
     }
 
     /// Like [`Record::take`], for exactly one record.
     ///
     /// # Errors
     /// If the bytes are anything else.
-    pub fn decode(bytes: &[u8]) -> Result<Self, postcard::Error> {
-        exactly(bytes)
+    pub fn decode(bytes: &[u8]) -> Result<Self, MalformedBytes> {
+        postcard::from_bytes_exact(bytes)
     }
 }
 

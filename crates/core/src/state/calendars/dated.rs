@@ -148,7 +148,7 @@ impl DatedIndex {
 
     fn set_days(&mut self, prefix: &[u8], uid: &str, days: Option<&Range<Date>>) {
         let row =
-            days.and_then(|days| postcard::to_stdvec(&(stored(days.start)..stored(days.end))).ok());
+            days.and_then(|days| postcard::to_vec(&(stored(days.start)..stored(days.end))).ok());
         update(&mut self.pages, &[prefix, uid.as_bytes()].concat(), row);
     }
 
@@ -181,7 +181,7 @@ impl DatedIndex {
 
     /// Records the facts on which all sign-off requests depend. Returns whether they have changed.
     pub(crate) fn set_sign_off_premises(&mut self, premises: &impl Serialize) -> bool {
-        let row = postcard::to_stdvec(premises).ok();
+        let row = postcard::to_vec(premises).ok();
         let is_changed = row != self.sign_off_premises;
         if is_changed {
             update(&mut self.pages, SIGN_OFF_PREMISES, row.clone());

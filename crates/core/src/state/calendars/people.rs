@@ -130,7 +130,7 @@ impl PeopleIndex {
     pub(crate) fn set_accounts<'a>(&mut self, accounts: impl Iterator<Item = &'a Account>) -> bool {
         let mut rows = BTreeMap::new();
         for account in accounts {
-            let row = postcard::to_stdvec(account).unwrap_or_default();
+            let row = postcard::to_vec(account).unwrap_or_default();
             rows.extend(account.authors.iter().map(|author| (account_key(author), row.clone())));
         }
 
@@ -333,14 +333,14 @@ pub(crate) fn visibility_row(is_per_user: bool) -> Write {
 /// Resets the change number in an encoded `PersonalRow` to zero, for a repaired disk that numbers its changes again.
 pub(crate) fn without_change_number(row: &[u8]) -> Result<Vec<u8>, DiskError> {
     let row = PersonalRow { number: 0, ..decoded(Table::Meta, row)? };
-    Ok(postcard::to_stdvec(&row).unwrap_or_default())
+    Ok(postcard::to_vec(&row).unwrap_or_default())
 }
 
 /// Gives a private event an owner that matches no user. Without any, it would belong to the whole office.
 pub(crate) fn with_unknown_owner(disk: &dyn Disk, uid: &str) -> Result<Write, DiskError> {
     let people =
         EventPeople { owner: Some(Tag::of(UNKNOWN_OWNER)), ..read_people(disk, Tag::of(uid))? };
-    let value = postcard::to_stdvec(&people).ok();
+    let value = postcard::to_vec(&people).ok();
     Ok(Write { table: Table::Meta, key: people_key(Tag::of(uid)), value })
 }
 

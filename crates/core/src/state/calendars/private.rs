@@ -131,7 +131,7 @@ impl Overlay {
         updated: i64,
     ) -> Result<Self, CommandError> {
         let overlay = Self { is_secret, fields, created, updated };
-        Capacity::LARGE.check_bytes(postcard::to_stdvec(&overlay).map_or(0, |row| row.len()))?;
+        Capacity::LARGE.check_bytes(postcard::to_vec(&overlay).map_or(0, |row| row.len()))?;
         Ok(overlay)
     }
 

@@ -181,7 +181,7 @@ impl Stored {
         if self.rsvps.is_empty() {
             return etag.clone();
         }
-        let hash = Sha256::digest(postcard::to_stdvec(&self.rsvps).unwrap_or_default());
+        let hash = Sha256::digest(postcard::to_vec(&self.rsvps).unwrap_or_default());
         format!("{etag}-{}", hex::encode(&hash[..4]))
     }
 
@@ -393,7 +393,7 @@ fn index_rows(uid: &str, stored: &Stored, effective: &EffectiveRow, event: &Obje
     if let Some((calendar, name)) = &stored.place {
         let kind = Kind::of(event) as u8;
         let placed = Placed { uid: uid.to_owned(), etag: stored.item_etag(effective), kind };
-        let placed = postcard::to_stdvec(&placed).unwrap_or_default();
+        let placed = postcard::to_vec(&placed).unwrap_or_default();
         rows.insert((Table::Places, place_key(calendar, name)), placed);
         let known_as = known_as(event).unwrap_or(uid);
         rows.insert((Table::Places, uid_key(calendar, known_as)), name.clone().into());

@@ -140,5 +140,5 @@ impl Transaction<'_> {
 }
 
 fn field_size(path: &str, value: Option<&Leaf>) -> usize {
-    path.len() + postcard::to_stdvec(&value).map_or(0, |encoded| encoded.len())
+    path.len() + postcard::to_vec(&value).map_or(0, |encoded| encoded.len())
 }

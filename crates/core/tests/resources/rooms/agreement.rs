@@ -298,7 +298,7 @@ fn a_move_from_before_the_upgrade_waits_for_a_user() {
     let mut offices = offices();
     let booker = offices.all[0];
     // Like release 0.5, this node follows no creator's move.
-    let value = Some(postcard::to_stdvec(&u32::MAX).unwrap());
+    let value = Some(postcard::to_vec(&u32::MAX).unwrap());
     offices.world.offices[&booker].disk.0.commit(&[Write {
         table: Table::Meta,
         key: MARKER.into(),

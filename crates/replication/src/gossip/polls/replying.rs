@@ -62,7 +62,7 @@ impl Gossip {
             },
             systems: AfterNotice {
                 counter: self.counter(&self.office, Topic::Systems),
-                value: postcard::to_stdvec(&status).unwrap_or_default(),
+                value: postcard::to_vec(&status).unwrap_or_default(),
             },
         });
 

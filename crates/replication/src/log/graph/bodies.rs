@@ -88,7 +88,7 @@ fn encode(all: &[Said]) -> Vec<u8> {
             }
         }
     }
-    postcard::to_stdvec(&columns).unwrap_or_default()
+    postcard::to_vec(&columns).unwrap_or_default()
 }
 
 pub(in crate::log) fn decode(row: &[u8]) -> Option<Arc<[Said]>> {

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use redb::StorageBackend;
 use redb::backends::FileBackend;
+use redb::{BackendError, StorageBackend};
 
 /// The size of redb's smallest page. Only the file's header is read and written in smaller parts.
 const BLOCK_BYTES: u64 = 4096;
@@ -32,33 +32,33 @@ impl VerifiedFile {
 }
 
 impl StorageBackend for VerifiedFile {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.file.len()
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let mut checksums = self.checksums();
         self.file.read(offset, out)?;
 
         for (block, actual) in block_checksums(offset, out) {
             if *checksums.entry(block).or_insert(actual) != actual {
                 let message = format!("the block at byte {block} is damaged");
-                return Err(io::Error::new(io::ErrorKind::InvalidData, message));
+                return Err(io::Error::new(io::ErrorKind::InvalidData, message).into());
             }
         }
         Ok(())
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         self.checksums().split_off(&block_start(len));
         self.file.set_len(len)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.file.sync_data()
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let mut checksums = self.checksums();
         let end = offset + data.len() as u64;
         for block in (block_start(offset)..end).step_by(BLOCK_BYTES as usize) {
@@ -70,7 +70,7 @@ impl StorageBackend for VerifiedFile {
         Ok(())
     }
 
-    fn close(&self) -> io::Result<()> {
+    fn close(&self) -> Result<(), BackendError> {
         self.file.close()
     }
 }

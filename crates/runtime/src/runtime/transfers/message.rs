@@ -50,7 +50,9 @@ impl Message {
     }
 
     pub(super) fn encode(&self) -> bytes::Bytes {
-        postcard::to_extend(&(self, REQUESTS_MAX), vec![MARKER]).unwrap_or_default().into()
+        let mut frame = vec![MARKER];
+        let encoded = postcard::to_extend(&(self, REQUESTS_MAX), &mut frame);
+        encoded.map(|()| frame.into()).unwrap_or_default()
     }
 
     /// Returns whether it was queued on the sync lane.

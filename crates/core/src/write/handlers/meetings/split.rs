@@ -230,7 +230,7 @@ fn check_holds(tx: &Transaction<'_>, uid: &str, new_calendar: &str) -> Result<()
 /// The new event, if it is valid, fits into an entry, and the actor may create it.
 fn check_new(tx: &Transaction<'_>, uid: &str, fields: &Flat) -> Result<Object, CommandError> {
     let edits: FieldEdits = event::replace(&Flat::new(), fields);
-    let size = postcard::to_stdvec(&edits).unwrap_or_default().len() + ENTRY_OVERHEAD_BYTES;
+    let size = postcard::to_vec(&edits).unwrap_or_default().len() + ENTRY_OVERHEAD_BYTES;
     tx.log().capacity().check_bytes(size)?;
     let event = EditTarget::load(tx.log(), tx.calendars(), uid).after(&edits)?;
     staff::check_result(tx.log(), tx.calendars(), tx.actor(), None, &event)?;

@@ -69,7 +69,7 @@ pub(super) fn rebuild(
     for peer in &rebuilt.peers {
         bootstrap.entry(*peer).or_default();
     }
-    store.set(settings::BOOTSTRAP, &postcard::to_stdvec(&bootstrap)?)?;
+    store.set(settings::BOOTSTRAP, &postcard::to_vec(&bootstrap)?)?;
 
     report.rebuilt = true;
     report.entries = rebuilt.entries;
