@@ -14,8 +14,6 @@ mod calendar_server;
 mod cancellations;
 mod client;
 mod conflicts;
-mod document_store;
-mod editing;
 mod falsified;
 mod generator;
 mod holders;
@@ -57,7 +55,7 @@ use std::sync::Mutex;
 
 use self::generator::{
     APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS, NAIVE_SEEDS, OCCUPANCY_SEEDS,
-    SEND_BACK_SEEDS, TEXT_SEEDS,
+    SEND_BACK_SEEDS,
 };
 use self::known::KNOWN;
 use self::oracles::{Fault, Finding};
@@ -79,8 +77,6 @@ fn every_rule_holds_except_for_the_known_failures() {
         // A request that the product always refuses would leave its oracle idle.
         let idle = Vec::from_iter(sweep.requested.difference(&sweep.accepted));
         assert!(idle.is_empty(), "no request of these kinds succeeded: {idle:?}");
-        let outcomes = Vec::from_iter(sweep.edit_outcomes.keys());
-        assert_eq!(outcomes, ["applied", "conflict", "not_applied", "pending"]);
     }
 }
 
@@ -109,16 +105,6 @@ fn the_rules_hold_when_approvers_correct_each_other() {
 #[test]
 fn a_naive_system_follows_the_schedule() {
     Sweep::run(NAIVE_SEEDS.start..NAIVE_SEEDS.start + 3, 1).assert_nothing_new();
-}
-
-#[test]
-fn the_rules_hold_on_text_urls() {
-    let sweep = Sweep::run(TEXT_SEEDS..TEXT_SEEDS + 4, 1);
-    sweep.assert_nothing_new();
-    if setting("FASTI_SEEDS").is_none() {
-        let outcomes = Vec::from_iter(sweep.edit_outcomes.keys());
-        assert_eq!(outcomes, ["applied", "conflict", "not_applied", "pending"]);
-    }
 }
 
 #[test]
@@ -152,9 +138,6 @@ fn the_seeds_of_rare_faults_pass() {
     for seed in plain
         .into_iter()
         .chain([10_158, 10_318, 20_021, 20_169, 20_695, 21_170, 22_866, 23_601, 24_149])
-        .chain([5_396_760_000_101, 5_396_760_000_104, 5_396_760_000_948, 5_396_760_002_407])
-        .chain([1_000_222, 8_101_000_319, 9_101_000_046])
-        .chain([5_397_201_473_204, 5_397_201_473_352])
         .chain(known::rare().map(|(_, seed)| seed).filter(|seed| !needs_node(seed)))
     {
         Sweep::run(seed..seed + 1, 1).assert_nothing_new();
@@ -205,7 +188,7 @@ struct Sweep {
     /// The kinds of step that sent a request, and those whose request succeeded.
     requested: BTreeSet<String>,
     accepted: BTreeSet<String>,
-    /// How often Automerge clients got each outcome.
+    /// How often drafts got each outcome.
     edit_outcomes: BTreeMap<String, usize>,
 }
 
@@ -249,7 +232,7 @@ impl Sweep {
 
     fn assert_nothing_new(&self) {
         let (shown, mut failures) = (setting("FASTI_SHOW"), 0);
-        println!("Outcomes of Automerge edits: {:?}", self.edit_outcomes);
+        println!("Outcomes of drafts: {:?}", self.edit_outcomes);
         for (fault, findings) in &self.found {
             let is_new = |seed: &u64| !known::is_known(*fault, *seed);
             let new = BTreeSet::from_iter(findings.keys().copied().filter(is_new));

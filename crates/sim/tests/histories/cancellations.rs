@@ -3,9 +3,8 @@
 use serde_json::{Value, json};
 
 use super::run::run;
-use super::sample::{bob, decide, publish, start};
-use super::step::Office::{Core, Denver};
-use super::step::{Actor, Operation, Session, Step, User};
+use super::sample::{publish, start};
+use super::step::Office::Core;
 use super::world::World;
 
 #[test]
@@ -25,47 +24,6 @@ fn a_canceled_draft_awaits_approval_only_after_another_edit() {
         assert!(!awaits_approval_after("policy_cancel", json!({})), "{review}");
         assert!(awaits_approval_after("policy_update", json!({ "limit": 3 })), "{review}");
     }
-}
-
-#[test]
-fn a_text_document_keeps_an_edit_of_a_canceled_proposal() {
-    let terms = json!({ "title": "Travel", "start_date": "2090-04-03", "limit": 2 });
-    let addition = Operation::Add(terms.as_object().unwrap().clone());
-    let history = [
-        Step::ActivateLevel5,
-        Step::RequireApproval(true),
-        Step::UseTextUrls(Core),
-        start(),
-        publish("policy_cancel", &json!({})),
-        Step::EditInClient(Session::new(bob(Core)).edit("A", vec![addition])),
-    ];
-
-    let outcome = run(&history, None);
-    assert_eq!(outcome.findings.found, []);
-    let (_, notes) = outcome.responses[history.len() - 1].clone().unwrap();
-    assert!(notes.contains("is pending"), "{notes}");
-}
-
-#[test]
-fn a_client_corrects_its_pending_value_in_a_canceled_and_revoked_policy() {
-    let set_limit = |limit: u32| {
-        let edit = Session::new(bob(Core)).edit("A", vec![Operation::set("limit", limit)]);
-        Step::EditInClient(edit)
-    };
-    let history = [
-        Step::ActivateLevel5,
-        start(),
-        publish("policy_cancel", &json!({})),
-        decide(Actor(Denver, User::Ann), "approve"),
-        decide(Actor(Denver, User::Ann), "revoke"),
-        set_limit(2),
-        set_limit(3),
-    ];
-
-    let outcome = run(&history, None);
-    assert_eq!(outcome.findings.found, []);
-    let (_, notes) = outcome.responses[history.len() - 1].clone().unwrap();
-    assert!(notes.contains("outcomes: pending"), "{notes}");
 }
 
 #[test]

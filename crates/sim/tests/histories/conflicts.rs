@@ -8,7 +8,7 @@ use super::passages::{LIST, TEXT};
 use super::run::run;
 use super::sample::{approve, bob, replace, start, webhook};
 use super::step::Office::{Boston, Core, Denver};
-use super::step::{Actor, Edit, Item, Place, Revision, Session, Step, User, Writer};
+use super::step::{Actor, Edit, Item, Place, Revision, Step, User, Writer};
 use super::world::{World, items, text};
 
 #[test]
@@ -22,20 +22,14 @@ fn a_conflict_outlasts_each_writers_edit_of_another_sentence() {
         )]),
     };
     let edit = |writer| replace(writer, TEXT, 2, None);
-    let client = Session::new(bob(Boston));
     for edits in [
-        vec![
-            edit(Writer::Publication(bob(Boston))),
-            edit(Writer::WriteBack(Core, 0)),
-            edit(Writer::Client(client)),
-        ],
+        vec![edit(Writer::Publication(bob(Boston))), edit(Writer::WriteBack(Core, 0))],
         vec![
             in_calendar(Place::App(bob(Boston))),
             in_calendar(Place::Synced(Boston)),
             edit(Writer::Proposal(bob(Denver))),
         ],
         vec![edit(Writer::WriteBack(Core, 2))],
-        vec![edit(Writer::Client(Session { is_stale: true, ..client }))],
         // The server's edit is concurrent with the publication.
         vec![
             Step::Outage(Boston),
@@ -49,7 +43,6 @@ fn a_conflict_outlasts_each_writers_edit_of_another_sentence() {
             webhook(),
             Step::SyncCalendar(Boston),
             start(),
-            Step::SyncClient(bob(Boston)),
             Step::Isolate(Denver),
         ];
         let clash =

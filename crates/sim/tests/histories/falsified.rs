@@ -1,30 +1,27 @@
-//! Each oracle for Automerge clients, invitations and rooms accepts a node's real output, and finds a fault in a falsified copy of it.
+//! Each oracle without a mutation accepts a node's real output, and finds a fault in a falsified copy of it.
 
 use serde_json::{Value, json};
 
-use super::client::{Client, Content};
 use super::icalendar::Calendar;
 use super::listener::{Listener, NAIVE};
-use super::oracles::answers::{self, Answered, Policy, Upload};
 use super::oracles::copies::{self, Originals};
-use super::oracles::documents::{self, Unadopted, Urls};
+use super::oracles::documents::{self, Unadopted};
 use super::oracles::erasure::Texts;
 use super::oracles::evidence::{self, Audits};
 use super::oracles::invitations::{self, InviteeEdit, Responses};
+use super::oracles::network_document::Served;
 use super::oracles::outcomes::{Sent, SentTimes};
 use super::oracles::rooms::{self, Locations};
-use super::oracles::{Fault, Findings, Rule, naive, own_values, read_back, types};
+use super::oracles::{Fault, Findings, Rule, naive, read_back, types};
 use super::step::Office::{Boston, Core};
 use super::step::{
-    Actor, Connection, Edit, FIRST_DAY, Filter, Format, Invitation, Office, Operation, ROOM, User,
-    Version, ZONE,
+    Actor, Connection, Edit, FIRST_DAY, Filter, Format, Invitation, Office, ROOM, User, Version,
+    ZONE,
 };
 use super::views;
 use super::world::{Response, World, items};
 
 const BOB: Actor = Actor(Core, User::Bob);
-
-type Falsification = fn(&mut Upload, &mut Answered);
 
 #[test]
 fn a_booking_of_another_zones_day_is_found() {
@@ -46,7 +43,7 @@ fn a_booking_of_another_zones_day_is_found() {
 
 #[test]
 fn a_confirmation_of_terms_that_a_receiver_lacks_is_found() {
-    let (mut world, _) = start();
+    let mut world = start();
     world.add_webhook(Boston, Version::Effective, Format::Plain, Filter::default());
     world.wait(10);
     assert_finds(evidence::OVERCOUNT, [1, 2], |limit, findings| {
@@ -60,7 +57,7 @@ fn a_confirmation_of_terms_that_a_receiver_lacks_is_found() {
 
 #[test]
 fn a_wrong_row_of_the_naive_user_is_found() {
-    let (mut world, _) = start();
+    let mut world = start();
     let listener = Listener::new(Boston, Format::Plain);
     let settings = json!({ "name": NAIVE, "callback_url": listener.url() });
     world.systems.borrow_mut().listener = Some(listener);
@@ -87,7 +84,7 @@ fn a_wrong_row_of_the_naive_user_is_found() {
 
 #[test]
 fn a_false_type_is_found() {
-    let (mut world, _) = start();
+    let mut world = start();
     world.add_webhook(Boston, Version::Effective, Format::CloudEvents, Filter::default());
     world.expect(Core.operator(), "DELETE /v1/events/policy-A", &Value::Null);
     world.settle();
@@ -101,143 +98,27 @@ fn a_false_type_is_found() {
 }
 
 #[test]
-fn false_answers_are_found() {
-    let (mut world, mut client) = start();
-    publish(&mut world, &json!({ "limit": 2 }));
-    let (upload, answered) = edit(&mut world, &mut client, &[Operation::set("limit", 3)]);
-    assert_eq!(answered.answers[0]["outcomes"][0]["outcome"], "conflict");
-    fn outcome(answered: &mut Answered) -> &mut Value {
-        &mut answered.answers[0]["outcomes"][0]
-    }
-    let cases: [(Fault, Falsification); 12] = [
-        (answers::INCOMPLETE, |_, real| real.answers[0] = Value::Null),
-        (answers::INCOMPLETE, |_, real| real.answers[0]["outcomes"] = json!([])),
-        (answers::INCOMPLETE, |_, real| outcome(real)["folded_into"] = json!("00")),
-        (answers::UNTRUE, |_, real| outcome(real)["outcome"] = json!("not_applied")),
-        (answers::UNTRUE, |_, real| outcome(real)["value"] = json!(2)),
-        (answers::UNTRUE, |_, real| real.after.event = real.before.event.clone()),
-        (answers::UNLISTED, |_, real| real.after.conflicts.clear()),
-        (answers::NO_RIVAL, |sent, _| {
-            _ = sent.pending.insert(["A", "limit", ""].map(String::from), json!(2));
-        }),
-        (answers::NOT_REFUSED, |sent, _| sent.is_demoted = true),
-        (answers::NOT_REFUSED, |sent, _| sent.shown["policies"] = json!({})),
-        (answers::NOT_REFUSED, |_, real| real.before.event = Value::Null),
-        (answers::AUTHOR, |sent, _| sent.by.1 = User::Ann),
-    ];
-    for (fault, falsify) in cases {
-        let mut falsified = (upload.clone(), answered.clone());
-        falsify(&mut falsified.0, &mut falsified.1);
-        assert_finds(
-            fault,
-            [(upload.clone(), answered.clone()), falsified],
-            |(sent, real), findings| {
-                sent.check(&real, findings);
-            },
-        );
-    }
-}
-
-#[test]
-fn the_refusal_of_a_valid_edit_is_found() {
-    let (mut world, mut client) = start();
-    let invalid = Operation::set("end_date", answers::INVALID_DAY);
-    let (upload, answered) = edit(&mut world, &mut client, &[invalid]);
-    let dry_runs = [answers::INVALID_DAY, "2091-01-01"].map(|day| {
-        let body =
-            json!({ "type": "policy_update", "payload": { "policy_id": "A", "end_date": day } });
-        world.send(BOB, "POST /v1/publish?dry_run=true", &body)
-    });
-    assert_finds(answers::REFUSED, dry_runs, |dry_run, findings| {
-        upload.check_refusal(&answered, &dry_run, findings);
-    });
-}
-
-#[test]
-fn false_documents_are_found() {
-    let (mut world, mut client) = start();
-    publish(&mut world, &json!({ "limit": 2 }));
-    edit(&mut world, &mut client, &[Operation::set("limit", 3)]);
-    let proposal = [Operation::set("title", "zq1qz"), Operation::set(answers::REVIEW, "proposal")];
-    let (upload, answered) = edit(&mut world, &mut client, &proposal);
-    let shared = Content::of(&documents::shared(&mut world, Core)).json;
-
-    let [mut stale, mut conflicted] = [client.content(), client.content()];
-    stale.json["policies"]["A"]["terms"]["title"] = json!("zq1qz");
-    conflicted.conflicts.push("/today".into());
-    for copy in [stale, conflicted] {
-        assert_finds(documents::COPY, [client.content(), copy], |copy, findings| {
-            documents::check_copy(BOB, copy, &shared, findings);
-        });
-    }
-
-    let (entry, policy) = (&shared["policies"]["A"], world.get(BOB, "/v1/policies/A"));
-    for (fault, list) in [(documents::PENDING, "pending"), (documents::CONFLICTS, "conflicts")] {
-        let mut falsified = entry.clone();
-        falsified[list] = json!([]);
-        assert_finds(fault, [entry, &falsified], |entry, findings| {
-            documents::check_lists(entry, &policy, &answered.after.conflicts, findings);
-        });
-    }
-
-    let conflicts = &answered.after.conflicts;
-    for values in
-        [json!({}), json!({ "limit": [2, 3] }), json!({ "limit": [2], "title": ["zq1qz"] })]
-    {
-        let mut falsified = entry.clone();
-        falsified["conflict_values"] = values;
-        assert_finds(documents::VALUES, [entry, &falsified], |entry, findings| {
-            documents::check_lists(entry, &policy, conflicts, findings);
-            documents::check_all_values(entry, &policy, conflicts, findings);
-        });
-    }
-
+fn an_unadopted_edit_in_the_document_is_found() {
+    let mut world = start();
     let mut unadopted = Unadopted::default();
-    unadopted.add(BOB, "A", &upload.changes[0].terms);
-    unadopted.update(&mut world);
-    let ann = Actor(Core, User::Ann);
-    let histories = [Client::join(&mut world, ann).history(), client.history()];
-    assert_finds(documents::LEAK, histories, |history, findings| {
-        unadopted.check(Some(ann), &history, findings);
-    });
-
-    let (urls, mut replaced) = (Urls::read(&mut world), Urls::read(&mut world));
-    replaced.0[1].push('x');
-    assert_finds(documents::REPLACED, [Urls::read(&mut world), replaced], |after, findings| {
-        urls.check(&after, findings);
-    });
-}
-
-#[test]
-fn false_pending_values_are_found() {
-    let (mut world, _) = start();
-    world.text_offices.insert(Core);
-    world.editing_urls.clear();
-    let mut client = Client::join(&mut world, BOB);
-    let proposal = [Operation::set("limit", 2), Operation::set(answers::REVIEW, "proposal")];
-    let (upload, answered) = edit(&mut world, &mut client, &proposal);
-    client.own.add(&upload, &answered);
-    let cases = [(own_values::HIDDEN, 1), (own_values::FOREIGN, 3), (own_values::DECIDED, 2)];
-    for (fault, limit) in cases {
-        if fault == own_values::DECIDED {
-            let body = json!({ "reason": "No funds" });
-            world.expect(Actor(Core, User::Ann), "POST /v1/policies/A/reject", &body);
-        }
+    for (title, review) in [("zq1qz", None), ("zq2qz", Some("proposal"))] {
+        publish(&mut world, &json!({ "title": title, "fasti:review": review }));
         world.settle();
-        client.sync(&mut world);
-        let shared = Content::of(&documents::shared(&mut world, Core)).json;
-        let mut falsified = client.shown.clone();
-        falsified["policies"]["A"]["terms"]["limit"] = json!(limit);
-        assert_finds(fault, [&client.shown, &falsified], |copy, findings| {
-            client.own.clone().check(&mut world, BOB, [copy, &shared], findings);
-        });
+        unadopted.add("A", &Value::Null, &json!(title));
+        unadopted.update(&mut world);
     }
+
+    let real = Served::read(&mut world, Core).unwrap().document.save_nocompress();
+    assert_finds(documents::LEAK, [real, b"zq2qz".to_vec()], |history, findings| {
+        unadopted.check(&history, findings);
+    });
 }
 
 #[test]
-fn erased_text_in_a_branch_is_found() {
-    let (mut world, mut client) = start();
-    edit(&mut world, &mut client, &[Operation::SetReadOnly("notes".into(), json!("zq1qz"))]);
+fn erased_text_in_a_response_is_found() {
+    let mut world = start();
+    publish(&mut world, &json!({ "title": "zq1qz" }));
+    world.settle();
     let fault = Fault(Rule::HiddenTextStaysHidden, "erased text in a response");
     assert_finds(fault, ["zq2qz", "zq1qz"], |marker, findings| {
         let mut texts = Texts::default();
@@ -249,7 +130,7 @@ fn erased_text_in_a_branch_is_found() {
 
 #[test]
 fn a_newer_change_of_one_field_excuses_no_other() {
-    let (mut world, _) = start();
+    let mut world = start();
     let time = Some(world.now());
     world.wait(2);
     publish(&mut world, &json!({ "limit": 2 }));
@@ -351,8 +232,8 @@ fn assert_finds<T>(fault: Fault, outputs: [T; 2], mut check: impl FnMut(T, &mut 
     assert!(falsified.get(fault).is_some(), "expected \"{fault}\", found {:#?}", falsified.found);
 }
 
-/// The operator has published policy A at level 4, and Bob's client has it.
-fn start() -> (World, Client) {
+/// The operator has published policy A at level 4.
+fn start() -> World {
     let mut world = World::new();
     world.expect(Core.operator(), "PUT /v1/level", &json!({ "level": 4, "force": true }));
     let payload =
@@ -360,21 +241,11 @@ fn start() -> (World, Client) {
     let body = json!({ "type": "policy_start", "payload": payload });
     world.expect(Core.operator(), "POST /v1/publish", &body);
     world.settle();
-    let client = Client::join(&mut world, BOB);
-    (world, client)
+    world
 }
 
 fn publish(world: &mut World, fields: &Value) {
     let mut body = json!({ "type": "policy_update", "payload": fields });
     body["payload"]["policy_id"] = json!("A");
     world.expect(Core.operator(), "POST /v1/publish", &body);
-}
-
-fn edit(world: &mut World, client: &mut Client, operations: &[Operation]) -> (Upload, Answered) {
-    let change = client.change("A", operations, false, 0).unwrap();
-    let upload = Upload::new(BOB, "A", client, vec![change]);
-    let before = Policy::read(world, BOB, "A");
-    client.sync(world);
-    let answered = Answered::read(world, &upload, client, before);
-    (upload, answered)
 }

@@ -3,7 +3,6 @@
 mod apps;
 mod audits;
 mod calendars;
-mod clients;
 mod drafts;
 mod level_4;
 mod level_5;
@@ -12,11 +11,11 @@ mod moves;
 mod naive;
 mod occupancy;
 mod offices;
+mod operations;
 mod revocations;
 mod rivals;
 mod rooms;
 mod send_back;
-mod text_urls;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -89,10 +88,8 @@ enum Inputs {
 pub(crate) const LEVEL_4_SEEDS: u64 = 100_000;
 /// Seeds from this one to [`DRAFT_SEEDS`] keep JavaScript apps open, so they need Node.js.
 pub(crate) const APP_SEEDS: u64 = 700_000;
-/// Seeds from this one to [`TEXT_SEEDS`] have little but drafts of the network's document.
+/// Seeds from this one to [`CURRENT_SEEDS`] have little but drafts of the network's document.
 pub(crate) const DRAFT_SEEDS: u64 = 800_000;
-/// Seeds from this one to [`CURRENT_SEEDS`] have little but edits on text URLs.
-pub(crate) const TEXT_SEEDS: u64 = 900_000;
 /// Seeds from this one on have every input, and reach level 5.
 pub(crate) const CURRENT_SEEDS: u64 = 1_000_000;
 /// These seeds have little but events and meetings that compete for a room. Later ones may end with such steps.
@@ -123,18 +120,14 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
         unshared: None,
         room_owner: Office::Core,
         gatherings: 0,
-        clients: Vec::new(),
         backups: Vec::new(),
     };
     generator.writes_documents = inputs == Inputs::All && generator.rng.chance(0.85);
     if (APP_SEEDS..DRAFT_SEEDS).contains(&seed) {
         return generator.app_history(length);
     }
-    if (DRAFT_SEEDS..TEXT_SEEDS).contains(&seed) {
+    if (DRAFT_SEEDS..CURRENT_SEEDS).contains(&seed) {
         return generator.draft_history(length);
-    }
-    if (TEXT_SEEDS..CURRENT_SEEDS).contains(&seed) {
-        return generator.text_history(length);
     }
     if OCCUPANCY_SEEDS.contains(&seed) {
         return generator.occupancy_history(length);
@@ -144,8 +137,7 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     }
     generator.set_up();
     let mut enabled: Vec<Activity> = vec![Generator::start_policy];
-    let of_level_4 = [level_4::ACTIVITIES, clients::ACTIVITIES].concat();
-    let sets = [&ACTIVITIES[..], EXTENDED_ACTIVITIES, &of_level_4, calendars::ACTIVITIES];
+    let sets = [&ACTIVITIES[..], EXTENDED_ACTIVITIES, level_4::ACTIVITIES, calendars::ACTIVITIES];
     let mut chances = [0.6; 4];
     // The activities around calendars take several steps each, so they need histories with few others.
     if inputs == Inputs::All && generator.rng.chance(0.5) {
@@ -178,7 +170,6 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
         generator.maybe_revoke();
         generator.copy_events_in_rooms();
         generator.change_an_office();
-        generator.move_to_text_urls();
         generator.maybe_settle_rivals(seed);
         generator.steps.push(Step::RestoreReceivers);
         generator.book_whole_days(seed);
@@ -218,8 +209,6 @@ struct Generator {
     room_owner: Office,
     /// How many of the gatherings exist.
     gatherings: usize,
-    /// The users who have an Automerge client.
-    clients: Vec<Actor>,
     /// The restores that may follow the backups so far.
     backups: Vec<Step>,
 }
@@ -327,7 +316,7 @@ impl Generator {
             5..7 => (self.approver(), "reject", json!({ "reason": "No funds" })),
             7 => (self.editor(), "retract", json!({})),
             8 => (self.approver(), "revoke", json!({})),
-            _ => (self.approver(), "withdraw", json!({})),
+            _ => (self.approver(), "retract", json!({})),
         };
         self.steps.push(Step::Decide { by, policy, action, body });
     }
@@ -368,8 +357,7 @@ impl Generator {
             Edit::MoveOne(0),
             Edit::Delete,
         ];
-        let action =
-            self.pick(&["propose", "retract", "withdraw", "reinstate", "sign-off/retract"]);
+        let action = self.pick(&["propose", "retract", "revoke", "reinstate", "sign-off/retract"]);
         let attempt = match self.rng.below(10) {
             0 => {
                 Step::Publish { by, policy, kind: "policy_update", fields: self.fields(&["title"]) }

@@ -1,8 +1,8 @@
 //! Each oracle finds a deliberate fault in the core, in a history that passes without it.
 
-use fasti_core::mutation::{self, Mutation};
 use serde_json::json;
 
+use super::node::mutation::{self, Mutation};
 use super::oracles::{
     Fault, dead_ends, filters, merges, overwrites, read_back, reasons, rejections, times,
 };

@@ -1,14 +1,19 @@
 //! Runs three nodes on one thread and one clock, and carries their messages. The scenarios cover unreliable links and disks,
 //! so a link here either works at once or is cut.
+//!
+//! Like `node.rs`, this file belongs to the product in `.ci/compare`.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fasti_core::command::Request;
+use fasti_api::testing::InMemoryServer;
+use fasti_api::{Client, Unserved};
+use fasti_core::command::{PlanRead, PolicyRange, ReadScope, Request};
 use fasti_core::entry::Signer;
 use fasti_core::message::Message;
+use fasti_core::query::Viewer;
 use fasti_core::statement::{Admit, Invite, Role};
 use fasti_core::{
     Command, DiskError, Effect, Input, Instant, NetworkId, Now, OfficeId, Reply, TicketId, log,
@@ -18,7 +23,7 @@ use fasti_delivery::Report;
 use tokio::sync::oneshot;
 
 use super::node::{Node, Storage, office_id, signer};
-use super::step::{Crash, Office};
+use super::step::{Crash, Office, ZONE};
 
 const SECOND: u64 = 1_000_000;
 /// A delivery task needs a few turns between two visible acts.
@@ -111,6 +116,27 @@ impl Network {
 
     pub(crate) fn entries(&self) -> u64 {
         self.nodes.values().map(|node| node.core.entries()).sum()
+    }
+
+    pub(crate) async fn start_server(&mut self, office: Office) -> InMemoryServer {
+        let handle = self.nodes[&office].handle.clone();
+        self.serve(office, InMemoryServer::start(handle, ZONE)).await.unwrap()
+    }
+
+    pub(crate) async fn saved_document(&mut self, office: Office) -> Option<(String, Vec<u8>)> {
+        let document = self.nodes[&office].handle.network_document().unwrap().clone();
+        match self.serve(office, document.save()).await {
+            Ok(saved) => Some((saved.url, saved.bytes.into())),
+            Err(Unserved::AwaitsErasureReceipt | Unserved::FeatureInactive(_)) => None,
+            Err(other) => panic!("{office} has no network document: {other}"),
+        }
+    }
+
+    pub(crate) async fn cached_texts(&mut self, office: Office) -> String {
+        let client = Client::new(&self.nodes[&office].handle, Viewer::Office);
+        let scope = ReadScope::Range(PolicyRange::default());
+        let plan = self.serve(office, client.ask(PlanRead { scope })).await;
+        plan.unwrap().cached_texts().concat()
     }
 
     /// Answers an office's requests to its core until the work is done.

@@ -1,4 +1,7 @@
 //! One office's node: the production core, API and connectors, with its rows in memory.
+//!
+//! `.ci/compare` takes this file and `network.rs` from the commit under test, and the other files from the older commit. Only these
+//! two name the core's items, so that renaming one does not break a comparison.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -8,22 +11,20 @@ use fasti_api::internal::{MemoryNetworkStore, NetworkKeeper};
 use fasti_api::services::{
     ByteStream, CheckStep, InvalidTarget, Pending, ServiceError, Services, Targets,
 };
-use fasti_api::{CoreEnd, DocumentKeeper, Handle, Metric};
+use fasti_api::{CoreEnd, Handle, Metric};
 use fasti_core::command::{ReportView, SyncPreview};
 use fasti_core::entry::Signer;
 use fasti_core::notice::Presence;
 use fasti_core::outbox::{Delivery, Subscription, SubscriptionId, Target};
 use fasti_core::proof::Evidence;
 use fasti_core::query::Reader;
-use fasti_core::{
-    Config, Core, Disk, Memory, NetworkId, Now, OfficeId, Reply, Table, Write, backup,
-};
+use fasti_core::{Config, Core, Disk, Memory, NetworkId, Now, OfficeId, Reply, Write, backup};
+pub(crate) use fasti_core::{Table, mutation};
 use fasti_delivery::{Deliverer, Reach, Report};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::{mpsc, oneshot};
 
-use super::document_store::Documents;
 use super::step::Office;
 
 pub(crate) struct Node {
@@ -40,7 +41,6 @@ pub(crate) struct Node {
 pub(crate) struct Storage {
     office: Office,
     pub(crate) rows: Arc<Memory>,
-    documents: Documents,
     pub(crate) network_document: MemoryNetworkStore,
     users: Mutex<Option<Vec<u8>>>,
     feeds: Mutex<Option<Vec<u8>>>,
@@ -72,25 +72,14 @@ impl Node {
         let mut services = Services::from(Arc::clone(&storage) as Arc<dyn fasti_api::Node>);
         services.targets = Arc::new(Connectors(deliverer.clone()));
         let (handle, api) = Handle::with_services(services);
-        let runtime = tokio::runtime::Handle::current();
-        let clock = move || {
-            let _context = runtime.enter();
-            tokio::time::Instant::now().into_std()
-        };
-        let (keeper, document) =
-            DocumentKeeper::simulated(&handle, storage.documents.clone(), clock);
-        let is_caching = fasti_core::mutation::is_caching();
-        std::thread::spawn(move || {
-            fasti_core::mutation::set_caching(is_caching);
-            keeper.run();
-        });
+        let is_caching = mutation::is_caching();
         let (keeper, network_document) =
             NetworkKeeper::new(&handle, storage.network_document.clone());
         std::thread::spawn(move || {
-            fasti_core::mutation::set_caching(is_caching);
+            mutation::set_caching(is_caching);
             keeper.on_demand().run();
         });
-        let handle = handle.with_document(document).with_network_document(network_document);
+        let handle = handle.with_network_document(network_document);
         Self { core, storage, handle, api, deliverer, reports, callers: BTreeMap::new() }
     }
 }
@@ -107,7 +96,6 @@ impl Storage {
         Self {
             office,
             rows: Arc::default(),
-            documents: Documents::default(),
             network_document: MemoryNetworkStore::default(),
             users: Mutex::default(),
             feeds: Mutex::default(),

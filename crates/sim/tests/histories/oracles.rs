@@ -3,7 +3,6 @@
 
 pub(crate) mod adopted;
 pub(crate) mod agreement;
-pub(crate) mod answers;
 pub(crate) mod conflicts;
 pub(crate) mod copies;
 pub(crate) mod dead_ends;
@@ -22,7 +21,6 @@ pub(crate) mod occupancy;
 pub(crate) mod offices;
 pub(crate) mod outcomes;
 pub(crate) mod overwrites;
-pub(crate) mod own_values;
 pub(crate) mod quiet;
 pub(crate) mod read_back;
 pub(crate) mod reasons;

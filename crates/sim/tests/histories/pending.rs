@@ -1,34 +1,9 @@
-//! A pending change stays out of force, and stays in its author's text document.
-
-use serde_json::{Value, json};
+//! A pending change stays out of force.
 
 use super::run::run;
-use super::sample::{approve, bob, start};
+use super::sample::{approve, bob};
 use super::step::Office::Core;
-use super::step::{Operation, Row, Session, Step, policy_uid};
-
-#[test]
-fn a_text_document_keeps_an_offline_reversal_of_an_approved_edit() {
-    let reversals = [
-        ("limit", json!(2), json!(1)),
-        ("note", json!("Ask first."), Value::Null),
-        ("description", json!("One. Two. Three. Four."), json!("One. Two. Three.")),
-    ];
-    for (name, approved, original) in reversals {
-        let online = Session::new(bob(Core));
-        let offline = Session { is_stale: true, ..online };
-        let notes = last_notes(&[
-            Step::ActivateLevel5,
-            Step::UseTextUrls(Core),
-            start(),
-            approve(),
-            Step::EditInClient(online.edit("A", vec![Operation::set(name, approved)])),
-            approve(),
-            Step::EditInClient(offline.edit("A", vec![Operation::set(name, original)])),
-        ]);
-        assert!(notes.contains("outcomes: pending"), "{name}: {notes}");
-    }
-}
+use super::step::{Row, Step, policy_uid};
 
 #[test]
 fn an_import_with_a_pending_row_also_brings_back_an_erased_policy() {

@@ -9,8 +9,8 @@ use super::sample::{approve, bob, decide, publish, replace, start, update, webho
 use super::step::Office::{self, Boston, Core, Denver};
 use super::step::{
     Actor, AuditStep, BookingRoute, Channel, Connection, Crash, DayBooking, DraftStep, Edit,
-    Ending, Fidelity, Filter, Format, Invitation, Item, Operation, Place, ROOM, ROOM_ADDRESS, Race,
-    Revision, Session, Step, TimedWrite, User, Version, Writer, ZONE, policy_uid,
+    Fidelity, Filter, Format, Invitation, Item, Operation, Place, ROOM, ROOM_ADDRESS, Race,
+    Revision, Step, TimedWrite, User, Version, Writer, ZONE, policy_uid,
 };
 use super::{known, long_text};
 
@@ -411,27 +411,6 @@ fn a_filter_by_calendar_hides_no_removal_of_an_approved_meeting() {
 }
 
 #[test]
-fn a_client_removes_its_own_pending_object_without_a_conflict() {
-    let session = Session::new(bob(Boston));
-    let edit = |session: Session, limits| {
-        let operations = vec![
-            Operation::set("limits", limits),
-            Operation::set("fasti:from", "2090-04-03"),
-            Operation::set("fasti:review", "proposal"),
-        ];
-        Step::EditInClient(session.edit("A", operations))
-    };
-    assert_passes(&[
-        start(),
-        edit(
-            Session { ending: Ending::AnswerDelayed, ..session },
-            json!({ "meals": 1, "hotel": 2 }),
-        ),
-        edit(Session { is_stale: true, ..session }, json!(null)),
-    ]);
-}
-
-#[test]
 fn resolving_an_amendments_clash_warns_of_an_earlier_change_that_it_lacks() {
     let amend = |office, position, days| {
         replace(Writer::Publication(bob(office)), TEXT, position, Some(days))
@@ -507,16 +486,12 @@ fn a_write_before_a_crash_keeps_its_note_on_a_server_that_drops_fields() {
 
 #[test]
 fn another_spelling_of_a_concurrent_value_is_no_conflict() {
-    let session = Session { is_stale: true, ..Session::new(bob(Denver)) };
-    let names = Operation::set("fasti:offices", json!(["Denver", "Boston"]));
-    let steps = [
+    assert_passes(&[
+        webhook(),
         start(),
-        Step::SyncClient(session.by),
         update(&json!({ "fasti:offices": ["Boston", "Denver"] })),
-        Step::EditInClient(session.edit("A", vec![names])),
-    ];
-    assert_passes(&steps);
-    assert_eq!(run(&steps, None).findings.found, [], "at level 3");
+        write_back(1, &json!({ "fasti:offices": ["Denver", "Boston"] })),
+    ]);
 }
 
 #[test]
@@ -525,14 +500,14 @@ fn a_policy_can_end_after_the_compared_days() {
 }
 
 #[test]
-fn a_client_ends_a_stay_from_today_and_hears_of_a_later_one() {
+fn a_system_ends_a_stay_from_today_and_hears_of_a_later_one() {
     for (from, is_later) in [("2090-03-20", false), ("2090-03-27", true)] {
-        let removal = Operation::set("fasti:suspended", json!(null));
         let history = [
+            webhook(),
             start(),
             update(&json!({ "start_date": "2090-03-27" })),
             update(&json!({ "fasti:suspended": ["Boston"], "fasti:from": from })),
-            Step::EditInClient(Session::new(bob(Core)).edit("A", vec![removal])),
+            write_back(0, &json!({ "fasti:suspended": null })),
         ];
         let outcome = run(&history, None);
         assert_eq!(outcome.findings.found, []);
@@ -610,28 +585,6 @@ fn a_copy_of_a_meeting_whose_policy_became_a_draft_is_not_required() {
         Step::EditCalendar { place: Place::Synced(Boston), item: Item::MeetingOf("A"), edit },
         Step::Erase { uid: "policy-A".into(), only_history: true },
     ]);
-}
-
-#[test]
-fn a_clients_value_is_pending_only_if_it_repeats_the_pending_one() {
-    for (limit, expected) in [(7, "outcomes: pending, applied"), (8, "outcomes: applied, applied")]
-    {
-        let edits =
-            vec![Operation::set("limit", json!(limit)), Operation::set("title", json!("New"))];
-        let mut proposal = json!({ "limit": 7, "fasti:review": "proposal" });
-        if limit != 7 {
-            proposal["fasti:from"] = json!("2090-03-20");
-        }
-        let history = [
-            start(),
-            update(&proposal),
-            Step::EditInClient(Session::new(bob(Core)).edit("A", edits)),
-        ];
-        let outcome = run(&history, None);
-        assert_eq!(outcome.findings.found, []);
-        let (_, notes) = outcome.responses[history.len() - 1].clone().unwrap();
-        assert!(notes.contains(expected), "{notes}");
-    }
 }
 
 #[test]
@@ -947,6 +900,11 @@ fn draft_answers(steps: &[Step]) -> Vec<String> {
 
     let notes = result.responses.iter().flatten().map(|(_, notes)| notes);
     notes.filter_map(|notes| Some(notes.split_once(ANSWERED)?.1.trim().to_owned())).collect()
+}
+
+/// Core's system edits the record that it received `age` deliveries ago.
+fn write_back(age: usize, fields: &serde_json::Value) -> Step {
+    Step::WriteBack { office: Core, policy: "A", age, fields: fields.as_object().unwrap().clone() }
 }
 
 fn edit_by(by: Actor, fields: serde_json::Value) -> Step {

@@ -3,7 +3,6 @@
 mod apps;
 mod audits;
 mod calendars;
-mod clients;
 mod drafts;
 mod naive;
 mod network_document;
@@ -27,12 +26,11 @@ use serde_json::{Value, json};
 
 use super::apps::Apps;
 use super::calendar_server::CalendarServer;
-use super::client::Client;
 use super::generator::PRIVATE_EVENTS;
 use super::node::Storage;
 use super::oracles::conflicts::{self, Open};
 use super::oracles::copies::{self, Originals};
-use super::oracles::documents::{Unadopted, Urls};
+use super::oracles::documents::Unadopted;
 use super::oracles::erasure::{Plan, TermsInForce, Texts};
 use super::oracles::evidence::Audits;
 use super::oracles::filters::{self, Matches};
@@ -57,7 +55,7 @@ use super::step::{
 use super::views::Snapshot;
 use super::world::{Response, World, items};
 
-/// In the notes of a response, this precedes the outcomes of an Automerge client's edit.
+/// In the notes of a response, this precedes the outcomes of a draft.
 pub(crate) const ANSWERED: &str = "outcomes:";
 /// Offices sign receipts within five seconds.
 const RECEIPT_SECONDS: u32 = 6;
@@ -92,7 +90,6 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
         matches: Matches::default(),
         sent_times: SentTimes::default(),
         last_values: LastValues::default(),
-        clients: BTreeMap::new(),
         drafts: BTreeMap::new(),
         unadopted: Unadopted::default(),
         registers: BTreeMap::new(),
@@ -206,7 +203,6 @@ struct Run {
     rejected: Rejected,
     requests: Requests,
     matches: Matches,
-    clients: BTreeMap<Actor, Client>,
     drafts: BTreeMap<User, drafts::Draft>,
     unadopted: Unadopted,
     /// The edition of its register that each office imported last.
@@ -277,12 +273,9 @@ impl Run {
             Step::Revise { by, policy, field, from, revisions } => {
                 self.revise(*by, (policy, field), *from, revisions);
             }
-            Step::EditInClient(edit) => self.edit_in_client(edit),
             Step::Draft(step) => self.perform_draft_step(step),
             Step::Audit(step) => self.perform_audit_step(*step),
             Step::Naive(step) => self.perform_naive_step(*step),
-            Step::SyncClient(by) => return self.sync_client(*by),
-            Step::UseTextUrls(office) => return self.use_text_urls(*office),
             Step::Race(race) => return self.race(race),
             Step::SyncCalendar(office) => return self.world.connect(Connection::new(*office)),
             Step::Connect(connection) => return self.world.connect(*connection),
@@ -407,9 +400,6 @@ impl Run {
             rooms::check(&mut self.world, &mut self.findings);
             self.locations.check(&mut self.world, &mut self.findings);
         }
-        Vec::from_iter(self.clients.keys().copied())
-            .into_iter()
-            .for_each(|by| self.sync_client(by));
         for office in Office::ALL {
             self.unadopted.check_office(&mut self.world, office, &mut self.findings);
         }
@@ -546,8 +536,6 @@ impl Run {
             remaining += &json!([policy["approved"], policy["adopted"]]).to_string();
         }
         let body = json!({ "events": [uid], "keep_present": only_history });
-        let is_policy = POLICIES.into_iter().any(|policy| policy_uid(policy) == uid);
-        let urls = (!is_policy).then(|| Urls::read(&mut self.world));
         let plan = Plan::read(&mut self.world, "/v1/erasures", &body);
         let response = self.write(admin, "POST /v1/erasures", &body);
         plan.check(&mut self.world, &mut self.findings);
@@ -566,9 +554,6 @@ impl Run {
             self.texts.erase(uid, &remaining);
         }
         self.settle();
-        if let Some(urls) = urls {
-            urls.check(&Urls::read(&mut self.world), &mut self.findings);
-        }
         let erasure = if only_history { "erasing a history" } else { "erasing an event" };
         before.check(&TermsInForce::read(&mut self.world), erasure, &mut self.findings);
     }
@@ -603,8 +588,6 @@ impl Run {
     fn restore_node(&mut self, office: Office) {
         let Some(backup) = self.node_backups.remove(&office) else { return };
         self.sent_times.forget(office);
-        // The backup may lack a user's URL.
-        self.world.editing_urls.retain(|by, _| by.0 != office);
         self.reconnect();
         self.world.restart(office, Arc::new(backup));
         self.resubscribe_after_restore(office);

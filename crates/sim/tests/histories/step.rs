@@ -2,7 +2,6 @@
 
 mod audits;
 mod calendars;
-mod clients;
 mod drafts;
 mod naive;
 mod occupancy;
@@ -17,8 +16,7 @@ pub(crate) use self::calendars::{
     BookingRoute, Connection, Crash, DayBooking, Fidelity, GATHERINGS, Invitation, ROOM,
     ROOM_ADDRESS,
 };
-pub(crate) use self::clients::{ClientEdit, Ending, Operation, Session};
-pub(crate) use self::drafts::DraftStep;
+pub(crate) use self::drafts::{DraftStep, Operation};
 pub(crate) use self::naive::{Condition, NaiveStep, Symptom};
 pub(crate) use self::occupancy::{OccupancyStep, SUITE};
 
@@ -107,15 +105,10 @@ pub(crate) enum Step {
         age: usize,
         fields: Fields,
     },
-    EditInClient(ClientEdit),
-    /// The user's Automerge client syncs, and starts if it has not yet.
-    SyncClient(Actor),
     Draft(DraftStep),
     Audit(AuditStep),
     Naive(NaiveStep),
-    /// The office's users get text URLs, and their clients start again.
-    UseTextUrls(Office),
-    /// A publication, write-back or client's edit that says that it was made this many seconds ago.
+    /// A publication or write-back that says that it was made this many seconds ago.
     Timed(i64, Box<Step>),
     /// A publication or a decision with a reason.
     WithReason(String, Box<Step>),
@@ -252,8 +245,6 @@ pub(crate) enum Writer {
     Proposal(Actor),
     /// Based on the record that the office's system received this many deliveries ago.
     WriteBack(Office, usize),
-    Client(Session),
-    ClientProposal(Session),
 }
 
 /// A change to one sentence or item. Positions wrap around.
@@ -293,12 +284,11 @@ pub(crate) struct TimedWrite {
     pub(crate) value: Value,
 }
 
-/// A system or a client edits the copy that it had before the race.
+/// A system edits the copy that it had before the race.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Channel {
     Publication,
     WriteBack,
-    Client,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -446,8 +436,6 @@ impl fmt::Display for Writer {
         match self {
             Self::Publication(by) => write!(f, "{by} publishes a revision"),
             Self::Proposal(by) => write!(f, "{by} proposes a revision"),
-            Self::Client(session) => write!(f, "{session} makes a revision"),
-            Self::ClientProposal(session) => write!(f, "{session} proposes a revision"),
             Self::WriteBack(office, age) => {
                 write!(f, "{office}'s system, as of {age} deliveries ago, writes back a revision")
             }
@@ -466,7 +454,6 @@ impl fmt::Display for Race {
             let sender = match channel {
                 Channel::Publication => by.to_string(),
                 Channel::WriteBack => format!("{}'s system", by.0),
-                Channel::Client => format!("the Automerge client of {by}"),
             };
             write!(f, "\n       {value} from {sender}, with the time {offset:+} s")?;
         }
@@ -504,12 +491,9 @@ impl fmt::Display for Step {
                 write!(f, "{by} of {field} for {policy}{from}: {revisions:?}")
             }
             Self::Race(race) => write!(f, "{race}"),
-            Self::EditInClient(edit) => write!(f, "{edit}"),
             Self::Draft(step) => step.fmt(f),
             Self::Audit(step) => step.fmt(f),
             Self::Naive(step) => step.fmt(f),
-            Self::SyncClient(by) => write!(f, "The Automerge client of {by} syncs"),
-            Self::UseTextUrls(office) => write!(f, "The users at {office} get text URLs"),
             Self::Reconnect => write!(f, "All links recover"),
             Self::SyncCalendar(office) => write!(f, "{office} syncs its calendar server"),
             Self::Connect(connection) => write!(f, "{connection}"),

@@ -10,6 +10,7 @@ use super::step::{Fields, Office};
 use super::world::{day, items, text};
 
 pub(crate) const DAYS: [&str; 2] = ["start_date", "end_date"];
+pub(crate) const REVIEW: &str = "fasti:review";
 pub(crate) const STATUS: &str = "fasti:status";
 pub(crate) const AMENDMENTS: &str = "fasti:amendments";
 pub(crate) const STAY: &str = "fasti:suspended";

@@ -1,6 +1,6 @@
 //! A history's outputs as text, which `.ci/compare` compares between two commits.
 //!
-//! A transcript has every HTTP response, every request to an office's systems, and every Automerge client's copy after a sync.
+//! A transcript has every HTTP response, every request to an office's systems, and the content of the network's document.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -14,8 +14,8 @@ use calamine::{Reader as _, Xlsx};
 use jiff::ToSpan as _;
 use serde_json::Value;
 
-use super::client::Content;
-use super::generator::{CURRENT_SEEDS, LEVEL_4_SEEDS, TEXT_SEEDS};
+use super::generator::{CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS};
+use super::node::mutation;
 use super::run::run;
 use super::step::{Actor, Office, POLICIES, Step, User, policy_uid};
 use super::world::{CACHED_OUTPUTS, Response, World};
@@ -34,11 +34,10 @@ const UNREPEATABLE_VALUES: [(&str, &str); 6] = [
     ("whsec_", "\""),
     ("automerge:", "\" "),
     ("/feeds/", "\" "),
+    ("?token=", "&\" "),
     // A seal has the real time, and a calendar's sync token is a digest of its sealed items.
     ("X-FASTI-COPY;", ":"),
     ("urn:token:", "<"),
-    // The hash of a client's change depends on the document's random ID.
-    (r#""folded_into":""#, "\""),
 ];
 
 thread_local! {
@@ -115,7 +114,7 @@ fn the_caches_change_no_output_after_any_disruption() {
 
 fn assert_same_without_caches(seed: u64) {
     let [plain, cached] = [false, true].map(|is_caching| {
-        fasti_core::mutation::set_caching(is_caching);
+        mutation::set_caching(is_caching);
         record(&history(seed))
     });
 
@@ -146,19 +145,10 @@ pub(crate) fn add_delivery(request: &Request<String>) {
     }
 }
 
-pub(crate) fn add_client_copy(by: Actor, copy: &Value) {
-    if !is_recording() {
-        return;
+pub(crate) fn add_document(office: Office, content: &Value) {
+    if is_recording() {
+        add(&format!("The network's document at {office}"), &content.to_string());
     }
-
-    // Outcomes are listed under the hashes of changes, which depend on the document's random ID.
-    let mut copy = copy.clone();
-    if let Some(edits) = copy["edits"].as_object() {
-        let mut outcomes = Vec::from_iter(edits.values().cloned());
-        outcomes.sort_by_cached_key(Value::to_string);
-        copy["edits"] = outcomes.into();
-    }
-    add(&format!("The Automerge client of {by}"), &copy.to_string());
 }
 
 /// While recording, requests the outputs that nodes cache, so that every step can leave an outdated text behind.
@@ -207,9 +197,9 @@ pub(crate) fn read_remaining_outputs(world: &mut World) {
 fn fixed_seeds() -> impl Iterator<Item = u64> {
     let level_3 = 0..10;
     let level_4 = LEVEL_4_SEEDS..LEVEL_4_SEEDS + 15;
-    let text_urls = TEXT_SEEDS..TEXT_SEEDS + 10;
+    let drafts = DRAFT_SEEDS..DRAFT_SEEDS + 10;
     let every_input = CURRENT_SEEDS..CURRENT_SEEDS + 65;
-    every_input.chain(text_urls).chain(level_4).chain(level_3)
+    every_input.chain(drafts).chain(level_4).chain(level_3)
 }
 
 fn record(history: &[Step]) -> String {
@@ -247,17 +237,13 @@ fn header_lines(headers: &HeaderMap) -> String {
     lines
 }
 
-/// A workbook's bytes have the time of the export, and a document's have a random actor ID, so both are decoded.
+/// A workbook's bytes have the time of the export, so it is decoded.
 fn readable_body(line: &str, response: &Response) -> String {
     match line {
         "GET /v1/export/policies" if response.is_success() => {
             let mut workbook = Xlsx::new(Cursor::new(&response.bytes)).unwrap();
             let sheet = workbook.worksheet_range_at(0).unwrap().unwrap();
             Vec::from_iter(sheet.rows().map(|row| format!("{row:?}"))).join("\n")
-        }
-        "GET /v1/automerge" if response.is_success() => {
-            let document = automerge::AutoCommit::load(&response.bytes).unwrap();
-            Content::of(&document).json.to_string()
         }
         _ => match str::from_utf8(&response.bytes) {
             Ok(text) => text.to_owned(),

@@ -1,7 +1,7 @@
 //! The network and its systems as users reach them: by HTTP requests, and by waiting.
 
 use std::cell::{RefCell, RefMut};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 use std::sync::{Arc, mpsc};
 
@@ -17,7 +17,7 @@ use super::calendar_server::COLLECTION;
 use super::icalendar::zone;
 use super::listener::{Listener, NAIVE};
 use super::network::Network;
-use super::node::{Storage, office_id};
+use super::node::{Storage, mutation, office_id};
 use super::step::{
     Actor, Connection, FIRST_DAY, Filter, Format, Office, ROOM, User, Version, ZONE,
 };
@@ -42,10 +42,6 @@ pub(crate) struct World {
     credentials: BTreeMap<(Office, User), String>,
     pub(crate) feeds: BTreeMap<Office, Vec<String>>,
     pub(crate) room_owner: Option<Office>,
-    /// The path of each user's secret URL for editing the Automerge document.
-    pub(crate) editing_urls: BTreeMap<Actor, String>,
-    /// The offices at which those are text URLs.
-    pub(crate) text_offices: BTreeSet<Office>,
     /// Tokio advances a paused clock by itself, except while a blocking task runs. Dropping this ends such a task.
     _clock_brake: mpsc::Sender<()>,
     runtime: Runtime,
@@ -62,9 +58,9 @@ pub(crate) struct Response {
 
 impl World {
     pub(crate) fn new() -> Self {
-        let is_caching = fasti_core::mutation::is_caching();
+        let is_caching = mutation::is_caching();
         let runtime = Builder::new_current_thread()
-            .on_thread_start(move || fasti_core::mutation::set_caching(is_caching))
+            .on_thread_start(move || mutation::set_caching(is_caching))
             .enable_time()
             .start_paused(true)
             .build()
@@ -86,8 +82,6 @@ impl World {
             credentials: BTreeMap::new(),
             feeds: BTreeMap::new(),
             room_owner: None,
-            editing_urls: BTreeMap::new(),
-            text_offices: BTreeSet::new(),
             _clock_brake: brake,
             runtime,
         };
@@ -197,22 +191,14 @@ impl World {
         self.expect(office.operator(), "POST /v1/subscriptions", &settings);
     }
 
-    /// Creates the user's URL on first use.
-    pub(crate) fn editing_url(&mut self, by: Actor) -> String {
-        if !self.editing_urls.contains_key(&by) {
-            let is_text = self.text_offices.contains(&by.0);
-            let line = format!("POST /v1/automerge/urls?edit=true&text={is_text}");
-            let added = self.expect(by, &line, &Value::Null);
-            self.editing_urls.insert(by, text(&added["path"]).into());
-        }
-        self.editing_urls[&by].clone()
+    /// The URL and the file of the network's document. `None` while the office serves none.
+    pub(crate) fn saved_document(&mut self, office: Office) -> Option<(String, Vec<u8>)> {
+        self.runtime.block_on(self.network.saved_document(office))
     }
 
-    /// The `automerge:` URL of the office's current document.
-    pub(crate) fn document_url(&mut self, office: Office) -> String {
-        let response = self.send(office.operator(), "GET /v1/automerge", &Value::Null);
-        assert!(response.is_success(), "{}", response.text());
-        response.headers["fasti-document"].to_str().unwrap().into()
+    /// The content of an office's cache for [`CACHED_OUTPUTS`].
+    pub(crate) fn cached_texts(&mut self, office: Office) -> String {
+        self.runtime.block_on(self.network.cached_texts(office))
     }
 
     /// Lets an office's core answer while its server does some work.
@@ -365,9 +351,8 @@ impl World {
     }
 
     fn start_server(&mut self, office: Office) {
-        let starting = InMemoryServer::start(self.network.nodes[&office].handle.clone(), ZONE);
-        let server = self.runtime.block_on(self.network.serve(office, starting));
-        self.servers.insert(office, server.unwrap());
+        let server = self.runtime.block_on(self.network.start_server(office));
+        self.servers.insert(office, server);
         self.credentials
             .insert((office, User::Operator), format!("Bearer {}", InMemoryServer::TOKEN));
     }

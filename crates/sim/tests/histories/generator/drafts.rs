@@ -3,9 +3,9 @@
 use serde_json::json;
 
 use super::{Activity, Generator};
-use crate::histories::oracles::answers::REVIEW;
 use crate::histories::passages::{LIST, TEXT};
 use crate::histories::step::{Actor, DraftStep, Operation, POLICIES, Step, User, Writer};
+use crate::histories::stored::REVIEW;
 
 const ACTIVITIES: &[(u64, Activity)] = &[
     (6, Generator::submit_new_draft),
@@ -136,7 +136,7 @@ impl Generator {
         let authors = AUTHORS.map(|user| Actor(self.office(), user));
         self.steps.extend(authors.map(|author| Step::Draft(DraftStep::Fork(author))));
         for author in authors {
-            let value = self.value(if path == "limits/meals" { "limit" } else { path });
+            let value = self.term(path);
             let operations = vec![Operation::set(path, value)];
             self.steps.push(Step::Draft(DraftStep::Edit { user: author.1, policy, operations }));
             self.steps.push(Step::Draft(DraftStep::Submit(author)));

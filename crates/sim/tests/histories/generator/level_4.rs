@@ -7,8 +7,8 @@ use serde_json::json;
 use super::{Activity, Generator, object};
 use crate::histories::passages::{self, AUDIENCE, LIST, TEXT};
 use crate::histories::step::{
-    Actor, Channel, Edit, Fields, Filter, Format, GUEST, Item, Office, Place, Race, Revision,
-    Session, Step, TimedWrite, User, Writer,
+    Actor, Channel, Edit, Fields, Filter, Format, GUEST, Item, Office, Place, Race, Revision, Step,
+    TimedWrite, User, Writer,
 };
 
 pub(super) const ACTIVITIES: &[(u64, Activity)] = &[
@@ -70,7 +70,6 @@ impl Generator {
     pub(super) fn add_reasons(&mut self) {
         for index in 0..self.steps.len() {
             let takes_reason = match &self.steps[index] {
-                Step::Revise { by: Writer::Client(_) | Writer::ClientProposal(_), .. } => false,
                 Step::Publish { .. }
                 | Step::WriteBack { .. }
                 | Step::Revise { .. }
@@ -134,7 +133,7 @@ impl Generator {
         }
     }
 
-    /// A system or a client edits a record that lacks the last change, or a calendar a copy that lacks a pending one.
+    /// A system edits a record that lacks the last change, or a calendar a copy that lacks a pending one.
     fn revise_outdated_copy(&mut self) {
         let (subject, by) = (self.subject(), self.editor());
         if subject.1 == TEXT && self.rng.chance(0.5) {
@@ -149,17 +148,11 @@ impl Generator {
             let office = self.office();
             return self.revise_in_calendar(office, subject.0);
         }
-        let client = self.rng.chance(0.4).then(|| self.client_user());
-        self.steps.extend(client.map(Step::SyncClient));
         self.push_revision(Writer::Publication(by), subject, None);
         let office = self.system();
         for _ in 0..self.pick(&[1, 1, 2]) {
             let age = self.pick(&[1, 1, 2]);
-            let writer = match client {
-                Some(by) => Writer::Client(Session { is_stale: true, ..self.session(by) }),
-                None => Writer::WriteBack(office, age),
-            };
-            self.push_revision(writer, subject, None);
+            self.push_revision(Writer::WriteBack(office, age), subject, None);
         }
         if self.rng.chance(0.3) {
             let (age, step) = (self.pick(&[-120, 3600]), self.steps.pop().unwrap());
@@ -180,11 +173,7 @@ impl Generator {
         let policy = subject.0;
         for from in &days {
             let by = Actor(self.office(), User::Bob);
-            let writer = match self.rng.chance(0.25) {
-                true => Writer::ClientProposal(self.session(by)),
-                false => Writer::Proposal(by),
-            };
-            self.push_revision(writer, subject, *from);
+            self.push_revision(Writer::Proposal(by), subject, *from);
         }
         let (by, choice) = (self.approver(), self.pick(&[0, 0, 1, 2]));
         match self.pick(&days[..days.len() - 1]).filter(|_| self.rng.chance(0.35)) {
@@ -205,8 +194,7 @@ impl Generator {
         let mut writes = Vec::new();
         for index in 0..self.rng.within([2, 4]) as i64 {
             let (channel, by) = match self.rng.below(10) {
-                0..3 => (Channel::WriteBack, self.system().operator()),
-                3..5 => (Channel::Client, self.editor()),
+                0..5 => (Channel::WriteBack, self.system().operator()),
                 _ => (Channel::Publication, self.editor()),
             };
             // All times and values differ. The latest time is just under five minutes ahead.
@@ -253,9 +241,8 @@ impl Generator {
             0..3 if subject.1 == TEXT && from.is_none() => {
                 return self.revise_in_calendar(office, subject.0);
             }
-            3 | 4 => Writer::WriteBack(office, self.pick(&[0, 0, 1])),
-            5 => Writer::Proposal(by),
-            6..9 => Writer::Client(self.session(by)),
+            3..7 => Writer::WriteBack(office, self.pick(&[0, 0, 1])),
+            7 | 8 => Writer::Proposal(by),
             _ => Writer::Publication(by),
         };
         self.push_revision(writer, subject, from);

@@ -1,13 +1,12 @@
-//! Terms, calendars, feeds, reports, the Automerge document and every system agree. An office's terms are the reference.
+//! Terms, calendars, feeds, reports and every system agree. An office's terms are the reference.
 
 use std::collections::BTreeSet;
 
-use automerge::{AutoSerde, Automerge};
 use jiff::ToSpan as _;
 use jiff::civil::{Date, DateTime};
 use serde_json::{Value, json};
 
-use super::{Fault, Findings, Rule, adopted, copies, documents, meetings, skipped, tables};
+use super::{Fault, Findings, Rule, adopted, copies, meetings, skipped, tables};
 use crate::histories::step::{Actor, Format, Office, POLICIES, User, Version, policy_uid};
 use crate::histories::stored::Terms;
 use crate::histories::systems::{Record, Webhook};
@@ -38,26 +37,14 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
     for (office, snapshot) in Office::ALL.into_iter().zip(&snapshots) {
         calendars(world, office, snapshot, findings);
         events_in_systems(world, office, findings);
-        let bytes = world.send(office.operator(), "GET /v1/automerge", &Value::Null).bytes;
-        let document = json!(AutoSerde::from(&Automerge::load(&bytes).unwrap()));
-        findings.compare(
-            fault("the Automerge document"),
-            "today",
-            Some(snapshot.today),
-            day(&document["today"]),
-        );
-        let conflicts = world.get(office.operator(), "/v1/conflicts");
         for id in POLICIES {
             let policy = world.find(office.operator(), &format!("/v1/policies/{id}"));
-            let entry = &document["policies"][id];
-            documents::check_lists(entry, &policy, items(&conflicts["conflicts"]), findings);
             let terms = views::terms(world, office, id, snapshot.today);
             let (name, periods) = (format!("{id} at {office}"), Periods::parse(&terms["timeline"]));
             let report = snapshot.policies.get(id).cloned().unwrap_or_default();
             adopted::check_holders(&report, findings);
             let subject =
                 Subject { office, id, name, policy, terms, periods, today: snapshot.today, report };
-            subject.check_document(entry, findings);
             snapshots.iter().for_each(|snapshot| subject.check_report(snapshot, findings));
             subject.check_labels(snapshot, findings);
             subject.check_sign_offs(snapshot, findings);
@@ -158,23 +145,6 @@ impl Subject {
         self.standing() == "draft"
             || self.report["compliance"]["basis"] == "proposed"
                 && self.policy["state"] == "proposed"
-    }
-
-    fn check_document(&self, entry: &Value, findings: &mut Findings) {
-        let (fault, name) = (fault("the Automerge document"), &self.name);
-        let never_applies = self.periods.in_force().is_empty();
-        if ["", "draft"].contains(&self.standing()) {
-            findings.compare(fault, name, &Value::Null, entry);
-        } else if !(entry.is_null() && never_applies) {
-            let expected =
-                (self.standing(), plain(&self.terms["payload"]), &self.terms["timeline"]);
-            findings.compare(
-                fault,
-                name,
-                expected,
-                (text(&entry["standing"]), plain(&entry["terms"]), &entry["timeline"]),
-            );
-        }
     }
 
     /// Any office's report has this office's standing, and its receipt of the current version.

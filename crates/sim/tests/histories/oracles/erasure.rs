@@ -2,15 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_api::Client;
-use fasti_core::Table;
-use fasti_core::command::{PlanRead, PolicyRange, ReadScope};
-use fasti_core::query::Viewer;
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use super::network_document::Served;
-use super::{Fault, Findings, Rule, documents};
+use super::{Fault, Findings, Rule};
+use crate::histories::node::Table;
 use crate::histories::step::{Actor, GUEST, Office, POLICIES, User, policy_uid};
 use crate::histories::views::{self, Periods, plain};
 use crate::histories::world::{CACHED_OUTPUTS, World, items, text};
@@ -216,7 +213,11 @@ impl Output {
 fn outputs(world: &mut World, office: Office) -> Vec<(Output, String, Vec<u8>)> {
     let (mut all, colleague) = (Vec::new(), Actor(office, User::Bob));
     // These come first, because reading a list replaces its outdated texts.
-    all.push((Output::Cache, "the cached list or schedule".into(), cached_texts(world, office)));
+    all.push((
+        Output::Cache,
+        "the cached list or schedule".into(),
+        world.cached_texts(office).into(),
+    ));
     let duties = world.serve(office, async |server| server.cached_duties().await).unwrap();
     all.push((Output::Cache, "the index of duties".into(), duties.into()));
     let recent = world.network.nodes[&office].core.recent_policy_texts().concat();
@@ -238,9 +239,6 @@ fn outputs(world: &mut World, office: Office) -> Vec<(Output, String, Vec<u8>)> 
     for path in paths.chain(world.feeds[&office].clone()) {
         let bytes = world.send(colleague, &format!("GET {path}"), &Value::Null).bytes;
         all.push((Output::Response, path, bytes));
-    }
-    for (user, history) in documents::histories(world, office) {
-        all.push((Output::Response, format!("the Automerge history for {user:?}"), history));
     }
     if let Some(mut served) = Served::read(world, office) {
         let history = served.document.save_nocompress();
@@ -272,13 +270,6 @@ fn outputs(world: &mut World, office: Office) -> Vec<(Output, String, Vec<u8>)> 
         all.push((kind, format!("the row {table:?} {}", key.escape_ascii()), row.to_vec()));
     });
     all
-}
-
-fn cached_texts(world: &mut World, office: Office) -> Vec<u8> {
-    let client = Client::new(&world.network.nodes[&office].handle, Viewer::Office);
-    let scope = ReadScope::Range(PolicyRange::default());
-    let plan = world.serve(office, async |_| client.ask(PlanRead { scope }).await);
-    plan.unwrap().cached_texts().concat().into()
 }
 
 /// Every `zq<number>qz` and `zqs<number>qz`, and the guest's name.

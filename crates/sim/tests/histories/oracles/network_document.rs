@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use automerge::{AutoCommit, ChangeHash, ObjId, ObjType, ROOT, ReadDoc as _};
-use fasti_api::Unserved;
 use serde_json::{Value, json};
 
 use super::documents;
@@ -11,6 +10,7 @@ use super::{Fault, Findings, Rule};
 use crate::histories::client::Content;
 use crate::histories::step::{Office, POLICIES, policy_uid};
 use crate::histories::stored::{self, AMENDMENTS, DAYS, STATUS, Terms};
+use crate::histories::transcript;
 use crate::histories::world::{World, items, text};
 
 pub(crate) const HEADS: Fault = Fault(Rule::OutputsAgree, "the network document's ID and heads");
@@ -39,14 +39,8 @@ type Rival = (String, String);
 impl Served {
     /// `None` while the office waits for the receipt of an erasure.
     pub(crate) fn read(world: &mut World, office: Office) -> Option<Self> {
-        let handle = world.network.nodes[&office].handle.network_document().unwrap().clone();
-        match world.serve(office, async |_| handle.save().await) {
-            Ok(saved) => {
-                Some(Self { url: saved.url, document: AutoCommit::load(&saved.bytes).unwrap() })
-            }
-            Err(Unserved::AwaitsErasureReceipt | Unserved::FeatureInactive(_)) => None,
-            Err(other) => panic!("{office} has no network document: {other}"),
-        }
+        let (url, bytes) = world.saved_document(office)?;
+        Some(Self { url, document: AutoCommit::load(&bytes).unwrap() })
     }
 
     pub(crate) fn identity(&mut self) -> (String, Vec<ChangeHash>) {
@@ -60,6 +54,7 @@ impl Roaming {
         let Some(mut served) = Served::read(world, office) else { return };
 
         let content = Content::of(&served.document);
+        transcript::add_document(office, &content.json);
         let mut mixes = content.conflicts;
         mixes.retain(|path| path.ends_with("/version") && path.matches('/').count() == 3);
         findings.compare(MIX, &format!("At {office}"), Vec::new(), mixes);

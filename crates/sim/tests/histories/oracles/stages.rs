@@ -74,7 +74,6 @@ fn next_stages<'a>(stage: &'a str, act: &str) -> Vec<&'a str> {
         ("propose", "published" | "revoked") => vec![stage, "proposed"],
         // It returns to the stage before the proposal, unless another office has proposed it too.
         ("retract", "proposed") => vec!["draft", "published", "rejected", "revoked", "proposed"],
-        ("withdraw", _) => [next_stages(stage, "retract"), next_stages(stage, "revoke")].concat(),
         (EDIT, "") => vec!["", "draft", "proposed", "published"],
         (EDIT | "reinstate", "draft" | "rejected" | "revoked") => vec![stage, "proposed"],
         ("reinstate", "published") => vec![stage, "proposed"],

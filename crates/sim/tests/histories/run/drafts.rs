@@ -73,9 +73,12 @@ impl Run {
     pub(super) fn perform_draft_step(&mut self, step: &DraftStep) {
         match step {
             DraftStep::Fork(by) => self.fork(*by),
-            DraftStep::Edit { user, policy, operations } => self.with_draft(*user, |draft| {
+            DraftStep::Edit { user, policy, operations } => {
+                let Some(draft) = self.drafts.get_mut(user) else { return };
+                let old = draft.versions.last().unwrap().clone();
                 draft.edit(|copy| client::edit_terms(copy, policy, operations));
-            }),
+                self.unadopted.add(policy, &old, draft.versions.last().unwrap());
+            }
             DraftStep::Revert { user, policy, name } => {
                 self.with_draft(*user, |draft| draft.revert(policy, name));
             }

@@ -4,11 +4,10 @@ use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use super::Run;
-use crate::histories::oracles::answers::{FROM, REVIEW};
 use crate::histories::oracles::merges::Partition;
 use crate::histories::oracles::rejections::Withdrawal;
 use crate::histories::passages::{self, Passages, WorkingCopies};
-use crate::histories::step::{Actor, Fields, Office, Operation, Revision, Writer};
+use crate::histories::step::{Actor, Fields, Office, Revision, Writer};
 use crate::histories::world::{Response, World, text};
 
 impl Run {
@@ -33,14 +32,6 @@ impl Run {
                     fields.insert("fasti:review".into(), json!("proposal"));
                 }
                 self.publish(by, policy, "policy_update", &fields);
-            }
-            Writer::Client(session) | Writer::ClientProposal(session) => {
-                let mut operations = vec![Operation::Revise(name, revisions.to_vec())];
-                operations.extend(from.map(|day| Operation::set(FROM, day.to_string())));
-                if matches!(writer, Writer::ClientProposal(_)) {
-                    operations.push(Operation::set(REVIEW, "proposal"));
-                }
-                self.edit_in_client(&session.edit(policy, operations));
             }
             Writer::WriteBack(office, age) => {
                 let Some(received) = self.received(office, policy, age) else { return };

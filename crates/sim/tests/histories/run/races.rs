@@ -1,12 +1,12 @@
-//! Races, in which several systems and clients send timed changes of one field through several nodes.
+//! Races, in which several systems and users send timed changes of one field through several nodes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use jiff::SignedDuration;
 
 use super::Run;
 use crate::histories::oracles::times;
-use crate::histories::step::{Channel, Fields, Office, Operation, Race, Session, TimedWrite};
+use crate::histories::step::{Channel, Fields, Office, Race, TimedWrite};
 
 /// After this pause, the times in a race are later than all earlier ones, including those that were five minutes ahead.
 const PAUSE_SECONDS: u64 = 600;
@@ -27,14 +27,6 @@ impl Run {
             });
             bases.extend(received.map(|received| (office, received)));
         }
-        let mut clients = BTreeSet::new();
-        for write in race.writes.iter().filter(|write| write.channel == Channel::Client) {
-            self.sync_client(write.by);
-            let terms = &self.clients[&write.by].shown["policies"][policy]["terms"];
-            let has_time = !self.clients[&write.by].is_text;
-            clients
-                .extend((has_time && terms.is_object() && terms[field] == old).then_some(write.by));
-        }
         let mut has_winner = self.world.is_level_4(Office::Core);
         race.offline.iter().for_each(|office| self.cut(*office, &Office::ALL));
         let mut accepted = BTreeMap::new();
@@ -45,25 +37,15 @@ impl Run {
             let time = start + SignedDuration::from_secs(*offset);
             let fields = Fields::from_iter([(field.to_owned(), value.clone())]);
             let base = bases.get(&by.0).filter(|_| *channel == Channel::WriteBack);
-            // After its first edit, a client has seen the other writes.
-            let is_client = *channel == Channel::Client && clients.remove(by);
             self.time = Some(time);
             match base {
                 Some(received) => self.write_back(*received, policy, &fields),
-                None if is_client => {
-                    let session = Session { is_stale: true, ..Session::new(*by) };
-                    self.edit_in_client(
-                        &session.edit(policy, vec![Operation::set(field, value.clone())]),
-                    );
-                }
                 None => self.publish(*by, policy, "policy_update", &fields),
             }
             if let Some(Some((..300, notes))) = self.responses.last() {
                 // A pending value holds back no publication without a base, and a repeated value writes no entry.
-                has_winner &=
-                    (base.is_some() || is_client || !notes.starts_with("pending")) && *value != old;
-                // A client rounds its time down.
-                accepted.insert(self.time.unwrap(), value);
+                has_winner &= (base.is_some() || !notes.starts_with("pending")) && *value != old;
+                accepted.insert(time, value);
             }
             self.settle();
         }

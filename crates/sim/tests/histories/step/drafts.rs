@@ -2,7 +2,9 @@
 
 use std::fmt;
 
-use super::{Actor, Operation, User};
+use serde_json::Value;
+
+use super::{Actor, Fields, Revision, User};
 
 #[derive(Clone, Debug)]
 pub(crate) enum DraftStep {
@@ -27,6 +29,22 @@ pub(crate) enum DraftStep {
     },
     /// The user keeps the draft, so a later submit can be a retry.
     Submit(Actor),
+}
+
+/// An edit of one policy in a draft.
+#[derive(Clone, Debug)]
+pub(crate) enum Operation {
+    /// Sets a path in the policy's terms. A path has slashes between its keys, and null deletes a key.
+    Set(String, Value),
+    Revise(&'static str, Vec<Revision>),
+    /// Sets the policy to `{terms: ...}`.
+    Add(Fields),
+}
+
+impl Operation {
+    pub(crate) fn set(path: &str, value: impl Into<Value>) -> Self {
+        Self::Set(path.into(), value.into())
+    }
 }
 
 impl fmt::Display for DraftStep {

@@ -7,12 +7,11 @@ use serde_json::Value;
 
 use super::{RETRY, Run, Submit};
 use crate::histories::client::Content;
-use crate::histories::oracles::answers::REVIEW;
 use crate::histories::oracles::merges::Save;
 use crate::histories::oracles::{Fault, Findings, Rule};
 use crate::histories::passages::{self, FIELDS, ORIGINAL, TEXT, WorkingCopies};
 use crate::histories::step::{Actor, Fields, policy_uid};
-use crate::histories::stored::{Terms, at, conflict_fields};
+use crate::histories::stored::{REVIEW, Terms, at, conflict_fields};
 use crate::histories::world::{items, text};
 
 const INPUT: &str = "a draft";
