@@ -54,7 +54,7 @@ use std::ops::Range;
 use std::sync::Mutex;
 
 use self::generator::{
-    APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS, NAIVE_SEEDS, OCCUPANCY_SEEDS,
+    APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, NAIVE_SEEDS, OCCUPANCY_SEEDS, REVISION_SEEDS,
     SEND_BACK_SEEDS,
 };
 use self::known::KNOWN;
@@ -71,7 +71,7 @@ const SHRUNK_MAX: usize = 3;
 #[test]
 #[ignore = "slow: .ci/test --slow runs it"]
 fn every_rule_holds_except_for_the_known_failures() {
-    let sweep = Sweep::run(LEVEL_4_SEEDS..LEVEL_4_SEEDS + 24, 1);
+    let sweep = Sweep::run(REVISION_SEEDS..REVISION_SEEDS + 24, 1);
     sweep.assert_nothing_new();
     if setting("FASTI_SEEDS").is_none() {
         // A request that the product always refuses would leave its oracle idle.
@@ -82,8 +82,8 @@ fn every_rule_holds_except_for_the_known_failures() {
 
 /// The fast suite's share of the seeds above.
 #[test]
-fn the_rules_hold_at_level_4() {
-    Sweep::run(LEVEL_4_SEEDS..LEVEL_4_SEEDS + 2, 1).assert_nothing_new();
+fn the_rules_hold_with_revisions_and_races() {
+    Sweep::run(REVISION_SEEDS..REVISION_SEEDS + 2, 1).assert_nothing_new();
 }
 
 #[test]

@@ -12,7 +12,6 @@ fn a_stay_or_a_revocation_before_the_first_day_leaves_earlier_deadlines_alone() 
     let deadlines =
         json!({ "Due first": "2090-03-05", "Due second": "2090-03-15", "Due third": "2090-04-01" });
     let history = [
-        Step::ActivateLevel5,
         start(),
         update(&json!({ "fasti:deadlines": deadlines })),
         update(&json!({ "fasti:from": "2090-03-10", "fasti:suspended": ["Boston"] })),
@@ -28,7 +27,6 @@ fn a_stay_or_a_revocation_before_the_first_day_leaves_earlier_deadlines_alone() 
 #[test]
 fn a_regional_policy_skips_other_systems_and_outlasts_its_office() {
     let history = [
-        Step::ActivateLevel5,
         webhook(),
         Step::Webhook(Denver, Version::Effective, Format::Plain),
         Step::Webhook(Boston, Version::Approved, Format::Plain),
@@ -49,7 +47,6 @@ fn a_first_proposal_keeps_an_office_that_closes_before_it_joins_the_audience() {
     let proposal = json!({ "title": "Travel", "start_date": "2090-03-01", "fasti:offices": ["Core", "Denver"], "fasti:review": "proposal" });
     let fields = proposal.as_object().unwrap().clone();
     let history = [
-        Step::ActivateLevel5,
         Step::Publish { by: bob(Denver), policy: "A", kind: "policy_start", fields },
         // The check of this step adds Boston to the audience from next year on.
         Step::RenameOffice(Boston),

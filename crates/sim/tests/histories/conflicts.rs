@@ -38,13 +38,7 @@ fn a_conflict_outlasts_each_writers_edit_of_another_sentence() {
             Step::Check,
         ],
     ] {
-        let setup = [
-            Step::ActivateLevel5,
-            webhook(),
-            Step::SyncCalendar(Boston),
-            start(),
-            Step::Isolate(Denver),
-        ];
+        let setup = [webhook(), Step::SyncCalendar(Boston), start(), Step::Isolate(Denver)];
         let clash =
             [Core, Denver].map(|office| replace(Writer::Publication(bob(office)), TEXT, 0, None));
         // Only an edit of the clashing sentence ends the conflict.
@@ -63,7 +57,6 @@ fn a_conflict_outlasts_each_writers_edit_of_another_sentence() {
 fn a_passage_that_waits_for_earlier_conflicts_is_offered_in_its_turn() {
     let amend = |by, position, days| replace(Writer::Publication(by), LIST, position, Some(days));
     let setup = vec![
-        Step::ActivateLevel5,
         start(),
         Step::Isolate(Denver),
         amend(bob(Core), 0, 7),
@@ -94,7 +87,6 @@ fn no_order_of_decisions_adopts_an_undecided_or_rejected_passage() {
                 choice,
             };
             let history = [
-                Step::ActivateLevel5,
                 start(),
                 approve(),
                 amend(Core, 0, 7),
@@ -114,7 +106,6 @@ fn no_order_of_decisions_adopts_an_undecided_or_rejected_passage() {
 /// Bob at Boston and then Bob at Core have proposed a change to an approved policy during a partition.
 fn with_rivals(edits: [&Value; 2]) -> (World, Requests) {
     let mut world = World::new();
-    world.expect(Core.operator(), "PUT /v1/level", &json!({ "level": 5, "force": true }));
     let payload = json!({
         "policy_id": "A", "start_date": "2090-04-01", "limit": 1, TEXT: "Ask HR. Pay 1.",
         "fasti:amendments": { "2090-08-01": { "limit": 9 } },

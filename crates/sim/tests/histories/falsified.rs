@@ -232,10 +232,9 @@ fn assert_finds<T>(fault: Fault, outputs: [T; 2], mut check: impl FnMut(T, &mut 
     assert!(falsified.get(fault).is_some(), "expected \"{fault}\", found {:#?}", falsified.found);
 }
 
-/// The operator has published policy A at level 4.
+/// The operator has published policy A.
 fn start() -> World {
     let mut world = World::new();
-    world.expect(Core.operator(), "PUT /v1/level", &json!({ "level": 4, "force": true }));
     let payload =
         json!({ "policy_id": "A", "title": "Travel", "start_date": "2090-03-01", "limit": 1 });
     let body = json!({ "type": "policy_start", "payload": payload });

@@ -3,15 +3,15 @@
 mod apps;
 mod audits;
 mod calendars;
+mod documents;
 mod drafts;
-mod level_4;
-mod level_5;
 mod mail;
 mod moves;
 mod naive;
 mod occupancy;
 mod offices;
 mod operations;
+mod revisions;
 mod revocations;
 mod rivals;
 mod rooms;
@@ -80,17 +80,17 @@ const EXTENDED_ACTIVITIES: &[(u64, Activity)] = &[
 enum Inputs {
     Basic,
     Extended,
-    Level4,
+    Revisions,
     All,
 }
 
-/// Earlier seeds stay at level 3.
-pub(crate) const LEVEL_4_SEEDS: u64 = 100_000;
+/// Seeds from this one on also have edits of passages, races, reasons and filters.
+pub(crate) const REVISION_SEEDS: u64 = 100_000;
 /// Seeds from this one to [`DRAFT_SEEDS`] keep JavaScript apps open, so they need Node.js.
 pub(crate) const APP_SEEDS: u64 = 700_000;
 /// Seeds from this one to [`CURRENT_SEEDS`] have little but drafts of the network's document.
 pub(crate) const DRAFT_SEEDS: u64 = 800_000;
-/// Seeds from this one on have every input, and reach level 5.
+/// Seeds from this one on have every input.
 pub(crate) const CURRENT_SEEDS: u64 = 1_000_000;
 /// These seeds have little but events and meetings that compete for a room. Later ones may end with such steps.
 pub(crate) const OCCUPANCY_SEEDS: Range<u64> = 1_100_000..1_200_000;
@@ -102,8 +102,8 @@ pub(crate) const NAIVE_SEEDS: Range<u64> = 1_300_000..1_400_000;
 pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     let inputs = match seed {
         0..10_000 => Inputs::Basic,
-        10_000..LEVEL_4_SEEDS => Inputs::Extended,
-        LEVEL_4_SEEDS..APP_SEEDS => Inputs::Level4,
+        10_000..REVISION_SEEDS => Inputs::Extended,
+        REVISION_SEEDS..APP_SEEDS => Inputs::Revisions,
         _ => Inputs::All,
     };
     let mut generator = Generator {
@@ -137,7 +137,7 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     }
     generator.set_up();
     let mut enabled: Vec<Activity> = vec![Generator::start_policy];
-    let sets = [&ACTIVITIES[..], EXTENDED_ACTIVITIES, level_4::ACTIVITIES, calendars::ACTIVITIES];
+    let sets = [&ACTIVITIES[..], EXTENDED_ACTIVITIES, revisions::ACTIVITIES, calendars::ACTIVITIES];
     let mut chances = [0.6; 4];
     // The activities around calendars take several steps each, so they need histories with few others.
     if inputs == Inputs::All && generator.rng.chance(0.5) {
@@ -158,14 +158,10 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     if inputs >= Inputs::Extended && generator.rng.chance(0.25) {
         generator.retract_own_work();
     }
-    if inputs >= Inputs::Level4 {
+    if inputs >= Inputs::Revisions {
         generator.add_reasons();
     }
-    if inputs == Inputs::Level4 {
-        generator.activate(Step::ActivateLevel4, first);
-    }
     if inputs == Inputs::All {
-        generator.activate_level_5(first);
         generator.add_crashes();
         generator.maybe_revoke();
         generator.copy_events_in_rooms();
@@ -197,7 +193,7 @@ struct Generator {
     steps: Vec<Step>,
     today: Date,
     texts: u32,
-    /// Whether texts have structure and abbreviations. Level 4 damages those, so such a history skips it.
+    /// Whether texts have structure and abbreviations.
     writes_documents: bool,
     policies: Vec<&'static str>,
     amended: Vec<Date>,
@@ -225,7 +221,7 @@ impl Generator {
                 self.steps.push(Step::Webhook(office, version, format));
             }
         }
-        if self.inputs >= Inputs::Level4 {
+        if self.inputs >= Inputs::Revisions {
             self.add_filters();
         }
         let without = self.office();
@@ -253,7 +249,7 @@ impl Generator {
                 fields.extend(self.fields(&[name]));
             }
         }
-        if self.inputs >= Inputs::Level4 {
+        if self.inputs >= Inputs::Revisions {
             fields.extend(self.values_with_parts());
         }
         if self.rng.chance(0.2) {
@@ -431,7 +427,7 @@ impl Generator {
     /// A write-back with a time, or two publications of one sender that a queue may have swapped.
     fn send_with_time(&mut self) {
         const AGES: [i64; 7] = [-86_400, 0, 5, 3600, 365 * 86_400, -2, -290];
-        let ages = if self.inputs >= Inputs::Level4 { &AGES[..] } else { &AGES[..5] };
+        let ages = if self.inputs >= Inputs::Revisions { &AGES[..] } else { &AGES[..5] };
         let mut steps = Vec::new();
         if self.rng.chance(0.4) {
             self.write_back();

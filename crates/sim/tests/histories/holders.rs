@@ -145,7 +145,7 @@ fn edit_lunch(office: Office, patch: &Value) -> Step {
 
 #[track_caller]
 fn assert_passes(steps: &[Step]) {
-    let outcome = run(&[&[Step::ActivateLevel5], steps].concat(), None);
+    let outcome = run(steps, None);
     assert_eq!(outcome.findings.found, []);
     let mut responses = outcome.responses.iter().flatten();
     assert!(responses.all(|(status, _)| *status < 300), "{:?}", outcome.responses);

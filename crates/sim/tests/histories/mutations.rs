@@ -60,7 +60,6 @@ fn a_partition_finds_a_merge_that_loses_an_indentation() {
     };
     let base = "Apply by Mar. 31 zqs1qz.\n\n- Hotels zqs2qz\n- Meals zqs3qz";
     let history = [
-        Step::ActivateLevel5,
         start(),
         write(Core, base),
         Step::Isolate(Boston),
@@ -130,10 +129,9 @@ fn the_history_shows_a_dead_end() {
 
 #[track_caller]
 fn assert_finds(mutation: Mutation, faults: &[Fault], steps: &[Step]) {
-    let history = [&[Step::ActivateLevel4], steps].concat();
     let [correct, mutated] = [None, Some(mutation)].map(|mutation| {
         mutation::make(mutation);
-        run(&history, faults.last().copied()).findings
+        run(steps, faults.last().copied()).findings
     });
     mutation::make(None);
     assert_eq!(correct.found, [], "without the mutation");

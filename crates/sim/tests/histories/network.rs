@@ -12,6 +12,7 @@ use fasti_api::testing::InMemoryServer;
 use fasti_api::{Client, Unserved};
 use fasti_core::command::{PlanRead, PolicyRange, ReadScope, Request};
 use fasti_core::entry::Signer;
+use fasti_core::level::Level;
 use fasti_core::message::Message;
 use fasti_core::query::Viewer;
 use fasti_core::statement::{Admit, Invite, Role};
@@ -48,7 +49,9 @@ pub(crate) struct Network {
 
 impl Network {
     pub(crate) async fn found(wall: i64) -> Self {
-        let (id, rows) = fasti_core::found(&signer(Office::Core), "Core", [7; 16], wall).unwrap();
+        let founder = signer(Office::Core);
+        let (id, rows) =
+            fasti_core::found_at_level(&founder, "Core", [7; 16], wall, Level::NEWEST).unwrap();
         let mut network = Self {
             id,
             nodes: BTreeMap::new(),
@@ -127,7 +130,7 @@ impl Network {
         let document = self.nodes[&office].handle.network_document().unwrap().clone();
         match self.serve(office, document.save()).await {
             Ok(saved) => Some((saved.url, saved.bytes.into())),
-            Err(Unserved::AwaitsErasureReceipt | Unserved::FeatureInactive(_)) => None,
+            Err(Unserved::AwaitsErasureReceipt) => None,
             Err(other) => panic!("{office} has no network document: {other}"),
         }
     }

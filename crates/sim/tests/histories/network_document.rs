@@ -14,7 +14,7 @@ use super::world::{World, items};
 
 #[test]
 fn offices_agree_after_a_fork_and_with_a_latecomer() {
-    let outcome = run(&[Step::ActivateLevel5, Step::Check, Step::Check], None);
+    let outcome = run(&[Step::Check, Step::Check], None);
     assert!(outcome.has_forked);
     assert_eq!(outcome.findings.found, []);
 }
@@ -153,7 +153,6 @@ fn erasing_an_ordinary_event_keeps_the_id() {
 
 fn start() -> World {
     let mut world = World::new();
-    world.expect(Core.operator(), "PUT /v1/level", &json!({ "level": 5, "force": true }));
     publish(&mut world, Core, "policy_start", json!({ "start_date": "2090-04-01", "limit": 1 }));
     reconnect(&mut world);
     world

@@ -12,7 +12,6 @@ use super::world::{World, items, text};
 #[test]
 fn an_author_is_told_if_a_pending_value_is_replaced_after_a_revocation() {
     let history = [
-        Step::ActivateLevel5,
         start(),
         approve(),
         propose(Boston, &json!({ "limit": 2 })),
@@ -128,7 +127,6 @@ fn approved_policy() -> World {
 
 fn proposed_policy() -> World {
     let mut world = World::new();
-    world.expect(Core.operator(), "PUT /v1/level", &json!({ "level": 5, "force": true }));
     let payload = json!({ "policy_id": "A", "start_date": "2090-04-01", "limit": 1, TEXT: "Ask HR. Pay 1. Sign." });
     let body = json!({ "type": "policy_start", "payload": payload });
     world.expect(Core.operator(), "POST /v1/publish", &body);

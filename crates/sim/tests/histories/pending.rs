@@ -19,7 +19,6 @@ fn an_import_with_a_pending_row_also_brings_back_an_erased_policy() {
     // With required approval, the oracle does not let B into force either.
     for requires_approval in [false, true] {
         let notes = last_notes(&[
-            Step::ActivateLevel5,
             import("Travel"),
             approve(),
             Step::Erase { uid: policy_uid("B"), only_history: false },

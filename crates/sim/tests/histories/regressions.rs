@@ -90,7 +90,6 @@ fn an_amendment_that_hides_a_pending_item_is_a_conflict() {
     let first = json!({ "start_date": "2090-03-13", LIST: ["Step zq8qz", "Step zq9qz"] });
     let history = [
         Step::Webhook(Core, Version::Effective, Format::Plain),
-        Step::ActivateLevel5,
         publish("policy_start", &first),
         approve(),
         revise(Writer::Publication(bob(Boston)), None, vec![step(1, 10), step(0, 11)]),
@@ -148,7 +147,6 @@ fn an_edit_in_a_synced_calendar_keeps_pending_passages() {
 fn a_synced_edit_clashes_with_an_amendment_while_two_periods_have_conflicts() {
     let propose = |office, days| replace(Writer::Proposal(bob(office)), TEXT, 0, days);
     let edit = Edit::Revise(vec![Revision::Replace(2, "Mine.".into())]);
-    // At level 3, the edit replaces the pending text whole.
     let history = [
         Step::SyncCalendar(Boston),
         start(),
@@ -175,8 +173,7 @@ fn a_series_in_the_room_can_be_duplicated_or_split() {
     ];
     for place in [Place::Synced(Boston), Place::App(bob(Core))] {
         for splits in [false, true] {
-            let mut steps =
-                vec![Step::ActivateLevel5, Step::SyncCalendar(Boston), Step::AddRoom(Core)];
+            let mut steps = vec![Step::SyncCalendar(Boston), Step::AddRoom(Core)];
             for (uid, name, value) in series.clone() {
                 let day = if uid == "invited" { 22 } else { 21 };
                 let event = json!({
@@ -416,7 +413,6 @@ fn resolving_an_amendments_clash_warns_of_an_earlier_change_that_it_lacks() {
         replace(Writer::Publication(bob(office)), TEXT, position, Some(days))
     };
     let history = [
-        Step::ActivateLevel4,
         start(),
         approve(),
         Step::Isolate(Denver),
@@ -740,7 +736,7 @@ fn assert_survives_crashes(office: Office, steps: &[Step]) {
     for commits in 0.. {
         let crash = Crash { office, commits, is_durable: false };
         let last = Step::Crash(crash, Box::new(last.clone()));
-        let outcome = run(&[&[Step::ActivateLevel4], earlier, &[last]].concat(), None);
+        let outcome = run(&[earlier, &[last]].concat(), None);
         assert_eq!(outcome.findings.found, [], "{crash}");
         if outcome.crashes == 0 {
             return assert!(commits > 2, "the step has only {commits} commits");
@@ -895,7 +891,7 @@ fn hour(start: &str) -> serde_json::Value {
 #[track_caller]
 fn draft_answers(steps: &[Step]) -> Vec<String> {
     let fork = Step::Draft(DraftStep::Fork(bob(Denver)));
-    let result = run(&[&[Step::ActivateLevel4, start(), Step::Check, fork], steps].concat(), None);
+    let result = run(&[&[start(), Step::Check, fork], steps].concat(), None);
     assert_eq!(result.findings.found, []);
 
     let notes = result.responses.iter().flatten().map(|(_, notes)| notes);
@@ -914,8 +910,7 @@ fn edit_by(by: Actor, fields: serde_json::Value) -> Step {
 
 #[track_caller]
 fn assert_passes(steps: &[Step]) {
-    let history = [&[Step::ActivateLevel4], steps].concat();
-    assert_eq!(run(&history, None).findings.found, []);
+    assert_eq!(run(steps, None).findings.found, []);
 }
 
 /// Like [`assert_passes`]. While `known.rs` lists the fault, the history must show it instead.
@@ -924,7 +919,6 @@ fn assert_keeps(fault: Fault, steps: &[Step]) {
     if !known::is_frequent(fault) {
         return assert_passes(steps);
     }
-    let history = [&[Step::ActivateLevel4], steps].concat();
-    let findings = run(&history, Some(fault)).findings;
+    let findings = run(steps, Some(fault)).findings;
     assert!(findings.get(fault).is_some(), "remove \"{fault}\" from known.rs");
 }

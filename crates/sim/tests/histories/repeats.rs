@@ -25,7 +25,7 @@ fn a_repeated_proposal_keeps_the_receipts_of_a_merged_version() {
 fn check(edits: impl IntoIterator<Item = Step>) {
     let proposal =
         json!({ "title": "Cuts", "start_date": "2090-03-01", "fasti:review": "proposal" });
-    let mut history = vec![Step::ActivateLevel5, start()];
+    let mut history = vec![start()];
     history.extend(edits);
     history.extend([Step::Check, publish("policy_start", &proposal), update(&proposal)]);
     assert_eq!(run(&history, None).findings.found, []);

@@ -15,7 +15,7 @@ fn a_revoked_policy_keeps_its_adopted_terms_in_every_output() {
         )
     };
     for is_approved in [false, true] {
-        let mut history = vec![Step::ActivateLevel5];
+        let mut history = Vec::new();
         history.extend(
             [Version::Working, Version::Effective, Version::Approved]
                 .map(|version| Step::Webhook(Core, version, Format::Plain)),

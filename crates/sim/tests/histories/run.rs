@@ -260,12 +260,6 @@ impl Run {
             }
             Step::GuestMail(office) => return self.world.add_guest_mail(*office),
             Step::OpenApps => return self.apps = Some(Apps::open()),
-            Step::ActivateLevel4 => {
-                self.world.expect(admin, "PUT /v1/level", &json!({ "level": 4, "force": true }));
-            }
-            Step::ActivateLevel5 => {
-                self.world.expect(admin, "PUT /v1/level", &json!({ "level": 5, "force": true }));
-            }
             Step::WithReason(reason, step) => {
                 self.reason = Some(reason.clone());
                 return self.perform(step);

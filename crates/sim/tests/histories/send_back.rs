@@ -20,7 +20,7 @@ fn a_new_a_published_and_an_approved_policy_can_be_sent_back() {
         titles: ["Torus", "Tours"].map(Into::into),
     };
     for before in [vec![], vec![start()], vec![start(), approve()]] {
-        let history = [vec![Step::ActivateLevel5], before, vec![send_back.clone()]].concat();
+        let history = [before, vec![send_back.clone()]].concat();
         let outcome = run(&history, None);
         assert_eq!(outcome.findings.found, []);
         let approval = &outcome.responses[history.len() - 1];

@@ -83,9 +83,6 @@ pub(crate) enum Step {
     SyncCalendar(Office),
     Connect(Connection),
     AddRoom(Office),
-    /// Networks start at level 3.
-    ActivateLevel4,
-    ActivateLevel5,
     RequireApproval(bool),
     FourEyes(bool),
     AddStaff,
@@ -483,8 +480,6 @@ impl fmt::Display for Step {
             }
             Self::GuestMail(office) => write!(f, "{office} mails the guests of meetings"),
             Self::MailingList(office, filter) => write!(f, "{office} mails a list: {filter:?}"),
-            Self::ActivateLevel4 => write!(f, "Core activates level 4"),
-            Self::ActivateLevel5 => write!(f, "Core activates level 5"),
             Self::WithReason(reason, step) => write!(f, "With the reason {reason:?}, {step}"),
             Self::Revise { by, policy, field, from, revisions } => {
                 let from = from.map(|day| format!(" from {day}")).unwrap_or_default();

@@ -14,7 +14,7 @@ use calamine::{Reader as _, Xlsx};
 use jiff::ToSpan as _;
 use serde_json::Value;
 
-use super::generator::{CURRENT_SEEDS, DRAFT_SEEDS, LEVEL_4_SEEDS};
+use super::generator::{CURRENT_SEEDS, DRAFT_SEEDS, REVISION_SEEDS};
 use super::node::mutation;
 use super::run::run;
 use super::step::{Actor, Office, POLICIES, Step, User, policy_uid};
@@ -193,13 +193,13 @@ pub(crate) fn read_remaining_outputs(world: &mut World) {
     }
 }
 
-/// Histories at each feature level that the generator covers, most of them with every input.
+/// Histories with each set of inputs, most of them with all.
 fn fixed_seeds() -> impl Iterator<Item = u64> {
-    let level_3 = 0..10;
-    let level_4 = LEVEL_4_SEEDS..LEVEL_4_SEEDS + 15;
+    let basic = 0..10;
+    let revisions = REVISION_SEEDS..REVISION_SEEDS + 15;
     let drafts = DRAFT_SEEDS..DRAFT_SEEDS + 10;
     let every_input = CURRENT_SEEDS..CURRENT_SEEDS + 65;
-    every_input.chain(drafts).chain(level_4).chain(level_3)
+    every_input.chain(drafts).chain(revisions).chain(basic)
 }
 
 fn record(history: &[Step]) -> String {

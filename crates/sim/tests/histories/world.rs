@@ -88,7 +88,6 @@ impl World {
         Office::ALL.into_iter().for_each(|office| world.start_server(office));
         world.settle();
         let admin = Office::Core.operator();
-        world.expect(admin, "PUT /v1/level", &json!({ "level": 3 }));
         world.expect(admin, "PATCH /v1/policy-settings", &json!({ "time_zone": ZONE }));
         world.expect(admin, "PATCH /v1/calendars/policies", &json!({ "title": "Policies" }));
         world.settle();
@@ -233,15 +232,6 @@ impl World {
         for one in Office::ALL {
             Office::ALL.into_iter().for_each(|other| self.network.link(one, other));
         }
-    }
-
-    /// Whether level 4 or a later one is active.
-    pub(crate) fn is_level_4(&mut self, office: Office) -> bool {
-        self.level(office) >= 4
-    }
-
-    pub(crate) fn level(&mut self, office: Office) -> u64 {
-        self.get(office.operator(), "/v1/status")["level"]["active"].as_u64().unwrap()
     }
 
     pub(crate) fn now(&self) -> Timestamp {

@@ -26,9 +26,9 @@ const CONTESTED: [&str; 7] =
     ["title", "limit", "budget", "budget", "end_date", "fasti:meeting", TEXT];
 
 impl Generator {
-    /// A history at level 5 without other systems.
+    /// A history without other systems.
     pub(super) fn app_history(mut self, length: usize) -> Vec<Step> {
-        self.steps.extend([Step::FourEyes(false), Step::ActivateLevel5, Step::OpenApps]);
+        self.steps.extend([Step::FourEyes(false), Step::OpenApps]);
         let enabled =
             ACTIVITIES.iter().flat_map(|&(weight, activity)| (0..weight).map(move |_| activity));
         let enabled: Vec<_> = enabled.collect();

@@ -28,9 +28,9 @@ const AUTHORS: [User; 2] = [User::Bob, User::Ann];
 const PATHS: [&str; 7] = ["title", "limit", "limits/meals", TEXT, TEXT, LIST, "fasti:implement_by"];
 
 impl Generator {
-    /// A history at level 5 without other systems, in which most steps are those of drafts.
+    /// A history without other systems, in which most steps are those of drafts.
     pub(super) fn draft_history(mut self, length: usize) -> Vec<Step> {
-        self.steps.extend([Step::FourEyes(false), Step::ActivateLevel5]);
+        self.steps.push(Step::FourEyes(false));
         let enabled =
             ACTIVITIES.iter().flat_map(|&(weight, activity)| (0..weight).map(move |_| activity));
         let enabled = Vec::from_iter(enabled);

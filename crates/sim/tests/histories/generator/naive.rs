@@ -27,7 +27,7 @@ const ACTIVITIES: [(u64, Activity); 13] = [
 
 impl Generator {
     pub(super) fn naive_history(mut self, length: usize) -> Vec<Step> {
-        self.steps.extend([Step::ActivateLevel5, Step::FourEyes(false)]);
+        self.steps.push(Step::FourEyes(false));
         self.steps.extend(self.rng.chance(0.3).then_some(Step::RequireApproval(true)));
 
         let mut enabled: Vec<Activity> = vec![Self::correct];

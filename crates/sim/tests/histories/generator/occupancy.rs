@@ -25,7 +25,7 @@ struct Plans {
 
 impl Generator {
     pub(super) fn occupancy_history(mut self, length: usize) -> Vec<Step> {
-        self.steps.extend([Step::FourEyes(false), Step::ActivateLevel5]);
+        self.steps.push(Step::FourEyes(false));
         self.compete_for_suite(length * 2 / 3);
         self.steps
     }

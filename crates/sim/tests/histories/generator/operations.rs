@@ -1,6 +1,6 @@
 //! The edits that users make in a draft.
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::Generator;
 use crate::histories::passages::{LIST, TEXT};

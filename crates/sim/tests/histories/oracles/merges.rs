@@ -67,29 +67,25 @@ impl Written {
 /// The offices' working copies whenever a link broke.
 pub(crate) struct Partition {
     starts: Vec<[WorkingCopies; 3]>,
-    /// Whether every edit in it is of level 4 or later.
-    is_level_4: bool,
 }
 
 impl Partition {
     /// Call it before a link breaks.
     pub(crate) fn extend(partition: &mut Option<Self>, world: &mut World) {
         if world.network.is_connected() {
-            *partition =
-                Some(Self { starts: Vec::new(), is_level_4: world.is_level_4(Office::Core) });
+            *partition = Some(Self { starts: Vec::new() });
         }
         if let Some(partition) = partition {
             partition.starts.push(Office::ALL.map(|office| WorkingCopies::read(world, office)));
         }
     }
 
-    /// `sides` are the working copies before the offices reconnected, and `merged` and `level` are from afterward.
+    /// `sides` are the working copies before the offices reconnected, and `merged` is from afterward.
     /// Returns the passages that later resolutions must bring up.
     pub(crate) fn check(
         &self,
         sides: &[WorkingCopies; 3],
         merged: &WorkingCopies,
-        level: u64,
         findings: &mut Findings,
     ) -> Vec<Waiting> {
         let mut waiting = Vec::new();
@@ -116,7 +112,6 @@ impl Partition {
             };
             let edited = Vec::from_iter(BTreeSet::from_iter(days.filter(is_edited)));
             if let [&day] = edited[..]
-                && self.is_level_4
                 && starts.iter().flatten().all(|start| *start == base)
                 && sides.iter().chain([&base]).all(|side| side.conflicts.is_empty())
                 && sides.iter().all(|side| side.periods.len() >= base.periods.len())
@@ -124,7 +119,7 @@ impl Partition {
             {
                 let (sides, has_conflict) =
                     (sides.map(|side| side.on(day)), value_conflicts(merged) > 0);
-                let merge = Merge { name, level, base: base.on(day), sides: &sides };
+                let merge = Merge { name, base: base.on(day), sides: &sides };
                 merge.check(&subject, merged.on(day), has_conflict, findings);
             }
         }
@@ -148,8 +143,7 @@ impl Partition {
             }
         }
         let mut losses = Vec::new();
-        // Level 3 compares few fields between periods (older-releases.md).
-        for day in days.into_iter().filter(|day| *day == ORIGINAL || self.is_level_4) {
+        for day in days {
             let missing = sides.iter().flat_map(|side| without(side.on(day), merged.on(day)));
             for passage in missing.filter(|passage| !excused.contains(*passage)) {
                 losses.push(Waiting { key, day, passage: passage.clone(), field: merged.clone() });
@@ -167,8 +161,7 @@ pub(crate) struct Save<'a> {
     pub(crate) sent: &'a Passages,
     /// The stated outcome, or empty.
     pub(crate) outcome: &'a str,
-    pub(crate) level: u64,
-    /// Whether the value must merge: from level 4, unless that could put a pending passage in force.
+    /// Whether the value must merge. It must, unless that could put a pending passage in force.
     pub(crate) merges: bool,
     /// Whether Fasti has another value than the base, which the writer has seen. It loses a clash without a conflict.
     pub(crate) knows_rival: bool,
@@ -176,7 +169,7 @@ pub(crate) struct Save<'a> {
 
 impl Save<'_> {
     pub(crate) fn check(&self, [before, after]: [&Field; 2], findings: &mut Findings) {
-        let Self { input, name, base, sent, outcome, level, merges, knows_rival } = *self;
+        let Self { input, name, base, sent, outcome, merges, knows_rival } = *self;
         let (old, new) = (before.all(), after.all());
         let added = BTreeSet::from_iter(without(sent, base));
         let removed = BTreeSet::from_iter(without(base, sent));
@@ -199,7 +192,7 @@ impl Save<'_> {
             && before.conflicts.is_empty()
             && [before, after].map(|field| field.periods.len()) == [1, 1]
         {
-            let merge = Merge { name, level, base, sides: &[sent, before.on(ORIGINAL)] };
+            let merge = Merge { name, base, sides: &[sent, before.on(ORIGINAL)] };
             let has_conflict = ["conflict", "not_applied"].contains(&outcome);
             let wins_silently = knows_rival && merge.may_clash_by_structure();
             merge.check(name, after.on(ORIGINAL), has_conflict || wins_silently, findings);
@@ -210,7 +203,6 @@ impl Save<'_> {
 /// Concurrent values of a field, and the value from which they started.
 struct Merge<'a> {
     name: &'a str,
-    level: u64,
     base: &'a Passages,
     sides: &'a [&'a Passages],
 }
@@ -264,7 +256,7 @@ impl Merge<'_> {
         }
     }
 
-    /// From level 5, a doubtful merge of texts is a conflict, even if the sides edit different sentences.
+    /// A doubtful merge of texts is a conflict, even if the sides edit different sentences.
     fn may_clash_by_structure(&self) -> bool {
         let must_merge = || match self.documents() {
             Some((base, sides)) => oracle::must_merge(&base, &sides),
@@ -276,7 +268,7 @@ impl Merge<'_> {
     }
 
     fn is_by_block(&self) -> bool {
-        self.name == TEXT && self.level >= 5
+        self.name == TEXT
     }
 
     /// The base and the sides, if all are documents.

@@ -18,7 +18,7 @@ pub(crate) struct Sent<'a> {
     pub(crate) fields: &'a Fields,
     pub(crate) time: Option<Timestamp>,
     pub(crate) has_base: bool,
-    /// From level 4, the entries in the policy's history before it.
+    /// The entries in the policy's history before it.
     pub(crate) entries: &'a [Value],
 }
 
@@ -58,7 +58,7 @@ impl SentTimes {
         let last_entry = entries.iter().filter_map(|entry| millisecond(&entry["time"])).max();
         let overtaken =
             Vec::from_iter(fields.keys().filter(|name| time < self.last_change(sent, name, terms)));
-        // From level 4, a newer change from any source holds a publication back.
+        // A newer change from any source holds a publication back.
         let sent_times = self.0.iter().filter(|((.., id), _)| id == policy && last_entry.is_some());
         let newest = sent_times.filter_map(|(_, times)| times.latest).chain(last_entry).max();
         let times = self.0.entry((office, user, policy.into())).or_default();

@@ -42,8 +42,7 @@ impl<'a> Reasoned<'a> {
             items(&self.history["edits"]).iter().any(|old| old["entry"] == edit["entry"])
         };
         let new = Vec::from_iter(items(&history["edits"]).iter().filter(|edit| !is_old(edit)));
-        let is_excused = !world.is_level_4(self.by.0) && response.warnings().contains("reason");
-        if !new.is_empty() && !is_excused && new.iter().all(|edit| edit["reason"] != self.reason) {
+        if !new.is_empty() && new.iter().all(|edit| edit["reason"] != self.reason) {
             findings.add(LOST, format!("{:?} is in none of {new:?}", self.reason));
         }
     }

@@ -190,14 +190,13 @@ impl Run {
         let state = self.world.find(place.office().operator(), &format!("/v1/policies/{policy}"));
         // A user can edit and save the text that another office wrote there, although this office has yet to get it.
         let knows_rival = self.is_shared(place) && !self.world.network.is_connected();
-        let level = self.world.level(place.office());
-        let merges = level >= 4 && state["state"] == "approved" && !knows_rival;
+        let merges = state["state"] == "approved" && !knows_rival;
         let input = if matches!(place, Place::App(_)) {
             "a save in an app"
         } else {
             "an edit in a synced calendar"
         };
-        Save { input, name: TEXT, base: &base, sent: &sent, outcome, level, merges, knows_rival }
+        Save { input, name: TEXT, base: &base, sent: &sent, outcome, merges, knows_rival }
             .check([before, after], &mut self.findings);
     }
 

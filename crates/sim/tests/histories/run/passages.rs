@@ -49,7 +49,7 @@ impl Run {
         send: impl FnOnce(&mut Self) -> Response,
     ) -> Response {
         let (before, response) = (WorkingCopies::read(&mut self.world, office), send(self));
-        if response.is_success() && self.world.is_level_4(office) {
+        if response.is_success() {
             let withdrawal = Withdrawal { office, policy, period, before: &before };
             self.rejected.add(&mut self.world, &withdrawal, &mut self.findings);
         }
@@ -108,10 +108,9 @@ impl Run {
         let read = |world: &mut World| Office::ALL.map(|office| WorkingCopies::read(world, office));
         let sides = read(&mut self.world);
         reconnect(self);
-        let level = self.world.level(Office::Core);
         for merged in read(&mut self.world) {
             self.written.check(&merged, &mut self.findings);
-            self.waiting = partition.check(&sides, &merged, level, &mut self.findings);
+            self.waiting = partition.check(&sides, &merged, &mut self.findings);
         }
     }
 }

@@ -132,11 +132,9 @@ impl Run {
 
         let revised = Vec::from_iter(FIELDS.into_iter().filter(|name| changed.contains_key(*name)));
         let before = (!revised.is_empty()).then(|| WorkingCopies::read(&mut self.world, by.0));
-        let level = self.world.level(by.0);
-        let is_level_4 = level >= 4;
         let has_pending = self.world.find(by, &format!("/v1/policies/{policy}"))["changed"] == true;
         // A value that also changed in Fasti reads back as a merge, which `Save` checks.
-        for name in revised.iter().filter(|_| is_level_4) {
+        for name in &revised {
             let base = passages::split(&record.held(name));
             let mut periods = before.as_ref().unwrap().field(policy, name).periods.values();
             if periods.any(|current| *current != base) {
@@ -168,10 +166,7 @@ impl Run {
             let Some(before) = &before else { return response };
             let after = WorkingCopies::read(&mut run.world, by.0);
             run.written.check(&after, &mut run.findings);
-            // Below level 4, a write-back's amendment is stored as it was sent.
-            for name in
-                revised.into_iter().filter(|_| is_level_4 || !fields.contains_key("fasti:from"))
-            {
+            for name in revised {
                 // The system has seen its record's amendments, so it replaces a value in one knowingly.
                 let amended = fields
                     .get("fasti:from")
@@ -182,8 +177,7 @@ impl Run {
                     .unwrap_or_else(|| record.held(name));
                 let [base, sent] = [&held, &fields[name]].map(passages::split);
                 // An earlier write-back can supersede this one, and an amendment may have supplied the base.
-                let merges = is_level_4
-                    && (response.is_pending() || !has_pending)
+                let merges = (response.is_pending() || !has_pending)
                     && earlier.is_empty()
                     && delivery["amendments"].is_null();
                 let save = Save {
@@ -196,7 +190,6 @@ impl Run {
                     base: &base,
                     sent: &sent,
                     outcome: response.outcome(name),
-                    level,
                     merges,
                     // A system knows its own pending value.
                     knows_rival: has_pending
@@ -471,11 +464,11 @@ impl Run {
         self.written.add(fields);
     }
 
-    /// From level 4, the entries in a policy's history.
+    /// The entries in a policy's history.
     fn entries(&mut self, by: Actor, policy: &str) -> Vec<Value> {
         let path = format!("/v1/events/{}/history?limit=1000", policy_uid(policy));
         let history = self.world.find(by, &path);
-        if self.world.is_level_4(by.0) { items(&history["edits"]).to_vec() } else { Vec::new() }
+        items(&history["edits"]).to_vec()
     }
 
     /// Checks a change, and returns it if it took effect.

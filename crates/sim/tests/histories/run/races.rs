@@ -27,7 +27,7 @@ impl Run {
             });
             bases.extend(received.map(|received| (office, received)));
         }
-        let mut has_winner = self.world.is_level_4(Office::Core);
+        let mut has_winner = true;
         race.offline.iter().for_each(|office| self.cut(*office, &Office::ALL));
         let mut accepted = BTreeMap::new();
         for (index, TimedWrite { by, channel, offset, value }) in race.writes.iter().enumerate() {

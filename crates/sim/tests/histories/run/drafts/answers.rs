@@ -143,7 +143,7 @@ impl Run {
         self.check_unnamed_fields(part, outcomes, &stored);
         self.check_choices(by, part, outcomes);
         for outcome in outcomes.iter().filter(|outcome| is_written(outcome)) {
-            self.check_written(by, part, outcome, &stored, [before, &after]);
+            self.check_written(part, outcome, &stored, [before, &after]);
         }
     }
 
@@ -255,7 +255,6 @@ impl Run {
     /// The working copy has a value that was written.
     fn check_written(
         &mut self,
-        by: Actor,
         part: &Part,
         outcome: &Value,
         stored: &Terms,
@@ -277,7 +276,6 @@ impl Run {
             return self.findings.compare(fault, path, expected, stored.on(ORIGINAL, path));
         };
 
-        let level = self.world.level(by.0);
         let check_from = |version: usize, findings: &mut Findings| {
             let save = Save {
                 input: INPUT,
@@ -285,7 +283,6 @@ impl Run {
                 base: &passages::split(&part.versions[version][name]),
                 sent: &passages::split(&part.terms()[name]),
                 outcome: text(&outcome["outcome"]),
-                level,
                 // A change that takes effect at once must not put a pending passage in force.
                 merges: outcome["pending"] == true || !part.has_pending,
                 knows_rival: false,

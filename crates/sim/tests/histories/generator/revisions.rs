@@ -1,4 +1,4 @@
-//! The inputs that came with feature level 4: edits of passages, races, reasons, filters, and the activation itself.
+//! Edits of passages, races, reasons and filters.
 
 use jiff::ToSpan as _;
 use jiff::civil::Date;
@@ -87,20 +87,6 @@ impl Generator {
                     Step::WithReason(self.text(&prefix), Box::new(self.steps[index].clone()));
             }
         }
-    }
-
-    /// Before the step at `first`, later, or never. A later activation can fall into a partition.
-    pub(super) fn activate(&mut self, activation: Step, first: usize) {
-        let isolations =
-            (first..self.steps.len()).filter(|at| matches!(self.steps[*at], Step::Isolate(_)));
-        let isolations = Vec::from_iter(isolations);
-        let at = match self.rng.below(20) {
-            0 => return,
-            1..4 if !isolations.is_empty() => self.pick(&isolations) + 1,
-            1..7 => self.rng.within([first as u64, self.steps.len() as u64]) as usize,
-            _ => first,
-        };
-        self.steps.insert(at, activation);
     }
 
     fn revise_once(&mut self) {
