@@ -152,11 +152,12 @@ fn each_case_has_its_occurrences_and_importing_it_again_changes_nothing() {
 #[test]
 fn text_is_decoded_or_refused_with_the_option_that_helps() {
     for (name, route, title, message) in [
-        ("text-windows-1252.ics", "events", "Mayor’s budget – 5 €", Some("Windows-1252")),
+        ("text-windows-1252.ics", "events", "Mayor’s budget – 5 €", Some("windows-1252")),
         ("text-quoted-printable.ics", "events", "Bürgerbüro", None),
         ("text-backslash.ics", "events", "See S:\\Policies\\2027", None),
         ("text-utf16.ics", "events", "Budget hearing", None),
         ("text-gbk.ics", "events?encoding=gbk", "预算会议", None),
+        ("text-gbk.ics", "events", "预算会议", Some("GBK")),
         ("old.vcs", "events", "Budget hearing", Some("vCalendar 1.0")),
     ] {
         let node = TestNode::start();
@@ -166,7 +167,8 @@ fn text_is_decoded_or_refused_with_the_option_that_helps() {
         assert!(message.map_or(told.is_empty(), |part| told.contains(part)), "{name}: {told}");
     }
     let node = TestNode::start();
-    upload(&node, "events", &case("text-gbk.ics")).assert_problem(422, "invalid", "not UTF-8");
+    let mixed = b"Subject,Date\nCaf\xc3\xa9,2027-06-07\nCaf\xe9,2027-06-08";
+    upload(&node, "events", mixed).assert_problem(422, "invalid", "line 3 is not UTF-8");
     upload(&node, "events", &case("policies.csv")).assert_problem(
         422,
         "invalid",

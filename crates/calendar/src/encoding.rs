@@ -2,16 +2,29 @@
 
 use std::borrow::Cow;
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
+use encoding_rs::{Encoding, ISO_2022_JP, UTF_8, UTF_16BE, UTF_16LE};
+
+/// The most bytes from which an encoding is guessed. The detector is slow, and more text does not improve its guess.
+const GUESSED_BYTES_MAX: usize = 256 << 10;
 
 /// The result of [`decode`].
 #[derive(Clone, Debug)]
 pub struct Decoded<'a> {
-    /// The content in UTF-8, except for lines that have their own `CHARSET` parameter or that [`line()`] reads as
-    /// Windows-1252. Line folding may split a character.
+    /// The content in UTF-8, except for lines that have their own `CHARSET` parameter. Line folding may split a
+    /// character.
     pub bytes: Cow<'a, [u8]>,
-    /// The first line that is assumed to be Windows-1252, counted from 1.
-    pub guessed_line: Option<usize>,
+    /// Set if the encoding was neither declared nor Unicode.
+    pub guess: Option<Guess>,
+}
+
+/// A guessed encoding, which can be wrong.
+#[derive(Clone, Copy, Debug)]
+pub struct Guess {
+    /// The encoding's name.
+    pub encoding: &'static str,
+    /// The first line that is not UTF-8, counted from 1.
+    pub line: usize,
 }
 
 /// Replaces each CRLF, carriage return, vertical tab and form feed with a line feed. Word uses a vertical tab for a
@@ -110,17 +123,17 @@ pub enum EncodingError {
     /// The bytes are not valid in the named encoding, which was declared or detected.
     #[error("the text is not valid {0}")]
     Invalid(&'static str),
-    /// No encoding other than UTF-8 is declared, and the text is neither UTF-8 nor likely to be Windows-1252. The value
-    /// is the first line that is not UTF-8, counted from 1.
-    #[error("line {0} is not UTF-8 and does not look like Windows-1252")]
-    Undeclared(usize),
+    /// The text is mostly UTF-8, so any other encoding would garble it. The value is the first line that is not UTF-8,
+    /// counted from 1.
+    #[error("line {0} is not UTF-8, unlike other text in the file")]
+    Mixed(usize),
 }
 
 /// Converts a file to UTF-8. `label` names its declared encoding, such as an HTTP charset.
 ///
 /// UTF-16 is detected from the first bytes. Valid UTF-8 overrides the label, because web servers often declare a
-/// default charset. The exception is ISO-2022-JP, whose bytes are all ASCII. Without a label other than UTF-8, invalid
-/// lines are left for [`line()`] to read as Windows-1252.
+/// default charset. The exception is ISO-2022-JP, whose bytes are all ASCII. Without a label other than UTF-8, the
+/// encoding is guessed.
 ///
 /// ```
 /// let decoded = fasti_calendar::encoding::decode(b"5 \x80", Some("windows-1252")).unwrap();
@@ -128,36 +141,32 @@ pub enum EncodingError {
 /// ```
 ///
 /// # Errors
-/// [`EncodingError`] if the label is unknown, the bytes are invalid in their encoding, or the encoding cannot be
-/// guessed.
+/// [`EncodingError`] if the label is unknown, or the bytes are invalid in their encoding.
 pub fn decode<'a>(bytes: &'a [u8], label: Option<&str>) -> Result<Decoded<'a>, EncodingError> {
-    let find = |label: &str| {
-        Encoding::for_label_no_replacement(label.as_bytes())
-            .ok_or_else(|| EncodingError::UnknownLabel(label.to_owned()))
+    let declared = label.map(by_label).transpose()?;
+    let transcode = |encoding, guess| {
+        Ok(Decoded { bytes: decode_as(bytes, encoding)?.into_bytes().into(), guess })
     };
-    let declared = label.map(find).transpose()?;
-    let transcode = |encoding: &'static Encoding| match encoding.decode(bytes) {
-        (_, used, true) => Err(EncodingError::Invalid(used.name())),
-        (text, ..) => {
-            Ok(Decoded { bytes: text.into_owned().into_bytes().into(), guessed_line: None })
-        }
-    };
-
-    if let Some(encoding) =
-        utf16(bytes).or(declared.filter(|known| *known == encoding_rs::ISO_2022_JP))
-    {
-        return transcode(encoding);
+    if let Some(encoding) = utf16(bytes).or(declared.filter(|known| *known == ISO_2022_JP)) {
+        return transcode(encoding, None);
     }
 
-    let text = without_bom(bytes);
-    let legacy = LegacyText::find(text);
-    match (legacy.first_line, declared) {
-        (Some(_), Some(encoding)) if encoding != UTF_8 => transcode(encoding),
-        (Some(line), _) if legacy.atypical * 2 > legacy.total => {
-            Err(EncodingError::Undeclared(line))
-        }
-        (guessed_line, _) => Ok(Decoded { bytes: text.into(), guessed_line }),
+    let unchanged = Decoded { bytes: without_bom(bytes).into(), guess: None };
+    let Err(error) = str::from_utf8(bytes) else { return Ok(unchanged) };
+    let sample = sample(bytes);
+    if str::from_utf8(&sample).is_ok() {
+        return Ok(unchanged);
     }
+    if let Some(encoding) = declared.filter(|known| *known != UTF_8) {
+        return transcode(encoding, None);
+    }
+
+    let line = bytes[..error.valid_up_to()].split(|byte| *byte == b'\n').count();
+    if is_mostly_utf8(&sample) {
+        return Err(EncodingError::Mixed(line));
+    }
+    let encoding = guess(sample);
+    transcode(encoding, Some(Guess { encoding: encoding.name(), line }))
 }
 
 /// The charset in a `Content-Type` header, if it names a known encoding.
@@ -168,29 +177,21 @@ pub fn charset(content_type: &str) -> Option<&str> {
     Encoding::for_label_no_replacement(label.as_bytes()).map(|_| label)
 }
 
-/// Reads one line as UTF-8 or, if that fails, as Windows-1252.
-pub fn line(bytes: &[u8]) -> Cow<'_, str> {
-    line_in(bytes, None)
+pub(crate) fn by_label(label: &str) -> Result<&'static Encoding, EncodingError> {
+    Encoding::for_label_no_replacement(label.as_bytes())
+        .ok_or_else(|| EncodingError::UnknownLabel(label.to_owned()))
 }
 
-/// Like [`line()`], with another fallback if `label` names one.
-pub(crate) fn line_in<'a>(bytes: &'a [u8], label: Option<&str>) -> Cow<'a, str> {
-    str::from_utf8(bytes).map(Cow::Borrowed).unwrap_or_else(|_| {
-        let declared = label.and_then(|label| Encoding::for_label(label.as_bytes()));
-        let fallback = declared.filter(|known| *known != UTF_8).unwrap_or(WINDOWS_1252);
-        fallback.decode_without_bom_handling(bytes).0
-    })
+/// A byte order mark overrides `encoding`.
+pub(crate) fn decode_as(
+    bytes: &[u8],
+    encoding: &'static Encoding,
+) -> Result<String, EncodingError> {
+    let (text, used, has_errors) = encoding.decode(bytes);
+    if has_errors { Err(EncodingError::Invalid(used.name())) } else { Ok(text.into_owned()) }
 }
 
-/// Converts UTF-16 to UTF-8, and removes a byte order mark.
-pub(crate) fn narrow(bytes: &[u8]) -> Cow<'_, [u8]> {
-    match utf16(bytes) {
-        Some(encoding) => encoding.decode(bytes).0.into_owned().into_bytes().into(),
-        None => without_bom(bytes).into(),
-    }
-}
-
-fn without_bom(bytes: &[u8]) -> &[u8] {
+pub(crate) fn without_bom(bytes: &[u8]) -> &[u8] {
     bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes)
 }
 
@@ -203,48 +204,46 @@ fn utf16(bytes: &[u8]) -> Option<&'static Encoding> {
     }
 }
 
-/// Statistics about the lines that are not UTF-8.
-#[derive(Default)]
-struct LegacyText {
-    first_line: Option<usize>,
-    /// Non-ASCII bytes.
-    total: usize,
-    /// Those in runs of three or more, or unassigned in Windows-1252. Western European text has few.
-    atypical: usize,
+/// The text that shows a file's encoding. It is unfolded, because a fold may split a character, and it lacks the lines
+/// that name their own charset.
+fn sample(bytes: &[u8]) -> Vec<u8> {
+    let mut sample = Vec::new();
+    let mut has_charset = false;
+    for line in bytes.split(|byte| matches!(byte, b'\r' | b'\n')) {
+        if let [b' ' | b'\t', continuation @ ..] = line {
+            sample.extend(if has_charset { &[] } else { continuation });
+        } else if !line.is_empty() {
+            has_charset = line.windows(9).any(|part| part.eq_ignore_ascii_case(b";CHARSET="));
+            sample.push(b'\n');
+            sample.extend(if has_charset { &[] } else { line });
+        }
+    }
+    sample.push(b'\n');
+    sample
 }
 
-impl LegacyText {
-    fn find(text: &[u8]) -> Self {
-        let mut found = Self::default();
-        if str::from_utf8(text).is_ok() {
-            return found;
+/// Whether at least half of the characters beyond ASCII are valid UTF-8.
+fn is_mostly_utf8(sample: &[u8]) -> bool {
+    let valid = sample.utf8_chunks().flat_map(|chunk| chunk.valid().chars());
+    let invalid = sample.utf8_chunks().filter(|chunk| !chunk.invalid().is_empty());
+    valid.filter(|c| !c.is_ascii()).count() >= invalid.count()
+}
+
+fn guess(mut sample: Vec<u8>) -> &'static Encoding {
+    // The detector takes the pound sign in `£5` for the Polish `Ł`, however long a list of fees is.
+    let is_outside_words = |byte: u8| byte.is_ascii() && !byte.is_ascii_alphabetic();
+    for at in 1..sample.len() - 1 {
+        if sample[at] == 0xa3
+            && is_outside_words(sample[at - 1])
+            && is_outside_words(sample[at + 1])
+        {
+            sample[at] = b'$';
         }
-        let (mut unfolded, mut start) = (Vec::new(), 1);
-        for (index, line) in text.split(|byte| *byte == b'\n').enumerate() {
-            let line = line.strip_suffix(b"\r").unwrap_or(line);
-            if let [b' ' | b'\t', rest @ ..] = line {
-                unfolded.extend_from_slice(rest);
-            } else {
-                found.add(&unfolded, start);
-                (unfolded, start) = (line.to_vec(), index + 1);
-            }
-        }
-        found.add(&unfolded, start);
-        found
     }
 
-    fn add(&mut self, line: &[u8], number: usize) {
-        let has_charset = || line.windows(9).any(|part| part.eq_ignore_ascii_case(b";CHARSET="));
-        if str::from_utf8(line).is_ok() || has_charset() {
-            return;
-        }
-        self.first_line.get_or_insert(number);
-        for run in line.split(u8::is_ascii) {
-            let is_unassigned = |byte: &u8| matches!(byte, 0x81 | 0x8d | 0x8f | 0x90 | 0x9d);
-            self.total += run.len();
-            if run.len() >= 3 || run.iter().any(is_unassigned) {
-                self.atypical += run.len();
-            }
-        }
-    }
+    let lines = sample.split_inclusive(|byte| *byte == b'\n').filter(|line| !line.is_ascii());
+    let text: Vec<u8> = lines.flatten().copied().take(GUESSED_BYTES_MAX).collect();
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Deny);
+    detector.feed(&text, false);
+    detector.guess(None, Utf8Detection::Deny)
 }

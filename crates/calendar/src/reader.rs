@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::diagnostics::diagnose;
-use crate::encoding::Decoded;
+use crate::encoding::{Decoded, Guess};
 use crate::ical::{self, Entry, ReadOptions};
 
 /// The maximum number of findings that are listed individually. A broken file can have one for each line.
@@ -91,8 +91,11 @@ pub fn read(
 
 /// The warning for a file whose encoding was guessed.
 pub fn encoding_warning(file: &Decoded<'_>) -> Option<Finding> {
-    let message = "the text is not UTF-8 and was read as Windows-1252; check accented letters";
-    file.guessed_line.map(|line| Finding::warning(line, message))
+    let Guess { encoding, line } = file.guess?;
+    let message = format!(
+        "the text is not UTF-8 and was read as {encoding}; if letters are wrong, set the encoding option"
+    );
+    Some(Finding::warning(line, message))
 }
 
 /// Sorts findings by line, and replaces those past [`FINDINGS_MAX`] with their count.

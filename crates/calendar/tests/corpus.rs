@@ -163,6 +163,8 @@ fn every_event_comes_back_with_its_meaning_and_its_lines() {
     for file in corpus() {
         let name = file.display();
         let bytes = std::fs::read(&file).unwrap();
+        let decoded = fasti_calendar::encoding::decode(&bytes, None);
+        let bytes = decoded.unwrap_or_else(|error| panic!("{name}: {error}")).bytes;
         let contents = ical::read(&bytes);
         let lines = unfolded(&bytes);
         let came = components(&lines);

@@ -155,8 +155,14 @@ fn line_ends_and_encodings_do_not_change_the_text() {
         with("SUMMARY;ENCODING=QUOTED-PRINTABLE:B=C3=BCrger=\nb=C3=\n=BCro=0D=0A=E2=82=AC")
             .into_bytes(),
         with("SUMMARY;CHARSET=ISO-8859-15;QUOTED-PRINTABLE:B=FCrgerb=FCro=0A=A4").into_bytes(),
+        with("SUMMARY;QUOTED-PRINTABLE:B=FCrgerb=FCro=0A=80").into_bytes(),
+        with_bytes(b"SUMMARY;CHARSET=ISO-8859-15:B\xfcrger\n b\xfcro\\n\xa4"),
+        // The fold splits a character.
+        with_bytes(b"SUMMARY:B\xc3\r\n \xbcrgerb\xc3\xbcro\\n\xe2\x82\xac"),
     ] {
-        let event = read(&file);
+        let decoded = encoding::decode(&file, None).unwrap();
+        assert!(decoded.guess.is_none());
+        let event = read(decoded.bytes);
         assert_eq!(event["title"], "Bürgerbüro\n€");
         assert!(ical::write(&[event]).contains("SUMMARY:Bürgerbüro\\n€\r\n"));
     }
@@ -164,7 +170,20 @@ fn line_ends_and_encodings_do_not_change_the_text() {
         |bytes: &[u8], label| encoding::decode(bytes, label).map(|text| text.bytes.into_owned());
     assert_eq!(decode(b"\xa3\xf3d\x9f", Some("windows-1250")).unwrap(), "Łódź".as_bytes());
     assert_eq!(decode("Łódź".as_bytes(), Some("iso-8859-1")).unwrap(), "Łódź".as_bytes());
-    assert!(decode(b"\xc1\xfe\xe4\xe6\xe5\xf2", None).is_err(), "Cyrillic is not Windows-1252");
+}
+
+/// A calendar whose event has this line.
+fn with_bytes(line: &[u8]) -> Vec<u8> {
+    let file = calendar("", &["DTSTART:20270607T090000Z\nLINE"]);
+    let (before, after) = file.split_once("LINE").unwrap();
+    [before.as_bytes(), line, after.as_bytes()].concat()
+}
+
+/// RFC 5545, section 3.1.4. A calendar app's request is not decoded first, because it has no place for a warning.
+#[test]
+fn a_line_that_is_not_utf_8_is_reported() {
+    let problems = ical::read(&with_bytes(b"SUMMARY:\xa3\xf3d\x9f")).problems;
+    assert_eq!((problems[0].line, &*problems[0].reason), (6, "the text is not valid UTF-8"));
 }
 
 /// A weekly series as release 0.1 stored it when it did not know the zone.

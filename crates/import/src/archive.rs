@@ -1,6 +1,5 @@
 //! Zip archives, which include xlsx workbooks, with a bound on their unpacked size.
 
-use std::borrow::Cow;
 use std::io::{self, Cursor, Read};
 
 use zip::ZipArchive;
@@ -81,47 +80,4 @@ impl<'a> Archive<'a> {
             .map_err(Error::damaged)?;
         Ok(bytes)
     }
-}
-
-/// Copies each entry's time from the central directory to its local header (APPNOTE.TXT, sections 4.3.7 and 4.3.12).
-///
-/// Some programs write two different times. Excel accepts that, and the zip library does not.
-pub(crate) fn with_consistent_times(bytes: &[u8]) -> Cow<'_, [u8]> {
-    let end = bytes.windows(4).rposition(|signature| signature == b"PK\x05\x06");
-    // The end record has the position of the central directory's first entry.
-    let mut next = end.and_then(|end| number(bytes, end + 16, 4));
-
-    let mut repaired = Cow::Borrowed(bytes);
-    while let Some(at) = next {
-        next = repair_entry(bytes, at, &mut repaired);
-    }
-    repaired
-}
-
-/// Repairs the entry at this position of the central directory, and returns the position of the next.
-fn repair_entry(bytes: &[u8], at: usize, repaired: &mut Cow<'_, [u8]>) -> Option<usize> {
-    const FIXED_BYTES: usize = 46;
-
-    let time = &header(bytes, at, b"PK\x01\x02")?[12..];
-    let local = number(bytes, at + 42, 4)?;
-    let local_time = &header(bytes, local, b"PK\x03\x04")?[10..14];
-    if local_time != time {
-        repaired.to_mut()[local + 10..local + 14].copy_from_slice(time);
-    }
-
-    let name_bytes = number(bytes, at + 28, 2)?;
-    let extra_bytes = number(bytes, at + 30, 2)?;
-    let comment_bytes = number(bytes, at + 32, 2)?;
-    Some(at + FIXED_BYTES + name_bytes + extra_bytes + comment_bytes)
-}
-
-/// The first 16 bytes of a header, if it has this signature.
-fn header<'a>(bytes: &'a [u8], at: usize, signature: &[u8]) -> Option<&'a [u8]> {
-    bytes.get(at..)?.get(..16).filter(|header| header.starts_with(signature))
-}
-
-/// A little-endian number of `size` bytes.
-fn number(bytes: &[u8], at: usize, size: usize) -> Option<usize> {
-    let digits = bytes.get(at..)?.get(..size)?;
-    Some(digits.iter().rfold(0, |sum, byte| sum << 8 | usize::from(*byte)))
 }

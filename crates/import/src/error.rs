@@ -104,7 +104,10 @@ impl Error {
                 format!("{self}; set {} to dmy, mdy or ymd", option("date_order"))
             }
             Self::DateOrderChanged(_) => format!("{self}, or set {}", option("date_order")),
-            Self::Encoding(EncodingError::Undeclared(_) | EncodingError::Invalid(_)) => {
+            Self::Encoding(EncodingError::Mixed(_)) => {
+                format!("{self}; retype that line, or set {}", option("encoding"))
+            }
+            Self::Encoding(EncodingError::Invalid(_)) => {
                 format!(
                     "{self}; set {} to its encoding, such as windows-1251 or gbk",
                     option("encoding")

@@ -6,12 +6,12 @@
 use std::collections::BTreeSet;
 
 use fasti_calendar::Object;
-use fasti_calendar::encoding::{self, Decoded};
+use fasti_calendar::encoding::{self, Decoded, EncodingError};
 use fasti_calendar::ical::ReadOptions;
 use fasti_calendar::reader::{self, Finding};
 use serde_json::Value;
 
-use crate::archive::{self, Archive};
+use crate::archive::Archive;
 use crate::error::Error;
 use crate::item::{Item, Subject};
 use crate::options::Options;
@@ -100,7 +100,6 @@ fn read_any(bytes: &[u8], options: &Options, output: &mut Output<'_>) -> Result<
 
 /// Reads a workbook, or an archive of iCalendar files.
 fn read_zip(bytes: &[u8], options: &Options, output: &mut Output<'_>) -> Result<(), Error> {
-    let bytes = &*archive::with_consistent_times(bytes);
     let mut archive = Archive::open(bytes)?;
     if !archive.is_workbook() {
         return read_archive(&mut archive, options, output);
@@ -122,8 +121,9 @@ fn read_csv(text: &Decoded<'_>, options: &Options, output: &mut Output<'_>) -> R
         return Err(Error::TooLarge { max: TABLE_BYTES_MAX, unit: "bytes" });
     }
 
+    let content = str::from_utf8(&text.bytes).map_err(|_| EncodingError::Invalid("UTF-8"))?;
     let layouts = [&policy_rows::LAYOUT, &event_rows::LAYOUT];
-    let sheet = table::delimited::sheet(&text.bytes, &layouts, options)?;
+    let sheet = table::delimited::sheet(content, &layouts, options)?;
     spreadsheet::read(vec![sheet], options, output)?;
     output.report(None, Vec::from_iter(reader::encoding_warning(text)));
     Ok(())

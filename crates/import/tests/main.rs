@@ -4,6 +4,7 @@
 mod accounting;
 mod containers;
 mod dead_policies;
+mod encodings;
 mod number_formats;
 mod registers;
 mod spreadsheets;

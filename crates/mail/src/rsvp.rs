@@ -307,7 +307,9 @@ fn calendar_text(part: MessagePart<'_>) -> Option<Vec<u8>> {
     }
     match part.kind() {
         PartKind::Text => Some(part.text()?.into_owned().into_bytes()),
-        PartKind::Binary | PartKind::InlineBinary => Some(part.decoded().into_owned()),
+        PartKind::Binary | PartKind::InlineBinary => {
+            Some(fasti_calendar::encoding::decode(&part.decoded(), None).ok()?.bytes.into_owned())
+        }
         _ => None,
     }
 }

@@ -247,12 +247,17 @@ pub(crate) fn components(bytes: &[u8]) -> (Vec<Component>, Vec<BadLine>) {
     let mut bad = Vec::new();
     let mut open: Vec<Component> = Vec::new();
     for (at, text) in unfolded(bytes) {
-        let Some(line) = text.as_deref().and_then(Line::parse) else {
-            let is_blank = text.as_ref().is_some_and(|text| text.trim().is_empty());
-            if !is_blank {
-                bad.push(BadLine { at, reason: reason(text.as_deref()) });
+        let line = match text {
+            Ok(text) if text.trim().is_empty() => continue,
+            Ok(text) => Line::parse(&text).ok_or_else(|| syntax_error(&text)),
+            Err(unreadable) => Err(unreadable.to_string()),
+        };
+        let line = match line {
+            Ok(line) => line,
+            Err(reason) => {
+                bad.push(BadLine { at, reason });
+                continue;
             }
-            continue;
         };
         match &*line.name {
             "BEGIN" if open.len() >= DEPTH_MAX => {
@@ -301,12 +306,7 @@ fn missing_end(component: &Component) -> BadLine {
     BadLine { at: component.at, reason: format!("BEGIN:{} has no matching END", component.name) }
 }
 
-fn reason(text: Option<&str>) -> String {
-    match text {
-        None => format!("the line is longer than {LINE_BYTES_MAX} bytes"),
-        Some(text) => {
-            let start: String = text.chars().take(40).collect();
-            format!("expected NAME:VALUE, found {start:?}")
-        }
-    }
+fn syntax_error(text: &str) -> String {
+    let start: String = text.chars().take(40).collect();
+    format!("expected NAME:VALUE, found {start:?}")
 }

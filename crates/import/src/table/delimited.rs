@@ -3,7 +3,6 @@
 //! The parser accepts any quotation marks. But one stray mark, as in `"Big event`, can join many lines into one cell, so that their
 //! rows would be lost silently. So this also checks the text of each row as the parser sees it.
 
-use fasti_calendar::encoding;
 use fasti_calendar::reader::{FINDINGS_MAX, Finding};
 
 use super::columns::{Layout, TITLE_ROWS_MAX, has_day};
@@ -16,12 +15,9 @@ const SEPARATORS: [u8; 4] = *b",;\t|";
 const END_MARK: &str = "\u{4}";
 
 /// Reads the text with the separator under which it has the header of one of the layouts, or else the one that splits the most rows.
-pub(crate) fn sheet(bytes: &[u8], layouts: &[&Layout], options: &Options) -> Result<Sheet, Error> {
-    let lines = bytes.split_inclusive(|byte| *byte == b'\n').map(encoding::line);
+pub(crate) fn sheet(text: &str, layouts: &[&Layout], options: &Options) -> Result<Sheet, Error> {
     let text =
-        lines.collect::<String>().replace("\r\r\n", "\n").replace("\r\n", "\n").replace('\r', "\n")
-            + "\n"
-            + END_MARK;
+        text.replace("\r\r\n", "\n").replace("\r\n", "\n").replace('\r', "\n") + "\n" + END_MARK;
 
     // Reversed, so that the first of equally good separators wins.
     let separators = SEPARATORS.into_iter().rev();

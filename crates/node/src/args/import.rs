@@ -15,7 +15,7 @@ pub struct FileFormatArgs {
     /// The order of ambiguous dates such as 1/2/2027: dmy, mdy or ymd [default: as in the last import, or as the file's other dates show]
     #[arg(long, value_name = "ORDER")]
     pub date_order: Option<DateOrder>,
-    /// The text's encoding, such as windows-1250 or gbk [default: Unicode, or else windows-1252]
+    /// The text's encoding, such as windows-1250 or gbk [default: Unicode, or else a guess, with a warning]
     #[arg(long, value_name = "NAME")]
     pub encoding: Option<String>,
     /// Give a column, by name or letter, a meaning: a field, text, skip or auto (repeatable)

@@ -4,17 +4,30 @@
 //! vCalendar 1.0 also has quoted-printable values and a charset for each line, as in
 //! `SUMMARY;CHARSET=ISO-8859-1;ENCODING=QUOTED-PRINTABLE:B=FCro`, which becomes `SUMMARY:Büro`.
 
+use encoding_rs::UTF_8;
 use quoted_printable::ParseMode;
 
 use super::LINE_BYTES_MAX;
-use crate::encoding;
+use crate::encoding::{self, EncodingError};
 
-/// A file's unfolded lines, each with its line number. The text is `None` if it is too long.
+/// The charset of a quoted-printable value that names none and is not UTF-8. Outlook writes such values.
+const QUOTED_PRINTABLE_CHARSET: &str = "windows-1252";
+
+/// Why a line has no text.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Unreadable {
+    #[error("the line is longer than {LINE_BYTES_MAX} bytes")]
+    TooLong,
+    #[error(transparent)]
+    Encoding(#[from] EncodingError),
+}
+
+/// A file's unfolded lines, each with its line number.
 ///
 /// A fold may split a character's bytes, so unfolding comes before decoding.
-pub(super) fn unfolded(bytes: &[u8]) -> Vec<(usize, Option<String>)> {
-    let bytes = encoding::narrow(bytes);
-    let end = line_end(&bytes);
+pub(super) fn unfolded(bytes: &[u8]) -> Vec<(usize, Result<String, Unreadable>)> {
+    let bytes = encoding::without_bom(bytes);
+    let end = line_end(bytes);
     let mut lines: Vec<(usize, Vec<u8>)> = Vec::new();
     // A quoted-printable line that ends with `=` continues without a leading space.
     let mut is_soft_break = false;
@@ -42,7 +55,6 @@ pub(super) fn unfolded(bytes: &[u8]) -> Vec<(usize, Option<String>)> {
         is_soft_break =
             line.ends_with(b"=") && lines.last().is_some_and(|(_, last)| is_quoted_printable(last));
     }
-    let decode = |line: Vec<u8>| (line.len() <= LINE_BYTES_MAX).then(|| decode(line));
     lines.into_iter().map(|(at, line)| (at, decode(line))).collect()
 }
 
@@ -70,30 +82,36 @@ fn decode_quoted_printable(value: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Decodes a line, including the CHARSET and ENCODING parameters that vCalendar 1.0 has.
-fn decode(line: Vec<u8>) -> String {
+fn decode(line: Vec<u8>) -> Result<String, Unreadable> {
+    if line.len() > LINE_BYTES_MAX {
+        return Err(Unreadable::TooLong);
+    }
     let is_encoded = is_quoted_printable(&line);
     let bytes = match String::from_utf8(line) {
-        Ok(text) if !is_encoded => return text,
+        Ok(text) if !is_encoded => return Ok(text),
         Ok(text) => text.into_bytes(),
         Err(error) => error.into_bytes(),
     };
 
     // The head has the name and the parameters. The value includes its colon.
     let colon = bytes.iter().position(|byte| *byte == b':').unwrap_or(bytes.len());
-    let head = encoding::line(&bytes[..colon]);
-    let value = &bytes[colon..];
+    let (head, value) = bytes.split_at(colon);
+    let head = encoding::decode_as(head, UTF_8)?;
     let is_charset =
         |part: &str| part.get(..8).is_some_and(|name| name.eq_ignore_ascii_case("CHARSET="));
     let charset =
         head.split(';').find(|part| is_charset(part)).map(|part| part[8..].trim_matches('"'));
-    if !is_encoded && charset.is_none() {
-        return encoding::line(&bytes).into_owned();
-    }
+    let charset = charset.unwrap_or(if is_encoded { QUOTED_PRINTABLE_CHARSET } else { "utf-8" });
 
     let decoded = if is_encoded { decode_quoted_printable(value) } else { None };
-    let value = encoding::line_in(decoded.as_deref().unwrap_or(value), charset);
+    let value = decoded.as_deref().unwrap_or(value);
+    let is_utf8 = str::from_utf8(value).is_ok();
+    let value =
+        encoding::decode_as(value, if is_utf8 { UTF_8 } else { encoding::by_label(charset)? })?;
+
     // Both parameters are applied, so they are removed.
     let head =
         head.split(';').filter(|part| !is_charset(part) && !is_quoted_printable(part.as_bytes()));
-    head.collect::<Vec<_>>().join(";") + &value.replace("\r\n", "\n").replace(['\r', '\n'], "\\n")
+    let value = value.replace("\r\n", "\n").replace(['\r', '\n'], "\\n");
+    Ok(head.collect::<Vec<_>>().join(";") + &value)
 }
