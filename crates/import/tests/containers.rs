@@ -176,3 +176,34 @@ fn struck_runs_and_footnote_marks_are_left_out() {
         );
     }
 }
+
+/// ECMA-376, part 1: `<f>` holds a formula, `<r>` a formatted run, and `_x000D_` is an escape.
+#[test]
+fn the_policy_workbook_keeps_formulas_and_markup_as_text() {
+    let titles = [
+        "=1+1",
+        "{=SUM(A1:A2)}",
+        "@SUM(1)",
+        "https://example.org/",
+        "<r><t>bold</t></r>",
+        "R&amp;D</t></si>",
+        "a_x000D_b_x005F_x0041_",
+    ];
+    let policies = titles.map(|title| {
+        json!({ "policy_id": title, "title": title, "start_date": "2027-06-14" })
+            .as_object()
+            .unwrap()
+            .clone()
+    });
+    let file = fasti_import::policy_workbook(&policies).unwrap();
+
+    let mut archive = zip::ZipArchive::new(Cursor::new(&file)).unwrap();
+    let mut part = |name| std::io::read_to_string(archive.by_name(name).unwrap()).unwrap();
+    let sheet = part("xl/worksheets/sheet1.xml");
+    assert!(!sheet.contains("<f") && !sheet.contains("<hyperlink"), "{sheet}");
+    assert!(!part("xl/sharedStrings.xml").contains("<r>"));
+
+    let (items, _) = read(&file, &Options::new(Subject::Policies)).unwrap();
+    let read_back: Vec<_> = items.iter().map(|item| &item.content["title"]).collect();
+    assert_eq!(json!(read_back), json!(titles));
+}

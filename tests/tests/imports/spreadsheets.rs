@@ -279,6 +279,19 @@ fn export(cluster: &Cluster, office: usize) -> Vec<u8> {
     bytes
 }
 
+/// The XML of a workbook's first sheet, with each shared string written into its cells (ECMA-376, part 1, section 18.4).
+fn first_sheet(workbook: &[u8]) -> String {
+    let mut archive = zip::ZipArchive::new(Cursor::new(workbook)).unwrap();
+    let mut part = |name| std::io::read_to_string(archive.by_name(name).unwrap()).unwrap();
+    let mut sheet = part("xl/worksheets/sheet1.xml");
+    for (index, item) in part("xl/sharedStrings.xml").split("<si>").skip(1).enumerate() {
+        let (text, _) = item.split_once("</si>").unwrap();
+        let inline = format!(r#"t="inlineStr"><is>{text}</is>"#);
+        sheet = sheet.replace(&format!(r#"t="s"><v>{index}</v>"#), &inline);
+    }
+    sheet
+}
+
 /// Edits the XML of a workbook's visible sheet, imports it, and returns the report.
 fn import_edited(
     cluster: &Cluster,
@@ -292,7 +305,8 @@ fn import_edited(
     let mut writer = zip::ZipWriter::new(std::fs::File::create(&file).unwrap());
     for name in names {
         let xml = std::io::read_to_string(archive.by_name(&name).unwrap()).unwrap();
-        let xml = if name == "xl/worksheets/sheet1.xml" { edit(&xml) } else { xml };
+        let xml =
+            if name == "xl/worksheets/sheet1.xml" { edit(&first_sheet(workbook)) } else { xml };
         writer.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
         writer.write_all(xml.as_bytes()).unwrap();
     }
@@ -484,9 +498,7 @@ fn a_canceled_policy_for_another_office_stays_canceled_with_a_pending_edit() {
     };
     let assert_marked = |mark: &str| {
         for office in 0..2 {
-            let mut archive = zip::ZipArchive::new(Cursor::new(export(&cluster, office))).unwrap();
-            let xml = std::io::read_to_string(archive.by_name("xl/worksheets/sheet1.xml").unwrap())
-                .unwrap();
+            let xml = first_sheet(&export(&cluster, office));
             assert!(xml.contains(mark), "office {office}: {xml}");
         }
     };

@@ -118,7 +118,7 @@ impl<'a> Workbook<'a> {
             // Struck-through text and footnote marks leave the value, but still count toward the limits.
             if !content.text.is_empty()
                 && let Some((text, markup)) =
-                    fonts.apply(appearance.runs((row, column), fonts), style)
+                    Fonts::apply(appearance.runs((row, column), fonts), cells.styles().get(style))
             {
                 used.add_cell(content.text.len().saturating_sub(text.len()))?;
                 content =

@@ -1,8 +1,10 @@
 //! A worksheet's hidden rows and columns, merged cells, links and unsaved formulas (ECMA-376, part 1, section 18.3).
 //!
-//! The library that reads the values omits these, so this reads the sheet's XML once more. There, `<c>` is a cell, `<f>` its formula,
-//! and `<v>` or `<is>` its saved value. A formula is *unsaved* if the program that wrote the file did not calculate it. The workbook
-//! stores its shared strings once, and a *relationship* holds a link's address outside the sheet.
+//! This reads the sheet's XML once more. There, `<c>` is a cell, `<f>` its formula, and `<v>` or `<is>` its saved value. A formula is
+//! *unsaved* if the program that wrote the file did not calculate it. The workbook stores its shared strings once, and a
+//! *relationship* holds a link's address outside the sheet.
+//!
+//! Calamine can list merged cells and links, but it reads the sheet again for each list, and copies addresses without a size limit.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;

@@ -6,6 +6,8 @@
 
 use std::collections::BTreeMap;
 
+use calamine::Style;
+
 use super::xml::{self, Node, Tag};
 use crate::archive::Archive;
 use crate::error::Error;
@@ -20,8 +22,6 @@ const UNITS: [&str; 8] = ["m", "cm", "mm", "km", "ft", "in", "yd", "mi"];
 const MARK_CHARS_MAX: usize = 8;
 
 pub(super) struct Fonts {
-    /// Whether each cell style is struck through.
-    styles: Vec<bool>,
     /// The shared strings that have runs, by index.
     shared: BTreeMap<usize, Vec<FontSpan>>,
 }
@@ -44,26 +44,6 @@ pub(super) struct FontSpans {
 
 impl Fonts {
     pub(super) fn read(archive: &mut Archive<'_>) -> Result<Self, Error> {
-        // Whether each font, and each style that refers to one, is struck through.
-        let mut fonts = Vec::new();
-        let mut styles = Vec::new();
-        // The element that encloses the current one.
-        let mut list = String::new();
-        xml::walk(archive, "xl/styles.xml", |node| match node {
-            Node::Open(name @ ("fonts" | "cellXfs"), _) => list = name.into(),
-            Node::Close("fonts" | "cellXfs", _) => list.clear(),
-            Node::Open("font", _) if list == "fonts" => fonts.push(false),
-            Node::Open("strike", tag) if list == "fonts" => {
-                if let Some(is_struck) = fonts.last_mut() {
-                    *is_struck = is_on(&tag);
-                }
-            }
-            Node::Open("xf", tag) if list == "cellXfs" => {
-                styles.push(fonts.get(tag.number::<usize>("fontId").unwrap_or(0)) == Some(&true));
-            }
-            _ => {}
-        })?;
-
         let mut shared = BTreeMap::new();
         let mut runs = FontSpans::default();
         let mut index = 0;
@@ -74,7 +54,7 @@ impl Fonts {
             }
             other => runs.visit(&other),
         })?;
-        Ok(Self { styles, shared })
+        Ok(Self { shared })
     }
 
     pub(super) fn shared(&self, index: usize) -> Option<&[FontSpan]> {
@@ -83,11 +63,11 @@ impl Fonts {
 
     /// The live text of a cell that is not empty, and the kind of text that it lost. `None` if its font changes nothing.
     pub(super) fn apply(
-        &self,
         runs: Option<&[FontSpan]>,
-        style: usize,
+        style: Option<&Style>,
     ) -> Option<(String, Option<Markup>)> {
-        let is_struck = self.styles.get(style) == Some(&true);
+        let font = style.and_then(|style| style.font.as_ref());
+        let is_struck = font.is_some_and(|font| font.strikethrough);
         let Some(runs) = runs else {
             return is_struck.then(|| (String::new(), Some(Markup::Struck)));
         };

@@ -2,6 +2,8 @@
 //!
 //! A format's *code*, such as `#,##0;(#,##0)`, has up to four sections: for positive numbers, negative numbers, zero and
 //! text. A date or time is stored as a *serial* number of days.
+//!
+//! Calamine's styles have format codes too, but give a dollar sign to currency formats whose symbol the workbook does not name.
 
 use std::collections::BTreeMap;
 use std::panic::catch_unwind;
