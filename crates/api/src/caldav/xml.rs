@@ -1,11 +1,9 @@
 //! Parses WebDAV request bodies into a small tree with namespaces, and writes responses. Document types and custom
 //! entities are refused, which prevents entity expansion attacks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use quick_xml::events::{BytesStart, Event};
-use quick_xml::name::ResolveResult;
-use quick_xml::reader::NsReader;
+use roxmltree::{Document, ParsingOptions};
 
 /// Namespaces.
 pub(crate) const DAV: &str = "DAV:";
@@ -16,7 +14,13 @@ pub(crate) const APPLE: &str = "http://apple.com/ns/ical/";
 /// How deep elements may be nested.
 const DEPTH_MAX: usize = 32;
 /// The most elements in a body. A multiget of a large calendar has one for each event.
-const ELEMENTS_MAX: usize = 200_000;
+const ELEMENTS_MAX: u32 = 200_000;
+/// The most attributes of one element.
+const ATTRIBUTES_MAX: u32 = 64;
+/// The most distinct namespace prefixes. The parser searches them for each name.
+const PREFIXES_MAX: usize = 64;
+/// The most bytes in the namespaces of all elements, each of which has a copy.
+const NAMESPACE_BYTES_MAX: usize = 16 << 20;
 
 /// An element's or a property's name with its namespace.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -52,8 +56,27 @@ pub(crate) struct Element {
 }
 
 impl Element {
-    fn new(name: Name) -> Self {
-        Self { name, attributes: BTreeMap::new(), nodes: Vec::new() }
+    /// Copies a parsed element. `xmlns` attributes are not kept: each name has its namespace, which the writer declares again.
+    fn copy(source: roxmltree::Node<'_, '_>, depth: usize) -> Result<Self, String> {
+        if depth > DEPTH_MAX {
+            return Err(format!("the body is nested more than {DEPTH_MAX} levels deep"));
+        }
+        let tag = source.tag_name();
+        if !is_name(tag.name()) {
+            return Err(format!("the element name {:?} is not supported", tag.name()));
+        }
+        let name = Name::new(tag.namespace().unwrap_or_default(), tag.name());
+        let attributes = source.attributes().map(|pair| (pair.name().into(), pair.value().into()));
+
+        let mut nodes = Vec::new();
+        for child in source.children() {
+            if child.is_element() {
+                nodes.push(Node::Element(Self::copy(child, depth + 1)?));
+            } else if child.is_text() {
+                nodes.push(Node::Text(child.text().unwrap_or_default().into()));
+            }
+        }
+        Ok(Self { name, attributes: attributes.collect(), nodes })
     }
 
     pub(crate) fn is(&self, space: &str, local: &str) -> bool {
@@ -107,92 +130,44 @@ impl Element {
 /// A message for the client.
 pub(crate) fn parse(body: &[u8]) -> Result<Option<Element>, String> {
     let text = std::str::from_utf8(body).map_err(|_| "the body is not UTF-8".to_owned())?;
-    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    if text.trim().is_empty() {
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text).trim_start();
+    if text.is_empty() {
         return Ok(None);
     }
-
-    let mut reader = NsReader::from_str(text);
-    // The elements whose end tags are still to come, outermost first.
-    let mut open: Vec<Element> = Vec::new();
-    let mut root = None;
-    let mut count = 0;
-    loop {
-        let event = reader.read_event().map_err(|error| format!("invalid XML: {error}"))?;
-        let is_empty = matches!(event, Event::Empty(_));
-        match event {
-            Event::Start(start) | Event::Empty(start) => {
-                count += 1;
-                if open.len() >= DEPTH_MAX || count > ELEMENTS_MAX {
-                    return Err("the body is nested too deeply or has too many elements".into());
-                }
-                if root.is_some() {
-                    return Err("the body has more than one root element".into());
-                }
-
-                let element = read_start_tag(&reader, &start)?;
-                if is_empty {
-                    close(&mut open, &mut root, element);
-                } else {
-                    open.push(element);
-                }
-            }
-            Event::End(_) => {
-                if let Some(element) = open.pop() {
-                    close(&mut open, &mut root, element);
-                }
-            }
-            Event::Text(text) => append_text(&mut open, &text),
-            Event::CData(text) => append_text(&mut open, &text),
-            Event::GeneralRef(entity) => {
-                let reference = format!("&{};", &*entity);
-                let text = quick_xml::escape::unescape(&reference)
-                    .map_err(|_| format!("the body has an unknown entity: {reference}"))?;
-                append_text(&mut open, &text);
-            }
-            Event::DocType(_) => {
-                return Err("document type declarations are not allowed".into());
-            }
-            Event::Eof => break,
-            Event::Comment(_) | Event::Decl(_) | Event::PI(_) => {}
-        }
+    if has_too_many_prefixes(text) {
+        return Err(format!("the body has more than {PREFIXES_MAX} namespace prefixes"));
     }
 
-    match root {
-        Some(root) if open.is_empty() => Ok(Some(root)),
-        _ => Err("invalid XML: unexpected end of the body".into()),
+    let options = ParsingOptions {
+        allow_dtd: false,
+        // An element has text inside it and indentation before it.
+        nodes_limit: 3 * ELEMENTS_MAX,
+        attributes_limit: ATTRIBUTES_MAX,
+        // Apple's apps declare a prefix on every element, and the parser then counts the inherited ones again.
+        namespaces_limit: 10 * ELEMENTS_MAX,
+        ..ParsingOptions::default()
+    };
+    let document = Document::parse_with_options(text, options)
+        .map_err(|error| format!("invalid XML: {error}"))?;
+
+    let elements = || document.descendants().filter(roxmltree::Node::is_element);
+    let namespaces = elements().filter_map(|element| element.tag_name().namespace());
+    let namespace_bytes: usize = namespaces.map(str::len).sum();
+    if elements().count() > ELEMENTS_MAX as usize || namespace_bytes > NAMESPACE_BYTES_MAX {
+        return Err("the body has too many elements".into());
     }
+    Element::copy(document.root_element(), 1).map(Some)
 }
 
-fn read_start_tag(reader: &NsReader<&[u8]>, start: &BytesStart<'_>) -> Result<Element, String> {
-    let (space, local) = reader.resolver().resolve_element(start.name());
-    if !is_name(local.as_ref()) {
-        return Err(format!("invalid XML: {:?} is not an element name", local.as_ref()));
-    }
-    let mut element =
-        Element::new(Name { space: namespace(&space)?, local: local.as_ref().to_owned() });
-
-    for attribute in start.attributes() {
-        let attribute = attribute.map_err(|error| format!("invalid XML: {error}"))?;
-        let value = quick_xml::escape::unescape(&attribute.value)
-            .map_err(|error| format!("invalid XML: {error}"))?
-            .into_owned();
-
-        // `xmlns` attributes are not kept. Each name has its resolved namespace, which the writer declares again.
-        if attribute.key.as_namespace_binding().is_some() {
-            continue;
-        }
-        let name = attribute.key.local_name();
-        if !is_name(name.as_ref()) {
-            return Err("invalid XML: an attribute has no name".into());
-        }
-        element.attributes.insert(name.as_ref().to_owned(), value);
-    }
-    Ok(element)
+fn has_too_many_prefixes(text: &str) -> bool {
+    let mut prefixes = BTreeSet::new();
+    text.split("xmlns:").skip(1).any(|declaration| {
+        prefixes.insert(declaration.split('=').next());
+        prefixes.len() > PREFIXES_MAX
+    })
 }
 
-/// Whether this is a valid local name of an element or attribute, which `quick_xml` does not check. It is stricter than XML
-/// for the letters of a few languages.
+/// Whether this is a valid local name of an element. It is stricter than XML for the letters of a few languages.
 pub(crate) fn is_name(name: &str) -> bool {
     name.starts_with(|c: char| c.is_alphabetic() || c == '_')
         && name.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '-' | '.'))
@@ -203,32 +178,6 @@ pub(crate) fn is_name(name: &str) -> bool {
 pub(crate) fn checked(inner: &str) -> Option<String> {
     let Ok(Some(wrapper)) = parse(format!("<a>{inner}</a>").as_bytes()) else { return None };
     Some(wrapper.inner())
-}
-
-/// Adds a complete element to its parent, or makes it the root.
-fn close(open: &mut [Element], root: &mut Option<Element>, element: Element) {
-    match open.last_mut() {
-        Some(parent) => parent.nodes.push(Node::Element(element)),
-        None => *root = Some(element),
-    }
-}
-
-fn append_text(open: &mut [Element], text: &str) {
-    let Some(element) = open.last_mut() else { return };
-    match element.nodes.last_mut() {
-        Some(Node::Text(before)) => before.push_str(text),
-        _ => element.nodes.push(Node::Text(text.to_owned())),
-    }
-}
-
-fn namespace(resolved: &ResolveResult<'_>) -> Result<String, String> {
-    match resolved {
-        ResolveResult::Bound(namespace) => Ok(namespace.as_ref().to_owned()),
-        ResolveResult::Unbound => Ok(String::new()),
-        ResolveResult::Unknown(prefix) => {
-            Err(format!("the namespace prefix {prefix} is not declared"))
-        }
-    }
 }
 
 /// A document that is being written. The prefixes of the namespaces above are declared at its root.
@@ -380,6 +329,43 @@ mod tests {
         for bad in ["<", "</a><a>", "</a>", "<1/>", "<b c d=\"\"/>"] {
             assert_eq!(checked(bad), None, "{bad}");
         }
+    }
+
+    #[test]
+    fn oversized_bodies_and_document_types_are_refused_with_the_reason() {
+        let nested = |depth| "<a>".repeat(depth) + &"</a>".repeat(depth);
+        let attributes = |name: &str| {
+            let list: String = (0..100).map(|at| format!(" {name}{at}='urn:x'")).collect();
+            format!("<a{list}/>")
+        };
+        let long_namespace =
+            format!("<a xmlns='{}'>{}</a>", "x".repeat(1 << 20), "<b/>".repeat(100));
+
+        assert!(parse(nested(32).as_bytes()).is_ok());
+        for (body, reason) in [
+            (nested(33), "nested"),
+            (nested(60_000), "nested"),
+            (nested(1_000_000), "limit"),
+            ("<!DOCTYPE a><a/>".into(), "DTD"),
+            ("<?xml version='1.0'?><!DOCTYPE a SYSTEM 'a.dtd'><a/>".into(), "DTD"),
+            ("<!DOCTYPE a [<!ENTITY b 'c'>]><a>&b;</a>".into(), "DTD"),
+            (format!("<a>{}</a>", "<b/>".repeat(200_000)), "too many elements"),
+            (long_namespace, "too many elements"),
+            (attributes("b"), "attributes"),
+            (attributes("xmlns:p"), "prefixes"),
+        ] {
+            let error = parse(body.as_bytes()).unwrap_err();
+            assert!(error.contains(reason), "{body:.40}: {error}");
+        }
+    }
+
+    #[test]
+    fn a_large_multiget_may_declare_a_prefix_on_every_element() {
+        let hrefs = "\n  <A:href xmlns:A='DAV:'>/dav/a.ics</A:href>".repeat(150_000);
+        let body = format!(
+            "\n<?xml version='1.0'?><B:calendar-multiget xmlns:B='{CALDAV}'>{hrefs}</B:calendar-multiget>"
+        );
+        assert_eq!(parse(body.as_bytes()).unwrap().unwrap().children(DAV, "href").count(), 150_000);
     }
 
     #[test]
