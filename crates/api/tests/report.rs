@@ -115,6 +115,47 @@ fn every_format_shows_the_evidence_and_keeps_user_text_inert() {
 }
 
 #[test]
+fn no_field_can_put_markup_or_controls_into_the_html_report() {
+    let node = at_level_two();
+    let marked = |field: &str| format!("<x-{field} a=\"&\">");
+    let publish = |payload: Value| {
+        send(&node, "POST /v1/publish", &json!({ "type": "policy_start", "payload": payload }));
+    };
+    let id = marked("id");
+    let in_url = "%3Cx-id%20a%3D%22%26%22%3E";
+    let act = |action: &str, body: Value| {
+        send(&node, &format!("POST /v1/policies/{in_url}/{action}"), &body);
+    };
+    let edit = |patch: Value| send(&node, &format!("PATCH /v1/events/policy-{in_url}"), &patch);
+
+    publish(json!({
+        "policy_id": id, "start_date": "2020-04-01", "title": marked("title") + "\u{202e}",
+        marked("term"): marked("value"),
+    }));
+    edit(json!({ "fasti:policy": {
+        "implementBy": "2020-05-01",
+        "deadlines": { marked("deadline"): "2020-06-30" },
+        "meetings": [{
+            "title": marked("meeting"), "time": "09:00", "timeZone": "America/Denver", "duration": "PT1H",
+            "rule": "FREQ=WEEKLY;BYDAY=MO",
+        }],
+    } }));
+    act("approve", Value::Null);
+    act("sign-off", json!({ "note": marked("note") }));
+    act("sign-off/retract", json!({ "note": marked("retraction") }));
+    edit(json!({ "title": "Sports" }));
+    act("reject", json!({ "reason": marked("rejection") }));
+    edit(json!({ "title": marked("pending"), "description": marked("text") }));
+
+    let html = report(&node, "html");
+    assert!(!html.contains("<x-") && !html.contains('\u{202e}'), "{html}");
+    for field in "id title term value deadline meeting note retraction rejection pending".split(' ')
+    {
+        assert!(html.contains(&format!("&lt;x-{field} a=")), "{field}: {html}");
+    }
+}
+
+#[test]
 fn the_report_names_pending_changes_and_rejections() {
     let node = at_level_two();
     approve_policy(&node);

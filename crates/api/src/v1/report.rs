@@ -47,7 +47,7 @@ use serde::Deserialize;
 
 use self::assembly::whole;
 use self::csv::{BYTE_ORDER_MARK, csv};
-use self::html::{CSP, html};
+use self::html::CSP;
 use self::live::{Live, is_past};
 use self::office_notes::OfficeNotes;
 pub use self::offline::{BundleReport, ScheduleError, ScheduleOptions, bundle_schedule};
@@ -274,7 +274,7 @@ fn render(
         Format::Text => ReportResponse::Text(PlainText(dated_text(report).into())),
         Format::Html => {
             let policy = [(header::CONTENT_SECURITY_POLICY, CSP)];
-            ReportResponse::Html((policy, Html(html(report, live).into())))
+            ReportResponse::Html((policy, Html(html::page(report, live).into())))
         }
         Format::Json | Format::Bundle | Format::Receipts => return Err(Problem::unexpected()),
     })

@@ -240,34 +240,36 @@ impl IntoResponse for ErrorPage {
     }
 }
 
-/// Text for an HTML element or attribute.
-fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;")
-        .replace('<', "&lt;")
-        .replace('>', "&gt;")
-        .replace('\'', "&apos;")
-        .replace('"', "&quot;")
-        .replace('\r', "&#13;")
-}
-
 /// A problem's response, with a web page as its body.
 fn error_page(problem: Problem) -> Response {
-    let mut message = escaped(problem.detail());
+    let mut message = problem.detail().to_owned();
     if let Some(first) = message.get_mut(..1) {
         first.make_ascii_uppercase();
     }
-    let page = format!(
-        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n<title>Not signed in – Fasti</title>\n\
-         <link rel=\"icon\" href=\"/assets/icon.svg\">\n<link rel=\"stylesheet\" href=\"/assets/page.css\">\n</head>\n\
-         <body><main class=\"alone\">\n<h1>You are not signed in</h1>\n<p class=\"problem\" role=\"alert\">{message}</p>\n\
-         <p><a href=\"/\">Back</a></p>\n</main></body>\n</html>\n"
-    );
+    let page = maud::html! {
+        (maud::DOCTYPE)
+        html lang="en" {
+            head {
+                meta charset="utf-8";
+                meta name="viewport" content="width=device-width, initial-scale=1";
+                title { "Not signed in – Fasti" }
+                link rel="icon" href="/assets/icon.svg";
+                link rel="stylesheet" href="/assets/page.css";
+            }
+            body {
+                main class="alone" {
+                    h1 { "You are not signed in" }
+                    p class="problem" role="alert" { (message) }
+                    p { a href="/" { "Back" } }
+                }
+            }
+        }
+    };
 
     let mut response = problem.into_response();
     response.headers_mut().remove(header::CONTENT_LENGTH);
     let html = HeaderValue::from_static("text/html; charset=utf-8");
     response.headers_mut().insert(header::CONTENT_TYPE, html);
-    *response.body_mut() = Body::from(page);
+    *response.body_mut() = Body::from(page.into_string());
     response
 }
