@@ -47,13 +47,6 @@ struct Proxied {
     client: Client<HttpsConnector<proxy::Connector>, Full<Bytes>>,
 }
 
-/// A request got no response.
-struct SendError {
-    error: DeliveryError,
-    /// Whether the target cannot have seen the request, so that it may be sent another way.
-    is_unsent: bool,
-}
-
 /// A response, with its body read up to a limit.
 pub struct Answer {
     /// The response's status.
@@ -204,7 +197,7 @@ impl Http {
         let until = Instant::now() + self.timeout;
         let response = timeout_at(until, self.route(request)).await;
         let response = response.map_err(|_| DeliveryError::Timeout(self.timeout))?;
-        let (parts, body) = response.map_err(|failed| failed.error)?.into_parts();
+        let (parts, body) = response?.into_parts();
 
         // The status counts even if the body fails: a receiver that confirmed has the delivery.
         let mut read = Vec::new();
@@ -216,22 +209,17 @@ impl Http {
         Ok(Answer { status: parts.status, headers: parts.headers, body: read.into() })
     }
 
-    /// Sends a request directly or through the proxy. If the proxy is optional and one way fails, tries the other.
-    async fn route(&self, request: Request<Full<Bytes>>) -> Result<Response<Incoming>, SendError> {
-        let direct = |request| async { Ok(self.direct.request(request).await?) };
-        let Some(proxied) = &self.proxied else { return direct(request).await };
-        let Some(server) = proxied.connector.server_for(request.uri()) else {
-            return direct(request).await;
-        };
-
-        let through_proxy = |request| proxied.send(server, request);
-        if !proxied.connector.is_optional() {
-            through_proxy(request).await
-        } else if proxied.connector.prefers_direct(request.uri()).await {
-            with_fallback(direct(request.clone()), through_proxy(request)).await
-        } else {
-            with_fallback(through_proxy(request.clone()), direct(request)).await
+    /// Sends a request through the proxy, unless there is none for its host.
+    async fn route(
+        &self,
+        request: Request<Full<Bytes>>,
+    ) -> Result<Response<Incoming>, DeliveryError> {
+        if let Some(proxied) = &self.proxied
+            && let Some(server) = proxied.connector.server_for(request.uri())
+        {
+            return proxied.send(server, request).await;
         }
+        self.direct.request(request).await.map_err(no_response)
     }
 }
 
@@ -247,7 +235,7 @@ impl Proxied {
         &self,
         server: &Server,
         mut request: Request<Full<Bytes>>,
-    ) -> Result<Response<Incoming>, SendError> {
+    ) -> Result<Response<Incoming>, DeliveryError> {
         // In a tunnel, the target would receive the credentials.
         let forwards = self.connector.forwards(request.uri());
         if forwards
@@ -257,24 +245,19 @@ impl Proxied {
             value.set_sensitive(true);
             request.headers_mut().insert(PROXY_AUTHORIZATION, value);
         }
-        let response = self.client.request(request).await?;
+        let response = self.client.request(request).await.map_err(no_response)?;
         if forwards && response.status() == StatusCode::PROXY_AUTHENTICATION_REQUIRED {
-            let error = DeliveryError::transport(server.error(Failure::Authentication));
-            return Err(SendError { error, is_unsent: true });
+            return Err(DeliveryError::transport(server.error(Failure::Authentication)));
         }
         Ok(response)
     }
 }
 
-impl From<legacy::Error> for SendError {
-    fn from(error: legacy::Error) -> Self {
-        let cause = Cause::of(error.source().unwrap_or(&error));
-        let is_unsent = error.is_connect();
-        let error = match is_unsent || is_tls_alert(&error) {
-            true => DeliveryError::Transport(cause),
-            false => DeliveryError::Interrupted(cause),
-        };
-        Self { error, is_unsent }
+fn no_response(error: legacy::Error) -> DeliveryError {
+    let cause = Cause::of(error.source().unwrap_or(&error));
+    match error.is_connect() || is_tls_alert(&error) {
+        true => DeliveryError::Transport(cause),
+        false => DeliveryError::Interrupted(cause),
     }
 }
 
@@ -283,19 +266,6 @@ fn is_tls_alert(error: &legacy::Error) -> bool {
     let causes = std::iter::successors(error.source(), |&cause| cause.source());
     let mut wrapped = causes.filter_map(|cause| cause.downcast_ref::<std::io::Error>()?.get_ref());
     wrapped.any(|cause| matches!(cause.downcast_ref(), Some(rustls::Error::AlertReceived(_))))
-}
-
-/// If neither attempt connects, reports the first one's error.
-async fn with_fallback<T>(
-    first: impl Future<Output = Result<T, SendError>>,
-    second: impl Future<Output = Result<T, SendError>>,
-) -> Result<T, SendError> {
-    match first.await {
-        Err(first) if first.is_unsent => {
-            second.await.map_err(|second| if second.is_unsent { first } else { second })
-        }
-        result => result,
-    }
 }
 
 fn client<C: Connect + Clone>(connector: C) -> Client<C, Full<Bytes>> {

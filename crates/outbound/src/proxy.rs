@@ -46,9 +46,8 @@ pub(crate) struct Connector {
 impl Connector {
     /// `None` if there is no proxy.
     pub(crate) fn new(reach: Reach, proxy: &Proxy, request_timeout: Duration) -> Option<Self> {
-        // Leaves time for a direct attempt, or for an error that names the proxy.
-        let timeout =
-            if proxy.is_optional() { request_timeout / 3 } else { request_timeout * 9 / 10 };
+        // Leaves time for an error that names the proxy.
+        let timeout = request_timeout * 9 / 10;
         let is_set = proxy.server(Traffic::Encrypted).or(proxy.server(Traffic::Plain)).is_some();
         is_set.then(|| Self { reach, proxy: proxy.clone(), timeout })
     }
@@ -62,20 +61,6 @@ impl Connector {
     /// only to port 443.
     pub(crate) fn forwards(&self, uri: &Uri) -> bool {
         traffic(uri) == Traffic::Plain && !self.pins_addresses()
-    }
-
-    /// Whether a direct connection is allowed too.
-    pub(crate) fn is_optional(&self) -> bool {
-        self.proxy.is_optional()
-    }
-
-    /// Whether to try a direct connection first. A proxy's refusal of a forwarded request looks like the target's own
-    /// response, so it cannot trigger the fallback that intranet targets need.
-    pub(crate) async fn prefers_direct(&self, uri: &Uri) -> bool {
-        let is_private = |ip: &IpAddr| Reach::Public.refuses(*ip).is_some();
-        self.is_optional()
-            && self.forwards(uri)
-            && lookup(host(uri), OPTIONAL_LOOKUP_TIMEOUT).await.iter().any(is_private)
     }
 
     /// Whether the proxy gets addresses instead of names, so that its own lookup cannot lead to a private network.

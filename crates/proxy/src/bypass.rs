@@ -1,25 +1,21 @@
 //! The hosts that are reached without the proxy, in the syntax of `NO_PROXY`.
 
-use std::net::IpAddr;
+use hyper::Uri;
+use hyper_util::client::proxy::matcher::Matcher;
 
-use ipnet::IpNet;
+use crate::server::authority;
+
+const LOOPBACK: &str = "localhost, 127.0.0.0/8, ::1, ::ffff:127.0.0.0/104";
 
 /// A list of domains, IP addresses and networks. Loopback is always included, because it would mean the proxy's own machine.
 #[derive(Clone, Debug, Default)]
 pub struct Bypass(Vec<Rule>);
 
+/// An entry of the list. [`Matcher`] knows no ports.
 #[derive(Clone, Debug)]
 struct Rule {
-    hosts: Hosts,
+    hosts: String,
     port: Option<u16>,
-}
-
-#[derive(Clone, Debug)]
-enum Hosts {
-    All,
-    Network(IpNet),
-    /// Includes its subdomains.
-    Domain(String),
 }
 
 impl Bypass {
@@ -32,17 +28,14 @@ impl Bypass {
 
     /// Host names are not resolved, so networks match only hosts that are written as IP addresses.
     pub(crate) fn contains(&self, host: &str, port: u16) -> bool {
-        let name = normalize(host);
-        let ip = name.parse::<IpAddr>().ok().map(|ip| ip.to_canonical());
-        let matches = |rule: &Rule| match (&rule.hosts, ip) {
-            _ if rule.port.is_some_and(|only| only != port) => false,
-            (Hosts::All, _) => true,
-            (Hosts::Network(network), Some(ip)) => network.contains(&ip),
-            (Hosts::Domain(domain), None) => is_within(&name, domain),
-            _ => false,
-        };
-        let is_loopback = ip.map_or_else(|| is_within(&name, "localhost"), |ip| ip.is_loopback());
-        is_loopback || self.0.iter().any(matches)
+        let rules = self.0.iter().filter(|rule| rule.port.is_none_or(|only| only == port));
+        let list: Vec<&str> = rules.map(|rule| rule.hosts.as_str()).chain([LOOPBACK]).collect();
+        // The matcher tells only whether a proxy applies, so it needs one. Nothing connects to it.
+        let matcher = Matcher::builder().all("proxy.invalid").no(list.join(",")).build_lossy();
+
+        let Ok(authority) = authority(host, port) else { return false };
+        let target = format!("http://{authority}").parse::<Uri>();
+        target.is_ok_and(|target| matcher.intercept(&target).is_none())
     }
 }
 
@@ -54,23 +47,9 @@ impl Rule {
             .filter(|(host, _)| !host.contains(':') || host.ends_with(']'))
             .and_then(|(host, port)| Some((host, Some(port.parse().ok()?))));
         let (host, port) = with_port.unwrap_or((entry, None));
-        let host = normalize(host);
-        let network = host.parse().or_else(|_| host.parse::<IpAddr>().map(IpNet::from));
-        let hosts = match network {
-            Ok(network) => Hosts::Network(network),
-            Err(_) if host == "*" => Hosts::All,
-            Err(_) => Hosts::Domain(host.trim_start_matches(['*', '.']).to_owned()),
-        };
+        let hosts = host.trim_start_matches("*.").trim_matches(['[', ']']).to_owned();
         Self { hosts, port }
     }
-}
-
-fn normalize(host: &str) -> String {
-    host.trim_matches(['[', ']']).trim_end_matches('.').to_ascii_lowercase()
-}
-
-fn is_within(name: &str, domain: &str) -> bool {
-    name.strip_suffix(domain).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
 }
 
 #[cfg(test)]
@@ -87,6 +66,10 @@ mod tests {
             ("a.test, *.example.org", "crm.example.org", true),
             ("example.org:443", "example.org", true),
             ("example.org:8443", "example.org", false),
+            ("example.org:8443 example.com:443", "crm.example.com", true),
+            ("192.0.2.1:443", "192.0.2.1", true),
+            ("192.0.2.1:8443", "192.0.2.1", false),
+            ("[2001:db8::1]:8443", "2001:db8::1", false),
             ("10.0.0.0/8", "10.1.2.3", true),
             ("10.0.0.0/8", "192.0.2.1", false),
             ("2.1", "192.0.2.1", false),
@@ -99,7 +82,11 @@ mod tests {
             ("", "127.0.0.2", true),
             ("", "[::1]", true),
             ("", "[::ffff:127.0.0.1]", true),
+            ("", "app.LOCALHOST.", true),
+            ("localhost:8443", "localhost", true),
             ("", "localhost.example.org", false),
+            ("", "example.org@localhost", false),
+            ("", "localhost/.example.org", false),
         ] {
             assert_eq!(Bypass::new(list).contains(host, 443), expected, "{host} in {list:?}");
         }

@@ -70,7 +70,8 @@ impl Proxy {
         }
     }
 
-    /// Whether to try a direct connection if the proxy fails.
+    /// Whether a peer link tries a direct connection if the proxy fails. Most proxies refuse a peer's port. HTTP requests
+    /// never bypass a proxy that fails.
     pub fn is_optional(&self) -> bool {
         self.optional
     }
@@ -135,6 +136,20 @@ mod tests {
         assert_eq!(read(&[("HTTPS_PROXY", "a:1"), ("https_proxy", "b:2")]).0, ["b:2", "direct"]);
         assert_eq!(read(&[("HTTPS_PROXY", "a:1"), ("https_proxy", "")]).0, ["a:1", "direct"]);
         assert_eq!(read(&[("ALL_PROXY", "a:1"), ("NO_PROXY", ".com")]).0, ["direct", "direct"]);
+    }
+
+    #[test]
+    fn no_proxy_can_name_a_port_and_need_not_name_loopback() {
+        let variable = |name: &str| match name {
+            "HTTP_PROXY" => Some("a:1".to_owned()),
+            "NO_PROXY" => Some("crm.example.org:8080".to_owned()),
+            _ => None,
+        };
+        let proxy = Proxy::from_variables(variable, |name, _| panic!("{name} is ignored"));
+        let is_direct = |host, port| proxy.server_for(Traffic::Plain, host, port).is_none();
+
+        assert!(is_direct("crm.example.org", 8080) && !is_direct("crm.example.org", 80));
+        assert!(is_direct("localhost", 80) && is_direct("127.0.0.1", 80) && is_direct("::1", 80));
     }
 
     #[test]

@@ -209,7 +209,7 @@ impl fmt::Debug for Server {
 }
 
 /// Host names come from peers, so they must not be able to add lines to the request.
-fn authority(host: &str, port: u16) -> Result<String, Failure> {
+pub(crate) fn authority(host: &str, port: u16) -> Result<String, Failure> {
     if let Ok(ip) = host.trim_matches(['[', ']']).parse::<Ipv6Addr>() {
         return Ok(format!("[{ip}]:{port}"));
     }

@@ -11,7 +11,7 @@ use fasti_proxy::{Bypass, Proxy, Server};
 #[derive(Debug, Args)]
 pub struct ProxyArgs {
     /// An HTTP proxy for outbound connections, such as http://USER:PASSWORD@proxy.example.org:3128, or `none`. Mail and
-    /// brokers do not use it [default: from HTTPS_PROXY, HTTP_PROXY and ALL_PROXY, with a fallback to direct connections]
+    /// brokers do not use it [default: from HTTPS_PROXY, HTTP_PROXY and ALL_PROXY]
     #[arg(
         id = "outbound_proxy",
         long = "proxy",

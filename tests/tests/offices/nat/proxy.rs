@@ -217,7 +217,7 @@ fn target_restrictions_hold_through_the_proxy() {
 
 #[test]
 #[ignore = "needs root, ip, nft, Tinyproxy and nginx"]
-fn a_proxy_in_the_environment_does_not_cut_off_a_node_that_worked_without_it() {
+fn a_proxy_in_the_environment_binds_requests_and_does_not_cut_off_peers() {
     let mut site = Site::new();
     let hub = found(site.office_at("hub", &site.server), &[]);
     let host = site.internet.public("denver").unwrap();
@@ -235,7 +235,8 @@ fn a_proxy_in_the_environment_does_not_cut_off_a_node_that_worked_without_it() {
 
     // The proxy works, but refuses the hub's port.
     let proxy = PROXY.replace("192.168.1.1", &site.gateway);
-    denver.env.extend([("ALL_PROXY", proxy.clone()), ("NO_PROXY", "other.test".into())]);
+    let bypassed = format!("other.test,{PRIVATE}:80");
+    denver.env.extend([("ALL_PROXY", proxy.clone()), ("NO_PROXY", bypassed)]);
     denver.call(&["join", &invite(&hub, "Denver")]).unwrap();
     denver.start();
     denver.wait_for_link("Hub");
@@ -253,8 +254,8 @@ fn a_proxy_in_the_environment_does_not_cut_off_a_node_that_worked_without_it() {
         .extend([("ALL_PROXY", down.clone()), ("http_proxy", proxy.replace("http", "socks5"))]);
     restart(&mut denver, &[]);
     denver.wait_for_link("Hub");
-    arrives_from(&denver, "https://web.test/hook/6", &host.1);
-    arrives_from(&denver, "http://web.test/hook/7", &host.1);
+    assert_fails(&denver, "https://web.test/hook/no", "cannot connect");
+    assert_fails(&denver, "http://web.test/hook/no", "cannot connect");
     assert!(denver.log().contains("ignoring http_proxy"));
 
     // The option allows no direct connections, except to the bypassed hosts.
