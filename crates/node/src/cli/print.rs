@@ -11,6 +11,7 @@ use jiff::Timestamp;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
+use unicode_width::UnicodeWidthStr as _;
 
 use super::client::read;
 use super::response::WriteNotes;
@@ -74,15 +75,14 @@ pub(crate) fn escaped(text: &str) -> Cow<'_, str> {
 pub(crate) fn table<const N: usize>(names: [&str; N], rows: Vec<[Cell; N]>) -> String {
     let rows: Vec<[Cell; N]> =
         std::iter::once(names.map(|name| styled(name, BOLD))).chain(rows).collect();
-    let width = |column: usize| {
-        rows.iter().map(|row| row[column].text.chars().count()).max().unwrap_or_default()
-    };
+    let width =
+        |column: usize| rows.iter().map(|row| row[column].text.width()).max().unwrap_or_default();
     let widths: [usize; N] = std::array::from_fn(width);
     let mut out = String::new();
     for row in &rows {
         for (column, Cell { text, style }) in row.iter().enumerate() {
             // The padding is outside of the style, and nothing pads the last column.
-            let pad = if column + 1 < N { widths[column] - text.chars().count() + 2 } else { 0 };
+            let pad = if column + 1 < N { widths[column] - text.width() + 2 } else { 0 };
             out.push_str(&format!("{style}{text}{style:#}{:pad$}", ""));
         }
         out.truncate(out.trim_end_matches(' ').len());
@@ -93,12 +93,13 @@ pub(crate) fn table<const N: usize>(names: [&str; N], rows: Vec<[Cell; N]>) -> S
 
 /// A title, and facts with their names below it.
 pub(crate) fn card(title: &str, facts: Vec<(&str, Cell)>) -> String {
-    let width = facts.iter().map(|(name, _)| name.chars().count()).max().unwrap_or_default();
+    let width = facts.iter().map(|(name, _)| clean(name).width()).max().unwrap_or_default();
     let mut out = format!("{BOLD}{}{BOLD:#}\n", styled(title, PLAIN).text);
     for (name, Cell { text, style }) in facts {
-        let name = styled(name, PLAIN).text;
+        let name = clean(name);
+        let pad = width - name.width();
         let text = text.replace('\n', &format!("\n  {:width$}  ", ""));
-        out.push_str(&format!("  {DIM}{name:width$}{DIM:#}  {style}{text}{style:#}\n"));
+        out.push_str(&format!("  {DIM}{name}{:pad$}{DIM:#}  {style}{text}{style:#}\n", ""));
     }
     out
 }
@@ -260,6 +261,20 @@ mod tests {
         ];
         let text = anstream::adapter::strip_str(&table(["NAME", "STATE", "N"], rows)).to_string();
         assert_eq!(text, "NAME     STATE  N\nZürich   ok     1\nA\u{fffd}[2J B\n");
+    }
+
+    /// Unicode Standard Annex #11: an ideograph takes two columns, and a combining accent none.
+    #[test]
+    fn wide_and_combining_characters_keep_columns_aligned() {
+        let plain = |text: String| anstream::adapter::strip_str(&text).to_string();
+        let rows = vec![[cell("予算会議"), cell("1")], [cell("Cafe\u{301}"), cell("2")]];
+        assert_eq!(
+            plain(table(["TITLE", "N"], rows)),
+            "TITLE     N\n予算会議  1\nCafe\u{301}      2\n"
+        );
+
+        let facts = vec![("予算", cell("1")), ("fee", cell("2"))];
+        assert_eq!(plain(card("A", facts)), "A\n  予算  1\n  fee   2\n");
     }
 
     #[test]

@@ -9,6 +9,7 @@ use jiff::civil::{Date, DateTime, Time};
 use jiff::{Timestamp, ToSpan as _};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use unicode_width::UnicodeWidthStr as _;
 
 use super::occurrences::{self, Collision, Occurrences};
 use super::{calendar, conflicts};
@@ -129,7 +130,7 @@ fn days<'a>(
 fn line(occurrence: &Occurrence, day: Date, facts: &NoteFacts, width: usize) -> String {
     let event = EventFields::of(&occurrence.event);
     let notes = notes(occurrence, &event, facts);
-    let notes_width: usize = notes.iter().map(|(note, _)| note.chars().count() + 2).sum();
+    let notes_width: usize = notes.iter().map(|(note, _)| note.width() + 2).sum();
 
     let beside_notes = width.saturating_sub(TITLE_COLUMN + notes_width);
     let has_notes_below = beside_notes < TITLE_WIDTH_MIN && notes_width > 0;
@@ -139,8 +140,8 @@ fn line(occurrence: &Occurrence, day: Date, facts: &NoteFacts, width: usize) -> 
     let mut out = format!("  {:<13}  {title}", times(occurrence, event.is_all_day, day));
 
     let place = clean(event.place.unwrap_or_default());
-    let used = TITLE_COLUMN + title.chars().count() + notes_width;
-    if !place.is_empty() && used + place.chars().count() + 2 <= width {
+    let used = TITLE_COLUMN + title.width() + notes_width;
+    if !place.is_empty() && used + place.width() + 2 <= width {
         let _ = write!(out, "  {DIM}{place}{DIM:#}");
     }
 
@@ -217,8 +218,10 @@ fn times(occurrence: &Occurrence, is_all_day: bool, day: Date) -> String {
 }
 
 fn shortened(text: &str, width: usize) -> String {
-    match text.chars().count() > width {
-        true => text.chars().take(width.saturating_sub(3)).chain("...".chars()).collect(),
-        false => text.to_owned(),
+    if text.width() <= width {
+        return text.to_owned();
     }
+    let starts = text.char_indices().take(width).map(|(end, _)| &text[..end]);
+    let start = starts.take_while(|start| start.width() + "...".len() <= width).last();
+    format!("{}...", start.unwrap_or_default())
 }
