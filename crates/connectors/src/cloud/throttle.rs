@@ -72,8 +72,7 @@ fn is_limit(answer: &Answer) -> bool {
 
 /// Under a second, so that subscriptions with a common quota do not retry together.
 fn jitter() -> Duration {
-    let nanoseconds = jiff::Timestamp::now().subsec_nanosecond().unsigned_abs();
-    Duration::from_millis(u64::from(nanoseconds / 1000 % 1000))
+    Duration::from_millis(fastrand::u64(..1000))
 }
 
 #[cfg(test)]
