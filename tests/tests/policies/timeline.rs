@@ -7,9 +7,7 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use axum::{Json, Router, routing};
-use fasti_tests::{
-    Cluster, Node, System, fasti, fasti_with_faults, refuses, says, tests_dir, wait_for,
-};
+use fasti_tests::{Cluster, Node, fasti, fasti_with_faults, refuses, says, tests_dir, wait_for};
 use jiff::{Timestamp, ToSpan as _, tz::TimeZone};
 use serde_json::{Value, json};
 
@@ -469,29 +467,6 @@ fn status_shows_dead_deliveries_at_every_office() {
             python.env("FASTI_DIR", node.dir()).args(["-Bc", script, policy]).output().unwrap();
         assert_eq!(output.stdout, expected.as_bytes(), "{output:?}");
     }
-}
-
-#[test]
-fn status_names_an_offline_office_only_if_terms_change_by_date() {
-    let mut cluster = Cluster::of(&fasti(), &["Ohio", "Texas"]).unwrap();
-    let system = System::start(0).unwrap();
-    let [ohio, texas] = &mut cluster.nodes[..] else { unreachable!() };
-    run(
-        texas,
-        &format!("system add HR {} --kind webhook --secret {}", system.url, system.secret()),
-    );
-    for id in ["A", "B"] {
-        run(ohio, &format!("policy publish policy_start --policy {id} --start 2024-01-01"));
-    }
-    run(ohio, "policy publish policy_update --policy A --from 2025-01-01 --title Renamed");
-    for id in ["A", "B"] {
-        wait_for_output(ohio, &format!("status --policy {id}"), "1 of 1 systems");
-    }
-    let text = run(ohio, "status --policy A");
-    assert!(text.contains("Renamed") && !text.contains("not connected"), "{text}");
-    texas.stop().unwrap();
-    wait_for_output(ohio, "status --policy A", "Texas is not connected");
-    assert!(!run(ohio, "status --policy B").contains("not connected"));
 }
 
 #[test]

@@ -19,6 +19,7 @@ use fasti_replication::gossip::{Gossip, polls};
 use fasti_replication::notice::{SignedNotice, Topic};
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::{BOOKING_KINDS, EDIT, RECEIPT};
+use jiff::civil::Date;
 
 use crate::model::Appended;
 use crate::outbox::flags::flags;
@@ -35,6 +36,8 @@ pub(super) struct Announcer {
     systems_due: Instant,
     /// Whether the status may differ from the last one announced.
     has_systems_news: bool,
+    /// The network's day at the last step.
+    today: Option<Date>,
     /// Whether operators were warned that the clock blocks writes.
     is_clock_blocking: bool,
     /// The peers whose different clocks they were warned about.
@@ -54,6 +57,7 @@ impl Announcer {
         Self {
             systems_due: now,
             has_systems_news: true,
+            today: None,
             is_clock_blocking: false,
             other_clocks: BTreeSet::new(),
             presences: 0,
@@ -67,10 +71,14 @@ impl Announcer {
     pub(super) fn announce_systems(
         &mut self,
         log: &Replica,
+        calendars: &CalendarState,
         gossip: &mut Gossip,
         outbox: &mut Outbox,
         now: Now,
     ) {
+        // Terms change with the day, so a notice covers only the day on which it was signed.
+        let today = Some(calendars.today());
+        self.has_systems_news |= std::mem::replace(&mut self.today, today) != today;
         self.has_systems_news |= outbox.take_status_changed();
         // A peer has returned a notice that this office signed before a restore, and that must be replaced.
         self.has_systems_news |= std::mem::take(&mut gossip.heard_own);
@@ -85,7 +93,12 @@ impl Announcer {
         let last =
             gossip.latest.about(&log.office(), Topic::Systems).and_then(SignedNotice::systems);
         let is_new = match &last {
-            Some(last) => *last != status,
+            Some(last) if *last != status => true,
+            Some(_) => {
+                let is_from_earlier_day =
+                    status::day_of_notice(log, calendars, gossip, &log.office()) < today;
+                is_from_earlier_day && !status.systems.is_empty()
+            }
             // An office that never had a system announces nothing.
             None => !status.systems.is_empty(),
         };

@@ -40,7 +40,7 @@ impl Core {
 
         // This follows the outbox, so that the status covers this step's entries.
         let Self { log, calendars, gossip, outbox, .. } = self;
-        self.announcer.announce_systems(log, gossip, outbox, now);
+        self.announcer.announce_systems(log, calendars, gossip, outbox, now);
         let polled_edit = announcer::edit_to_poll(log, calendars, gossip, &appended);
         gossip.poll(log, now, polled_edit, has_news);
         announcer::reply_to_polls(log, gossip, outbox, now);

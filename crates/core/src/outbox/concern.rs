@@ -16,6 +16,7 @@ use fasti_base::ids::OfficeId;
 use fasti_replication::bodies::receipts::Claim;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
+use jiff::civil::Date;
 
 use super::current::Current;
 use super::finality;
@@ -26,6 +27,7 @@ use crate::model::systems::{DeliveryState, Filter, System, mailed};
 use crate::state::CalendarState;
 use crate::state::approvals::StatementKind;
 use crate::state::rules::adoption::Scope;
+use crate::state::rules::periods;
 use crate::state::rules::succession::all_successors;
 
 /// The facts about one event that are compared with each system.
@@ -94,7 +96,40 @@ impl<'a> Concern<'a> {
                 }
             }
         }
+        causes.extend(self.causes_of_dated_changes());
         causes
+    }
+
+    /// The entries that move or void a change by date: the network's settings, which have its time zone, and removals, which can
+    /// void a successor's approval.
+    fn causes_of_dated_changes(&self) -> Vec<Index> {
+        let Current { log, calendars, uid, .. } = &self.current;
+        let Some(record) = self.current.own_record() else { return Vec::new() };
+        let timeline = record.timeline();
+        let may_be_superseded = !calendars.approvals().all_successors(uid).is_empty();
+
+        let mut causes = Vec::new();
+        if may_be_superseded || !timeline.amendments.is_empty() {
+            causes.extend(calendars.settings().entries().filter(|at| log.is_accepted(*at)));
+        }
+        if may_be_superseded {
+            let removed = log.roster().removed().values();
+            causes.extend(removed.filter_map(|member| Some(member.removal()?.at)));
+        }
+        causes
+    }
+
+    /// The last day on which an office's systems were due a change that needed no entry, as when an amendment or a stay began.
+    pub(super) fn last_dated_change(&self, office: &OfficeId) -> Option<Date> {
+        let Current { log, calendars, .. } = &self.current;
+        let timeline = self.current.own_record()?.timeline();
+        let period =
+            periods::up_to(timeline, &log.roster().identity(office), calendars.today()).pop()?;
+
+        match period.until {
+            Some(last_day_in_audience) => last_day_in_audience.tomorrow().ok(),
+            None => period.from,
+        }
     }
 
     /// Whether the event is over or canceled.

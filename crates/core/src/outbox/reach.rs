@@ -96,7 +96,12 @@ pub(crate) fn reach(
     let mut offices = Vec::new();
     for (office, member) in log.roster().members_in_use() {
         let notice = latest_systems(gossip, office);
-        let has_heard = notice.as_ref().is_some_and(|notice| includes(log, &notice.heads, &causes));
+        let has_entries =
+            notice.as_ref().is_some_and(|notice| includes(log, &notice.heads, &causes));
+        // Erie confirms July's amendment in June, and goes offline. In July, its systems may still have June's terms.
+        let is_recent = concern.last_dated_change(office)
+            <= status::day_of_notice(log, calendars, gossip, office);
+        let has_heard = has_entries && is_recent;
         // This office's own notice can be a second old, and lack a system that was just added or moved.
         let status =
             if log.is_own_key(office) { Some(status::systems(outbox, log)) } else { notice };

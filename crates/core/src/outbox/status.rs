@@ -4,13 +4,18 @@
 //! events, so an office that also has the entries can tell of any event whether those systems confirmed it.
 
 use fasti_base::disk::Pages;
+use fasti_base::ids::OfficeId;
 use fasti_policy::parts;
-use fasti_replication::notice::ACK_HEADS_MAX;
+use fasti_replication::gossip::Gossip;
 use fasti_replication::notice::systems::name_of;
+use fasti_replication::notice::{ACK_HEADS_MAX, Topic};
 use fasti_replication::replica::Replica;
+use jiff::civil::Date;
 
 use super::{Outbox, Queue, flags, progress};
 use crate::model::systems::{Pause, System, SystemState, Systems, Target};
+use crate::state::CalendarState;
+use crate::state::settings::day_in;
 
 /// The maximum size of a notice's systems in bytes. Those that do not fit are only counted.
 const STATEMENT_BYTES_MAX: usize = 12 * 1024;
@@ -97,6 +102,19 @@ pub(crate) fn systems(outbox: &Outbox, log: &Replica) -> Systems {
 
     heads.extend(flags::of_queues(outbox.queues.values(), bytes_left));
     Systems { heads, systems, more }
+}
+
+/// The network's day on which an office signed its last notice, by that office's clock. The notice covers the terms of that day.
+pub(crate) fn day_of_notice(
+    log: &Replica,
+    calendars: &CalendarState,
+    gossip: &Gossip,
+    office: &OfficeId,
+) -> Option<Date> {
+    let notice = gossip.latest.about(office, Topic::Systems)?;
+    let signed_at = i64::try_from(notice.counter).ok()?;
+    let zone = calendars.settings().zone(log.graph(), &|_| true);
+    Some(day_in(&zone, signed_at))
 }
 
 /// Whether a system can be sent policies. False for a target that is only read, a room's calendar, and invitation mail.

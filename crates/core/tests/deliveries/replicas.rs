@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod confirmations;
+mod dated;
 mod defaults;
 mod discards;
 mod erasures;

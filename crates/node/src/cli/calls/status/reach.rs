@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use fasti_api::path_segment;
 use fasti_core::OfficeId;
-use fasti_core::command::{DatedPolicy, NodeSummary, SkippedSystem, SystemStatus};
+use fasti_core::command::{DatedPolicy, SkippedSystem, SystemStatus};
 use fasti_core::internal::MissingSystem;
 use serde::Deserialize;
 
@@ -104,16 +104,6 @@ pub(crate) fn reach(client: &Client, id: &str, json: bool) -> anyhow::Result<Str
     out.push_str(&table(["OFFICE", "RECEIVED", "SYSTEM", "CONFIRMED"], rows.collect()));
 
     out.extend(reach.skipped.iter().map(skipped_line));
-    if dated.as_ref().is_some_and(has_dated_changes) {
-        let offices = reach.offices.iter();
-        for office in offices.filter(|office| is_confirmed_offline(office, &status.node)) {
-            let _ = writeln!(
-                out,
-                "{} is not connected. Its systems may lack terms that took effect after its last report.",
-                clean(&office.name)
-            );
-        }
-    }
     Ok(out)
 }
 
@@ -147,21 +137,6 @@ fn skipped_line(skipped: &SkippedSystem) -> String {
     let system = clean(&skipped.system);
     let office = clean(&skipped.office_name);
     format!("skipped: {system} is registered at {office}, which is outside the audience\n")
-}
-
-/// Whether the terms can change without a new entry, because a successor or an amendment starts on some day.
-fn has_dated_changes(DatedPolicy { policy, terms, content_today, .. }: &DatedPolicy) -> bool {
-    let mut periods = terms.iter().flat_map(|terms| &terms.timeline);
-    policy.superseded_by.is_some()
-        || content_today.is_some()
-        || periods.any(|period| !period.amendments.is_empty())
-}
-
-fn is_confirmed_offline(office: &Office, node: &NodeSummary) -> bool {
-    let has_confirmed =
-        office.systems.iter().any(|system| system.status.is(SystemStatus::Confirmed));
-    let mut offline = node.members.iter().filter(|member| !member.this && !member.connected);
-    has_confirmed && offline.any(|member| member.office == office.office)
 }
 
 /// A row for each of an office's systems. Only the first one names the office.
