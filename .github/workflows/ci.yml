@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [.ci/run, .ci/compat api, cargo test --locked]
+        command: [.ci/run, .ci/compat, cargo test --locked]
     runs-on: ubuntu-24.04
     # Twice the longest expected time on two cores.
     timeout-minutes: 120
@@ -30,7 +30,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # .ci/compat builds earlier releases from the history.
+          # .ci/compat builds the previous release from the history.
           fetch-depth: 0
           persist-credentials: false
       - name: Prepare the container

@@ -113,48 +113,6 @@ async function restoredToUnknownDocument(ohio, texas) {
   await hasStates(calendar, 'connected');
 }
 
-/** The offices start with release 0.7, whose answers have no heads. */
-async function rollingUpgrade(ohio, texas) {
-  await ohio.create('A', { description: 'Pay 5.', budget: 1 });
-  const calendar = await open(await editorUrls('A', ohio, texas));
-  await hasStates(calendar, 'connected', 'connected');
-  const shown = watch(calendar, () => calendar.url);
-  const { isShown } = await draftOf(calendar, 'A', ({ terms }) => (terms.budget = 2)).submit();
-  deepStrictEqual([isShown, calendar.policies.A.terms.budget], [true, 2]);
-  draftOf(calendar, 'A', ({ terms }) => (terms.description = 'Pay 6.'));
-
-  await control('stop Ohio');
-  await control('upgrade Ohio');
-  await hasStates(calendar, 'connected', 'behind');
-  await calendar.replacedDrafts[0].restore().submit();
-  strictEqual(calendar.policies.A.terms.description, 'Pay 6.');
-
-  await control('stop Texas');
-  await control('upgrade Texas');
-  await hasStates(calendar, 'connected', 'connected');
-  strictEqual(shown.length, 2);
-}
-
-/** In release 0.7's format, Automerge's patch for this merge leaves the text twice in a stock client's objects. */
-async function mergeInFormat1(ohio, texas) {
-  const text = 'Meals cost up to 40 dollars. Ask Ann.';
-  const raised = text.replace('40', '60');
-  await ohio.create('A', { description: text });
-  const [url] = await editorUrls('A', ohio, texas);
-  const calendar = await connect(url);
-
-  // Ohio's edit gets the higher operation IDs, but the merged text is the one from Texas.
-  await control('partition');
-  await ohio.create('B', { description: 'Another policy. '.repeat(30) });
-  await ohio.update('A', { description: raised });
-  await texas.update('A', { description: raised.replace('Ann', 'Bob') });
-  await becomes(() => calendar.policies.A.terms.description, raised);
-  await control('heal');
-
-  await becomes(() => calendar.policies.A.terms.description, raised.replace('Ann', 'Bob'));
-  notStrictEqual(calendar.doc.policies.A.terms.description, calendar.policies.A.terms.description);
-}
-
 /** A second app sees only the office that lacks a change. Its report shows that the first app has had the time for one. */
 async function noFalseAlarm(ohio, texas) {
   await ohio.create('A', { budget: 1 });
@@ -334,8 +292,6 @@ await main({
   restoredOffice,
   restoredBeforeErasure,
   restoredToUnknownDocument,
-  rollingUpgrade,
-  mergeInFormat1,
   noFalseAlarm,
   revokedUrl,
   wrongUrls,

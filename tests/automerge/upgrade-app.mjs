@@ -1,18 +1,22 @@
-// Release 0.7's example app, which follows that release's guide, while its offices upgrade to another document format.
+// The previous release's example app and client module, open in a browser while their offices upgrade.
 
-import { deepStrictEqual, notStrictEqual, strictEqual } from 'node:assert';
+import { deepStrictEqual, strictEqual } from 'node:assert';
+import { execFileSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { newProfile, serveApp } from './browser.mjs';
 import { becomes, control, eventually, main, repository } from './harness.mjs';
 
-// The current example has all of that app's packages.
-cpSync(`${repository}/tests/releases/0.7.0.automerge`, 'app', { recursive: true });
-cpSync(`${repository}/examples/automerge/node_modules`, 'app/node_modules', { recursive: true, verbatimSymlinks: true });
+// The current examples have all of their packages. The app's link to the client is relative, so it gets the released one.
+for (const example of ['javascript', 'automerge']) {
+  cpSync(`${process.env.FASTI_MANUAL}/examples/${example}`, example, { recursive: true });
+  cpSync(`${repository}/examples/${example}/node_modules`, `${example}/node_modules`, { recursive: true, verbatimSymlinks: true });
+}
+execFileSync('npm', ['run', '--silent', 'build'], { cwd: 'javascript', stdio: ['ignore', 2, 2] });
 
 async function openApp(office, user) {
   const { websocket } = await office.networkEditor(user);
   const page = await (await newProfile()).newPage();
-  await page.goto(await serveApp('app', [websocket]));
+  await page.goto(await serveApp('automerge', [websocket]));
   return page;
 }
 
@@ -21,58 +25,51 @@ function shows(page, selector, ...expected) {
 }
 
 async function draftTitle(page, title) {
-  await page.getByRole('button', { name: 'Edit A' }).click();
+  await page.getByRole('button', { name: 'Edit A', exact: true }).click();
   await page.getByLabel('Title').fill(title);
 }
 
-async function submitTitle(page, title) {
-  await draftTitle(page, title);
-  await page.getByRole('button', { name: 'Submit' }).click();
+async function submit(page) {
+  await page.getByRole('button', { name: 'Submit', exact: true }).click();
   await shows(page, '#outcomes .mark', 'Applied');
 }
 
-/** Waits until the app has stored the document that its office serves in this format. */
-function follows(page, office, format) {
-  return eventually(async () => {
-    const { automerge } = await office.get('/v1/status');
-    strictEqual(automerge.format, format);
-    strictEqual(await page.evaluate("localStorage.getItem('document')"), automerge.document);
-    return automerge.document;
-  });
+function isConnected(page) {
+  const states = async () => (await page.locator('#offices .mark').allTextContents()).map((mark) => mark.split(': ')[1]);
+  return becomes(states, ['Connected']);
 }
 
-async function upgrade(office) {
+/** The user writes a draft while her office is down for its upgrade, and submits it to the new release. */
+async function editAcrossUpgrade(page, office, title) {
   await control(`kill ${office.name}`);
+  await draftTitle(page, title);
   await control(`upgrade ${office.name}`);
+  await isConnected(page);
+  await submit(page);
 }
 
 async function rollingUpgrade(ohio, texas) {
   await ohio.create('A', { title: 'Meals', description: 'Staff may claim 40 dollars a day. '.repeat(20) });
   const ann = await openApp(ohio, 'ann');
   const bob = await openApp(texas, 'bob');
-  const oldDocument = await follows(ann, ohio, 1);
-  await shows(bob, '#policies h3', 'Meals');
+  const bothShow = (title) => Promise.all([ann, bob].map((page) => shows(page, '#policies h3', title)));
+  await bothShow('Meals');
 
-  // Each app can edit, and shows the other's edit, while the offices serve different documents.
-  await upgrade(ohio);
-  notStrictEqual(await follows(ann, ohio, 2), oldDocument);
-  await submitTitle(ann, 'Meals and drinks');
-  await shows(bob, '#policies h3', 'Meals and drinks');
-  await submitTitle(bob, 'Meals and snacks');
-  await shows(ann, '#policies h3', 'Meals and snacks');
-  strictEqual(await follows(bob, texas, 1), oldDocument);
+  await editAcrossUpgrade(ann, ohio, 'Meals and drinks');
+  await bothShow('Meals and drinks');
 
-  // An unsent draft cannot be submitted after the upgrade. The app says so, and keeps its values.
-  await draftTitle(bob, 'Food');
-  await upgrade(texas);
-  strictEqual(await follows(bob, texas, 2), await follows(ann, ohio, 2));
-  await bob.locator('#replaced').waitFor();
-  strictEqual(await bob.getByLabel('Title').inputValue(), 'Food');
+  // Texas still runs the previous release.
+  await draftTitle(bob, 'Meals and snacks');
+  await submit(bob);
+  await bothShow('Meals and snacks');
 
-  bob.once('dialog', (dialog) => dialog.accept());
-  await bob.getByRole('button', { name: 'Discard' }).click();
-  await submitTitle(bob, 'Food');
-  await shows(ann, '#policies h3', 'Food');
+  await editAcrossUpgrade(bob, texas, 'Food');
+  await bothShow('Food');
+
+  for (const office of [ohio, texas]) {
+    strictEqual((await office.terms('A')).title, 'Food');
+    deepStrictEqual((await office.get('/v1/conflicts')).conflicts, []);
+  }
   await eventually(async () => deepStrictEqual((await ohio.get('/v1/status')).automerge, (await texas.get('/v1/status')).automerge));
   for (const page of [ann, bob]) await shows(page, '#error', '');
 }

@@ -174,9 +174,3 @@ fn default_dir() -> anyhow::Result<PathBuf> {
         .context("no home directory found for the node's data; choose a directory with --dir")?;
     Ok(folders.data_dir().join("fasti"))
 }
-
-/// The embedding example of Fasti 0.5 runs unchanged.
-///
-#[doc = concat!("```standalone_crate\n", include_str!("../../../tests/releases/embed/c7d52bc9.rs"), "```")]
-#[cfg(doctest)]
-struct ReleasedExample;

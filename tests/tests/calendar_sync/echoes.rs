@@ -8,12 +8,13 @@ use std::hash::{DefaultHasher, Hasher as _};
 use std::thread::sleep;
 use std::time::Duration;
 
-use fasti_tests::{Cluster, Node, Radicale, Service, StandIn, fasti, fasti_with_faults};
+use fasti_tests::{Cluster, Node, Radicale, Service, StandIn, fasti_with_faults};
 use serde_json::{Value, json};
 
 use super::sides::{COUNT, Edit, Seen, Side};
 use super::{OFTEN, becomes, conflicts, day, delivers_all, event, hour, tmp};
 use crate::compatibility::compat::Release;
+use crate::compatibility::upgrade::upgrade_to_level_5;
 
 const EVENTS: [&str; 2] = ["Original", "Series"];
 const OFFICES: [&str; 3] = ["Denver", "Boston", "Core"];
@@ -308,19 +309,15 @@ fn slow_no_office_imports_a_write_to_microsoft() {
 }
 
 #[test]
-#[ignore = "needs the 0.5 binary; run .ci/compat"]
-fn previous_release_items_are_not_rewritten_for_a_seal() {
+#[ignore = "needs older releases; run .ci/compat data"]
+fn items_of_an_older_release_are_not_rewritten_for_a_seal() {
     for service in [None, Some(Service::Google), Some(Service::Microsoft)] {
         let mut model = Model::new(
             Cluster::of(&Release(RELEASE_0_5.into()).binary(), &OFFICES).unwrap(),
             service,
         );
         let before = (model.calendar.version(), model.imports().len());
-        for node in &mut model.cluster.nodes {
-            node.stop().unwrap();
-            node.upgrade_to(&fasti());
-            node.start().unwrap();
-        }
+        upgrade_to_level_5(&mut model.cluster);
         model.holds();
         assert_eq!((model.calendar.version(), model.imports().len()), before, "{service:?}");
     }

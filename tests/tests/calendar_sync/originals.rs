@@ -8,6 +8,7 @@ use super::meetings::{calendars, meeting, organize};
 use super::sides::{Edit, Side, body};
 use super::{OFTEN, becomes, conflicts, delivers_all, event, hour, text_of};
 use crate::compatibility::compat::Release;
+use crate::compatibility::upgrade::upgrade_to_level_5;
 
 for_both_services! {
     slow_cloud_copies_wait_for_their_events
@@ -165,8 +166,8 @@ fn slow_copy_of_a_confidential_event_cannot_delete_it() {
 }
 
 #[test]
-#[ignore = "needs the 0.1 binary; run .ci/compat"]
-fn previous_release_imports_survive_the_deletion_of_their_copies() {
+#[ignore = "needs older releases; run .ci/compat data"]
+fn imports_of_an_older_release_survive_the_deletion_of_their_copies() {
     let mut cluster = Cluster::of(&Release::first().binary(), &["Denver", "Boston"]).unwrap();
     let (ann, [bob, cy]) = (with_event(""), [(); 2].map(|()| CalendarServer::start().unwrap()));
     let copies = [(1, "Cy", &cy), (0, "Bob", &bob)];
@@ -174,12 +175,8 @@ fn previous_release_imports_survive_the_deletion_of_their_copies() {
         connect(&cluster.nodes[office], name, server, &[]);
     }
     becomes(&cluster.nodes[1], || is_live(&bob) && is_live(&cy), true);
-    for node in &mut cluster.nodes {
-        delivers_all(node);
-        node.stop().unwrap();
-        node.upgrade_to(&fasti());
-        node.start().unwrap();
-    }
+    cluster.nodes.iter().for_each(delivers_all);
+    upgrade_to_level_5(&mut cluster);
     for (office, name, server) in copies {
         delete(server);
         warns(&cluster.nodes[office], name, "only a copy", true);

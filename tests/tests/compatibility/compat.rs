@@ -1,4 +1,4 @@
-//! Compatibility with every release, checked against fixtures that its binary wrote.
+//! Every release's data, and the previous release's interface, checked against fixtures that their binaries wrote.
 #![allow(clippy::unwrap_used)]
 
 mod bookings;
@@ -13,7 +13,7 @@ mod release;
 mod subscriptions;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use fasti_tests::{Node, System, fasti, says, tests_dir, wait_for};
 use serde_json::{Value, json};
@@ -211,7 +211,7 @@ fn routes_fields_commands_flags_keys_and_metrics_still_exist() {
         (" backup-keep", " backup-hoard"),
         ("fasti_backup_failures_total", "fasti_backup_mishaps_total"),
     ];
-    Release::all().for_each(|release| assert_keeps(&current, &release.fixture("txt"), &changes));
+    assert_keeps(&current, &Release::previous().fixture("txt"), &changes);
 }
 
 #[test]
@@ -234,48 +234,35 @@ fn the_python_client_keeps_its_classes_and_arguments() {
         ("is:TimeoutError", "is:KeyError"),
         (" replayed", " rewound"),
     ];
-    for release in Release::all().filter(|release| !release.is_first()) {
-        assert_keeps(&current, &release.fixture("python"), &changes);
-    }
+    assert_keeps(&current, &Release::previous().fixture("python"), &changes);
 }
 
 #[test]
-#[ignore = "needs the releases' binaries; run .ci/compat"]
-fn the_interface_fixtures_match_the_previous_releases() {
-    for release in Release::all() {
-        let recorded = fs::read_to_string(release.fixture("txt")).unwrap();
-        let actual = Interface::of(&release.binary()).to_text();
-        assert!(recorded == actual, "the fixture or the binary differs");
-    }
-}
-
-#[test]
-#[ignore = "needs the releases' binaries; run .ci/compat"]
-fn previous_releases_refuse_a_directory_that_this_one_has_run() {
-    for release in Release::all() {
-        let (home, old) = (tempfile::tempdir().unwrap(), release.binary());
-        let dir = &home.path().join("node");
-        let [before, after] =
-            ["before", "after"].map(|name| home.path().join(name).display().to_string());
-        old.call(dir, &["init", "--office", "Core"]).unwrap();
-        // Only reading leaves the way back open.
-        says(dir, &["backup", &before]);
-        old.call(dir, &["restore", "--check", &before]).unwrap();
-        let mut node = Node::new(&old, "Core", dir);
+#[ignore = "needs the previous release; run .ci/compat"]
+fn the_previous_release_refuses_a_directory_that_this_one_has_run() {
+    let home = tempfile::tempdir().unwrap();
+    let old = Release::previous().binary();
+    let dir = &home.path().join("node");
+    let [before, after] =
+        ["before", "after"].map(|name| home.path().join(name).display().to_string());
+    old.call(dir, &["init", "--office", "Core"]).unwrap();
+    // Only reading leaves the way back open.
+    says(dir, &["backup", &before]);
+    old.call(dir, &["restore", "--check", &before]).unwrap();
+    let mut node = Node::new(&old, "Core", dir);
+    node.start().unwrap();
+    node.stop().unwrap();
+    for end in [Node::stop, Node::kill] {
+        node.upgrade_to(&fasti());
         node.start().unwrap();
-        node.stop().unwrap();
-        for end in [Node::stop, Node::kill] {
-            node.upgrade_to(&fasti());
-            node.start().unwrap();
-            node.api().publish("A", "2090-04-01", "Kept").unwrap();
-            end(&mut node).unwrap();
-            node.upgrade_to(&old);
-            let error = node.start().unwrap_err().to_string();
-            assert!(error.contains("upgrade the program"), "{error}");
-        }
-        says(dir, &["backup", &after]);
-        assert!(old.call(dir, &["restore", "--check", &after]).is_err());
+        node.api().publish("A", "2090-04-01", "Kept").unwrap();
+        end(&mut node).unwrap();
+        node.upgrade_to(&old);
+        let error = node.start().unwrap_err().to_string();
+        assert!(error.contains("upgrade the program"), "{error}");
     }
+    says(dir, &["backup", &after]);
+    assert!(old.call(dir, &["restore", "--check", &after]).is_err());
 }
 
 /// Records the data of an unreleased store format in the file that `FASTI_RECORD_ARCHIVE` names.
@@ -285,25 +272,19 @@ fn record_this_format() {
     upgrade::record(fasti(), Path::new(&std::env::var_os("FASTI_RECORD_ARCHIVE").unwrap()));
 }
 
-/// Records the working tree under its version, or else the commit that `.ci/compat record` names. Keeps existing fixtures.
+/// Records the working tree under its version. The release script then deletes the previous release's interface.
 #[test]
 #[ignore = "writes fixtures; the release script runs it"]
 fn record_this_release() {
-    let (program, source, release) = match std::env::var("FASTI_RECORD").map(Release) {
-        Ok(release) => {
-            let source = std::env::var_os("FASTI_RECORD_SOURCE").unwrap();
-            (release.binary(), PathBuf::from(source), release)
-        }
-        Err(_) => (fasti(), tests_dir().join(".."), Release(env!("CARGO_PKG_VERSION").into())),
-    };
+    let release = Release(env!("CARGO_PKG_VERSION").into());
     let missing = |extension| Some(release.fixture(extension)).filter(|path| !path.exists());
     if let Some(path) = missing("tar.gz") {
-        upgrade::record(program.clone(), &path);
+        upgrade::record(fasti(), &path);
     }
-    if let Some(path) = missing("python").filter(|_| !release.is_first()) {
-        fs::write(path, Interface::of_python_client(&source).to_text()).unwrap();
+    if let Some(path) = missing("python") {
+        fs::write(path, Interface::of_python_client(&tests_dir().join("..")).to_text()).unwrap();
     }
     if let Some(path) = missing("txt") {
-        fs::write(path, Interface::of(&program).to_text()).unwrap();
+        fs::write(path, Interface::of(&fasti()).to_text()).unwrap();
     }
 }

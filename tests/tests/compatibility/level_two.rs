@@ -1,4 +1,4 @@
-//! The statement kinds of feature level 2: in stored data, and beside the binary of Fasti 0.1.
+//! The statement kinds of feature level 2 in stored data.
 #![allow(clippy::unwrap_used)]
 
 mod policies;
@@ -9,7 +9,6 @@ use fasti_tests::{Cluster, Node, fasti, has, says, wait_for};
 use serde_json::json;
 
 use crate::common::files::unpack;
-use crate::compatibility::compat::Release;
 use crate::compatibility::upgrade::{releases, tar};
 
 const FIXTURE: &str = "levels/2.tar.gz";
@@ -52,35 +51,6 @@ fn the_data_directory_backup_and_bundle_open() {
         node.start().unwrap();
         assert_cleaned_up(&node);
     }
-}
-
-#[test]
-#[ignore = "needs the 0.1 binary; run .ci/compat"]
-fn previous_release_keeps_private_events_until_it_upgrades() {
-    let mut cluster = Cluster::of(&Release::first().binary(), &["Core", "Denver"]).unwrap();
-    add_private_events(&cluster.nodes[1]);
-    cluster.wait_until_equal().unwrap();
-    let upgrade = |node: &mut Node| {
-        node.stop().unwrap();
-        node.upgrade_to(&fasti());
-        node.start().unwrap();
-    };
-    upgrade(&mut cluster.nodes[0]);
-    let [core, denver] = &cluster.nodes[..] else { unreachable!() };
-    core.call(&KEEP).unwrap();
-    let result = core.call(&ERASE_PERSON).unwrap();
-    assert!(result.contains("Private events at Denver are not covered"), "{result}");
-    cluster.wait_until_equal().unwrap();
-    assert_eq!(denver.api().get("/v1/status").unwrap()["deferred"], 0);
-
-    core.call(&["member", "activate-level", "2", "--force", "--yes"]).unwrap();
-    assert!(core.call(&ERASE_PERSON).unwrap().contains("Pending offices: Denver"));
-    // The activation and the request. Core's own result becomes a third entry at any moment.
-    let has_request = || Ok(denver.api().get("/v1/status")?["deferred"].as_u64() >= Some(2));
-    wait_for("the request", has_request).unwrap();
-    assert!(denver.api().event("old").unwrap().is_some());
-    upgrade(&mut cluster.nodes[1]);
-    assert_cleaned_up(&cluster.nodes[1]);
 }
 
 #[test]

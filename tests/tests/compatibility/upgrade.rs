@@ -42,6 +42,24 @@ pub(crate) fn does(node: &Node, line: &str) -> String {
     node.call(&line.split(' ').collect::<Vec<_>>()).unwrap()
 }
 
+/// Upgrades all nodes of a network below level 5, and activates that level at the first, so that users can write again.
+pub(crate) fn upgrade_to_level_5(cluster: &mut Cluster) {
+    for node in &mut cluster.nodes {
+        node.stop().unwrap();
+        node.upgrade_to(&fasti());
+        node.start().unwrap();
+    }
+    let level = |node: &Node| node.api().get("/v1/status").unwrap()["level"].take();
+    let admin = &cluster.nodes[0];
+    wait_for("all advertisements", || Ok(level(admin)["waiting_for"] == json!([]))).unwrap();
+    cluster.wait_until_equal().unwrap();
+
+    does(admin, "member activate-level 5");
+    let is_active = |node: &Node| level(node)["active"].as_u64() >= Some(5);
+    wait_for("the activation", || Ok(cluster.nodes.iter().all(is_active))).unwrap();
+    cluster.wait_until_equal().unwrap();
+}
+
 /// Explanations for people in the fixtures of 0.1, and their current wording.
 const REWORDED: [(&str, &str); 8] = [
     (
@@ -139,26 +157,18 @@ fn check_archive(archive: &Path) {
 
 #[test]
 fn a_running_network_is_restarted_node_by_node() {
-    rolling_upgrade(&fasti(), None, &[]);
+    rolling_upgrade(&fasti(), &[]);
 }
 
 #[test]
-#[ignore = "needs the releases' binaries; run .ci/compat"]
-fn a_network_of_each_previous_release_is_upgraded_node_by_node() {
-    Release::all().for_each(|release| rolling_upgrade(&release.binary(), None, &CORRECTED));
+#[ignore = "needs the previous release; run .ci/compat"]
+fn a_network_of_the_previous_release_is_upgraded_node_by_node() {
+    rolling_upgrade(&Release::previous().binary(), &CORRECTED);
 }
 
 #[test]
-#[ignore = "needs the releases' binaries; run .ci/compat"]
-fn a_level_1_network_is_upgraded_by_way_of_each_previous_release() {
-    for release in Release::all().filter(|release| !release.is_first()) {
-        rolling_upgrade(&Release::first().binary(), Some(&release.binary()), &CORRECTED);
-    }
-}
-
-#[test]
-#[ignore = "needs the 0.1 binary; run .ci/compat"]
-fn alarms_and_private_events_of_the_previous_release_keep_their_audience() {
+#[ignore = "needs older releases; run .ci/compat data"]
+fn alarms_and_private_events_of_an_older_release_keep_their_audience() {
     let mut cluster = Cluster::found(&Release::first().binary(), "Denver").unwrap();
     let node = &mut cluster.nodes[0];
     let passwords = ["ann", "cy"].map(|name| {
@@ -211,9 +221,9 @@ fn alarms_and_private_events_of_the_previous_release_keep_their_audience() {
     node.call(&["report", "verify", bundle.to_str().unwrap()]).unwrap();
 }
 
-/// Founds a network with `original`, optionally moves it to `intermediate`, and upgrades it to this build while it is in use.
+/// Founds a network with `original`, and upgrades it to this build while it is in use.
 /// Each system gets the `corrected` policies once more.
-fn rolling_upgrade(original: &Fasti, intermediate: Option<&Fasti>, corrected: &[&str]) {
+fn rolling_upgrade(original: &Fasti, corrected: &[&str]) {
     let mut cluster = Cluster::of(original, &["Denver", "Boston", "Austin"]).unwrap();
     does(&cluster.nodes[0], "resource add Hall");
     // Austin has no system, so it signs only that it stored each policy.
@@ -227,14 +237,6 @@ fn rolling_upgrade(original: &Fasti, intermediate: Option<&Fasti>, corrected: &[
     policies::publish_and_decide(&cluster);
     let mut delivered = count_deliveries(&cluster);
     assert!(delivered.iter().flatten().all(|(_, count)| *count > 0), "{delivered:?}");
-    if let Some(program) = intermediate {
-        for node in &mut cluster.nodes {
-            node.stop().unwrap();
-            node.upgrade_to(program);
-            node.start().unwrap();
-        }
-        delivered = count_deliveries(&cluster);
-    }
     cluster.wait_until_equal().unwrap();
     let events = cluster.nodes[0].api().get("/v1/status").unwrap()["events"].as_u64().unwrap();
     let mut days = 0;
@@ -269,11 +271,9 @@ fn rolling_upgrade(original: &Fasti, intermediate: Option<&Fasti>, corrected: &[
     let level = |node: &Node| node.api().get("/v1/status").unwrap()["level"].take();
     let admin = &cluster.nodes[0];
     wait_for("all advertisements", || Ok(level(admin)["waiting_for"] == json!([]))).unwrap();
-    does(admin, "member activate-level");
+    let is_at_newest_level = |node: &Node| level(node)["active"] == level(admin)["supported"];
+    wait_for("the newest level", || Ok(cluster.nodes.iter().all(is_at_newest_level))).unwrap();
     cluster.wait_until_equal().unwrap();
-    for node in &cluster.nodes {
-        assert_eq!(level(node)["active"], level(admin)["supported"]);
-    }
     for (id, count) in delivered.iter_mut().flatten() {
         *count += usize::from(corrected.contains(id));
     }

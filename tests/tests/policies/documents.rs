@@ -205,9 +205,9 @@ fn a_restart_keeps_the_received_part_and_a_sign_off_warns_until_the_rest_arrives
 }
 
 #[test]
-#[ignore = "needs the releases' binaries; run .ci/compat"]
+#[ignore = "needs the previous release; run .ci/compat"]
 fn previous_release_sends_and_receives_documents() {
-    let mut cluster = Cluster::of(&Release("9dd289c2".into()).binary(), &["Old", "New"]).unwrap();
+    let mut cluster = Cluster::of(&Release::previous().binary(), &["Old", "New"]).unwrap();
     let [old, new] = &mut cluster.nodes[..] else { unreachable!() };
     new.stop().unwrap();
     new.upgrade_to(&fasti());

@@ -3,7 +3,7 @@
 
 use std::fs::{self, File};
 use std::os::unix::process::CommandExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 
 use fasti_tests::{Cluster, Dav, Node, fasti, fasti_with_faults, says, tests_dir, wait_for, warns};
@@ -24,6 +24,11 @@ pub(crate) fn code_blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
     blocks.filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n')).collect()
 }
 
+/// The source tree whose quick start and tutorial are run. `.ci/compat` names the previous release's.
+pub(crate) fn manual_root() -> PathBuf {
+    std::env::var_os("FASTI_MANUAL").map_or_else(|| tests_dir().join(".."), PathBuf::from)
+}
+
 /// Keeps the developer's own node and LAN out of the test.
 pub(crate) fn isolated(command: &mut Command) -> &mut Command {
     command.env("FASTI_NO_MDNS", "1");
@@ -33,7 +38,8 @@ pub(crate) fn isolated(command: &mut Command) -> &mut Command {
 #[test]
 #[ignore = "needs Python with packages from PyPI: .ci/test has them"]
 fn the_quick_start_prints_what_it_documents() {
-    let (root, scratch) = (tests_dir().join(".."), tempfile::tempdir().unwrap());
+    let root = manual_root();
+    let scratch = tempfile::tempdir().unwrap();
     let page = fs::read_to_string(root.join("docs/quickstart.md")).unwrap();
     let program = std::env::var("FASTI_INSTALLED").unwrap_or(env!("CARGO_BIN_EXE_fasti").into());
     let binaries = Path::new(&program).parent().unwrap();

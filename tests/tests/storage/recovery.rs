@@ -137,9 +137,9 @@ fn the_only_reachable_office_recovers_when_a_branch_dials_in() {
 }
 
 #[test]
-#[ignore = "needs the releases' binaries; run .ci/compat"]
+#[ignore = "needs the previous release; run .ci/compat"]
 fn previous_release_serves_a_recovering_office() {
-    Release::all().for_each(|release| recover_the_only_admin(&release.binary()));
+    recover_the_only_admin(&Release::previous().binary());
 }
 
 #[test]

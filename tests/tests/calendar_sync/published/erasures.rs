@@ -5,6 +5,7 @@ use serde_json::json;
 
 use super::{Server, titles};
 use crate::compatibility::compat::Release;
+use crate::compatibility::upgrade::upgrade_to_level_5;
 
 fn follow(node: &Node, server: &Server) {
     node.call(&["system", "add", "clinic", &server.url, "--option", "look_every_s=1"]).unwrap();
@@ -109,9 +110,9 @@ fn a_new_subscription_warns_when_it_imports_an_erased_event() {
 }
 
 #[test]
-#[ignore = "needs the releases' binaries; run .ci/compat"]
-fn an_upgrade_removes_the_text_that_a_previous_release_left() {
-    for release in Release::all() {
+#[ignore = "needs older releases; run .ci/compat data"]
+fn an_upgrade_removes_the_text_that_an_older_release_left() {
+    for release in [Release::first(), Release("9dd289c2".into())] {
         let mut cluster = Cluster::found(&release.binary(), "Denver").unwrap();
         let (server, old) = (Server::start(), &mut cluster.nodes[0]);
         let uids = Vec::from_iter((0..300).map(|number| number.to_string()));
@@ -133,9 +134,11 @@ fn an_upgrade_removes_the_text_that_a_previous_release_left() {
         old.stop().unwrap();
         events.push(("new", "Fair"));
         server.publish(&events);
-        let mut node = Node::new(&fasti(), "Denver", old.dir());
-        node.start().unwrap();
-        wait_for_titles(&node, &["Fair"]);
+        old.upgrade_to(&fasti());
+        old.start().unwrap();
+        upgrade_to_level_5(&mut cluster);
+        let node = &cluster.nodes[0];
+        wait_for_titles(node, &["Fair"]);
         wait_for("the text to be gone", || Ok(!has(node.dir(), "surgery"))).unwrap();
     }
 }

@@ -19,8 +19,8 @@ const HONOLULU: &str = "Pacific/Honolulu";
 const SHIFTED: [&str; 4] = ["course", "fair", "standup", "workshops"];
 
 #[test]
-#[ignore = "needs the binaries of earlier releases; run .ci/compat"]
-fn the_bookings_of_the_previous_release_stay_settled_and_the_doctor_lists_shifted_ones() {
+#[ignore = "needs older releases; run .ci/compat data"]
+fn the_bookings_of_an_older_release_stay_settled_and_the_doctor_lists_shifted_ones() {
     let old = Release("0.7.0".into()).binary().with_env("TZ", "UTC");
     let mut cluster = Cluster::of(&old, &["Honolulu", "Hilo"]).unwrap();
     does(&cluster.nodes[0], &format!("policy time-zone {HONOLULU}"));

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::Release;
 use super::policies::POLICIES;
 use super::subscriptions::move_receivers;
-use crate::compatibility::upgrade::does;
+use crate::compatibility::upgrade::{does, upgrade_to_level_5};
 
 /// Waits until a subscription has confirmed everything, and returns the number of deliveries since the node started.
 pub(super) fn drain(node: &Node, system: &str) -> Value {
@@ -132,8 +132,8 @@ fn a_room_label_that_an_upgrade_adds_reaches_only_calendars() {
 
 /// The recorded data has neither a stay, which shortens a policy's event, nor an erasure after a cancellation.
 #[test]
-#[ignore = "needs the releases' binaries; run .ci/compat"]
-fn the_previous_releases_stays_and_removed_deadlines_are_not_sent_again() {
+#[ignore = "needs older releases; run .ci/compat data"]
+fn an_older_releases_stays_and_removed_deadlines_are_not_sent_again() {
     let mut cluster = Cluster::found(&Release("9dd289c2".into()).binary(), "Denver").unwrap();
     let (node, sink) = (&mut cluster.nodes[0], WebhookSink::start().unwrap());
     does(node, &format!("system add Plain {} --format plain --option effective=true", sink.url()));
@@ -158,9 +158,8 @@ fn the_previous_releases_stays_and_removed_deadlines_are_not_sent_again() {
         drain(node, system);
         does(node, &format!("system pause {system}"));
     }
-    node.stop().unwrap();
-    node.upgrade_to(&fasti());
-    node.start().unwrap();
+    upgrade_to_level_5(&mut cluster);
+    let node = &cluster.nodes[0];
     publish(node, "policy_update", &json!({ "policy_id": "B", "title": "Filing" }));
     assert_eq!(queued(node, "ERP"), ["policy-B"]);
     // ERP would get the stay's marker, whose time of update follows every publication.
@@ -169,8 +168,8 @@ fn the_previous_releases_stays_and_removed_deadlines_are_not_sent_again() {
 }
 
 #[test]
-#[ignore = "needs the 0.5 binary; run .ci/compat"]
-fn a_typed_room_of_the_previous_release_is_labeled_without_mail_or_webhooks() {
+#[ignore = "needs older releases; run .ci/compat data"]
+fn a_typed_room_of_an_older_release_is_labeled_without_mail_or_webhooks() {
     let mut cluster = Cluster::found(&Release("c7d52bc9".into()).binary(), "Denver").unwrap();
     let (node, mail) = (&mut cluster.nodes[0], SmtpSink::start().unwrap());
     let hooks = [(); 2].map(|()| WebhookSink::start().unwrap());
@@ -203,11 +202,10 @@ fn a_typed_room_of_the_previous_release_is_labeled_without_mail_or_webhooks() {
     deliver(node, "Budget", "/v1/events", typed);
     deliver(node, "Visit", "/v1/bookings", json!({ "resource": "Hall", "event": event("Visit") }));
     assert_eq!(title(node), "Budget");
-    node.stop().unwrap();
     let before = ["Budget", "Visit"].map(messages);
 
-    node.upgrade_to(&fasti());
-    node.start().unwrap();
+    upgrade_to_level_5(&mut cluster);
+    let node = &cluster.nodes[0];
     wait_for("the label", || Ok(title(node) == "[Room taken] Budget")).unwrap();
     // A later event shows that each subscription works, and has sent all that the upgrade queued.
     deliver(node, "Later", "/v1/events", event("Later"));

@@ -26,27 +26,16 @@ fn imported_lists_do_not_double_after_an_upgrade() {
 }
 
 #[test]
-#[ignore = "needs the releases' binaries; run .ci/compat"]
-fn lists_of_each_previous_release_do_not_double() {
-    // Releases up to 0.2 kept no record of imported rows.
-    for release in Release::all().filter(|release| !release.is_first() && release.0 != "0347fd25") {
-        let mut cluster = Cluster::found(&release.binary(), "Denver").unwrap();
-        let node = &mut cluster.nodes[0];
-        import_all(&release.binary(), node, "old");
-        node.stop().unwrap();
-        node.upgrade_to(&fasti());
-        node.start().unwrap();
-        assert_recognized(node);
-    }
-}
-
-#[test]
-#[ignore = "needs the 0.4 binary; run .ci/compat"]
-fn this_command_line_imports_into_the_previous_release() {
-    let cluster = Cluster::found(&Release("a6880ee3".into()).binary(), "Denver").unwrap();
-    for report in import_all(&fasti(), &cluster.nodes[0], "old") {
-        assert!(report["warnings"].to_string().contains("upgrade the node"), "{report}");
-    }
+#[ignore = "needs the previous release; run .ci/compat"]
+fn lists_of_the_previous_release_do_not_double() {
+    let previous = Release::previous().binary();
+    let mut cluster = Cluster::found(&previous, "Denver").unwrap();
+    let node = &mut cluster.nodes[0];
+    import_all(&previous, node, "old");
+    node.stop().unwrap();
+    node.upgrade_to(&fasti());
+    node.start().unwrap();
+    assert_recognized(node);
 }
 
 fn assert_recognized(node: &Node) {

@@ -1,7 +1,6 @@
 //! Merged texts keep their values, conflicts and approvals in later releases and at later feature levels.
 
 mod level_five;
-mod rolling;
 mod stored;
 
 use std::fs;

@@ -7,29 +7,29 @@ use fasti_tests::Fasti;
 
 use crate::compatibility::upgrade::releases;
 
+/// Builds that precede the released commits. Their fixtures have no subscriptions with a queue.
+const PRERELEASES: [&str; 2] = ["0.1.0", "0.2.0"];
+
 /// A release, named by its commit or version.
 pub(crate) struct Release(pub(crate) String);
 
 impl Release {
-    /// Every release with a recorded interface. Prints each name, so that a failure shows its release.
-    pub(crate) fn all() -> impl Iterator<Item = Self> {
-        let files = fs::read_dir(releases()).unwrap().map(|file| file.unwrap().file_name());
-        let mut names: Vec<String> =
-            files.filter_map(|file| Some(file.to_str()?.strip_suffix(".txt")?.into())).collect();
+    /// The only release whose nodes and programs must work beside this build, and so the only one with a recorded interface.
+    pub(crate) fn previous() -> Self {
+        let [name] = names_with(".txt").try_into().unwrap();
+        Self(name)
+    }
+
+    /// Every release, and each store format whose data was recorded before a release had it. Prints each name, so that a failure
+    /// shows its release.
+    pub(crate) fn with_data() -> impl Iterator<Item = Self> {
+        let mut names = names_with(".tar.gz");
+        names.retain(|name| !PRERELEASES.contains(&name.as_str()));
         assert!(names.contains(&Self::first().0), "{names:?}");
-        names.sort();
         names.into_iter().inspect(|name| println!("release {name}")).map(Self)
     }
 
-    /// Every release, and each store format whose data was recorded before a release had it.
-    pub(crate) fn with_data() -> impl Iterator<Item = Self> {
-        let files = fs::read_dir(releases()).unwrap().map(|file| file.unwrap().file_name());
-        let names =
-            files.filter_map(|file| Some(file.to_str()?.strip_suffix(".tar.gz")?.to_owned()));
-        Self::all().chain(names.filter(|name| name.starts_with("format-")).map(Self))
-    }
-
-    /// Fasti 0.1, the only release without feature level 2, a journal and a Python client.
+    /// Fasti 0.1, the only release without feature level 2 and a journal.
     pub(crate) fn first() -> Self {
         Self("5b6e864".into())
     }
@@ -47,4 +47,12 @@ impl Release {
         let path = std::env::var_os(&variable);
         Fasti::new(path.unwrap_or_else(|| panic!("{variable} must name a binary; run .ci/compat")))
     }
+}
+
+fn names_with(suffix: &str) -> Vec<String> {
+    let files = fs::read_dir(releases()).unwrap().map(|file| file.unwrap().file_name());
+    let mut names: Vec<String> =
+        files.filter_map(|file| Some(file.to_str()?.strip_suffix(suffix)?.into())).collect();
+    names.sort();
+    names
 }

@@ -129,10 +129,3 @@ fn the_app_keeps_every_key_of_two_users_at_two_offices() {
 fn the_app_of_the_previous_release_keeps_offline_edits_across_the_upgrade() {
     run_from(&Release("c7d52bc9".into()).binary(), "app.mjs", "upgrade", &["Ohio"]);
 }
-
-#[test]
-#[ignore = "needs the 0.7 binary, Node.js and Chromium; run .ci/compat"]
-fn the_app_of_the_previous_release_switches_to_the_new_format_and_edits_it() {
-    let old = Release("0.7.0".into()).binary();
-    run_from(&old, "upgrade-app.mjs", "rollingUpgrade", &["Ohio", "Texas"]);
-}

@@ -239,15 +239,8 @@ fn the_app_offers_a_fresh_copy_and_reports_a_revoked_url() {
 }
 
 #[test]
-#[ignore = "needs the 0.7 binary and Node.js; run .ci/compat"]
-fn the_client_follows_an_upgrade_from_the_previous_release() {
-    let old = Release("0.7.0".into()).binary();
-    run_from(&old, "module-following.mjs", "rollingUpgrade", &["Ohio", "Texas"]);
-}
-
-#[test]
-#[ignore = "needs the 0.7 binary and Node.js; run .ci/compat"]
-fn the_client_shows_a_merged_text_of_the_previous_release_once() {
-    let old = Release("0.7.0".into()).binary().with_env("FASTI_FAULTS", "1");
-    run_from(&old, "module-following.mjs", "mergeInFormat1", &["Ohio", "Texas"]);
+#[ignore = "needs the previous release; run .ci/compat"]
+fn the_app_of_the_previous_release_keeps_its_drafts_through_a_rolling_upgrade() {
+    let previous = Release::previous().binary();
+    run_from(&previous, "upgrade-app.mjs", "rollingUpgrade", &["Ohio", "Texas"]);
 }

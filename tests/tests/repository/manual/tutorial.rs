@@ -5,7 +5,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::Command;
 
-use crate::policies::publish_subscribe::{ProcessGroup, code_blocks, isolated};
+use crate::policies::publish_subscribe::{ProcessGroup, code_blocks, isolated, manual_root};
 
 const SEPARATOR: &str = "--- end of block ---";
 
@@ -30,7 +30,7 @@ settle() {
 #[test]
 #[ignore = "needs jq: .ci/test has it"]
 fn the_tutorial_does_what_it_says() {
-    let mut page = fs::read_to_string(super::repository().join("docs/tutorial.md")).unwrap();
+    let mut page = fs::read_to_string(manual_root().join("docs/tutorial.md")).unwrap();
     // Fixed ports, unlike port 0, let the restarted nodes find each other.
     let ports = ["18377", "18378", "28377", "28378"];
     let free = std::iter::repeat_with(|| fasti_tests::free_port().unwrap().to_string())

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::{back_up, restore, run, start_from_backup, status};
 use crate::compatibility::compat::Release;
+use crate::compatibility::upgrade::upgrade_to_level_5;
 
 fn json_of(node: &Node, line: &str) -> Value {
     serde_json::from_str(&run(node, &format!("{line} --json"))).unwrap()
@@ -236,26 +237,10 @@ fn a_revocation_while_catching_up_hides_no_lost_one_and_is_logged() {
     assert_eq!(paused(&cluster.nodes[1]), 2);
 }
 
-fn upgrade_to_level_5(cluster: &mut Cluster) {
-    for node in &mut cluster.nodes {
-        node.stop().unwrap();
-        node.upgrade_to(&fasti());
-        node.start().unwrap();
-    }
-    let admin = &cluster.nodes[0];
-    wait_for("all advertisements", || Ok(status(admin)["level"]["waiting_for"] == json!([])))
-        .unwrap();
-    cluster.wait_until_equal().unwrap();
-    run(admin, "member activate-level 5");
-    let is_active = |node: &Node| status(node)["level"]["active"] == 5;
-    wait_for("the activation", || Ok(cluster.nodes.iter().all(is_active))).unwrap();
-    cluster.wait_until_equal().unwrap();
-}
-
 /// A backup of 0.5.0 has no access IDs or counters. Of each pair below, the second item is revoked.
 #[test]
-#[ignore = "needs the 0.5 binary; run .ci/compat"]
-fn a_backup_of_the_previous_release_revives_no_access() {
+#[ignore = "needs older releases; run .ci/compat data"]
+fn a_backup_of_an_older_release_revives_no_access() {
     let release = Release("c7d52bc9".into()).binary();
     let mut cluster = Cluster::of(&release, &["Core", "Denver"]).unwrap();
     let denver = &cluster.nodes[1];
