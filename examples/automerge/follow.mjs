@@ -1,5 +1,5 @@
 // Prints the network's policies as one line of JSON, and again after every change.
-// Set FASTI_AUTOMERGE_URL to the WebSocket URL from `fasti feed automerge --network`.
+// Set FASTI_AUTOMERGE_URL to the WebSocket URL from `fasti feed automerge`.
 
 import { connect } from 'fasti-client';
 

@@ -5,7 +5,7 @@ import { context } from 'esbuild';
 const offices = process.argv.slice(2);
 const isWebSocket = (url) => /^wss?:\/\//.test(url) && URL.canParse(url);
 if (offices.length === 0 || !offices.every(isWebSocket)) {
-  console.error("Usage: npm start -- 'ws://...' ['ws://...'], with each office's URL from `fasti feed automerge --network --edit`");
+  console.error("Usage: npm start -- 'ws://...' ['ws://...'], with each office's URL from `fasti feed automerge --edit`");
   process.exit(2);
 }
 

@@ -16,7 +16,7 @@ const OFFICE_STATES: Record<OfficeState, string> = {
   behind: 'Behind',
   'other-document': 'Has another document',
   revoked: 'URL revoked',
-  'wrong-url': 'URL needs --network',
+  'wrong-url': 'needs a new URL',
 };
 const LABELS = new Map([
   ['terms/title', 'Title'],

@@ -93,7 +93,7 @@ impl Policy {
         // The document can still be catching up with the policy's edits.
         self.download()?;
         let api = self.cluster.nodes[0].api();
-        let url = api.send("POST", "/v1/automerge/urls?network=true&edit=true", &Value::Null)?;
+        let url = api.send("POST", "/v1/automerge/urls?edit=true", &Value::Null)?;
 
         for (nth, (name, edit)) in EDITS.into_iter().enumerate() {
             let changes = self.draft(edit, round)?;

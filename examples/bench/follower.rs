@@ -5,8 +5,8 @@ use std::net::TcpStream;
 
 use anyhow::Context as _;
 use async_tungstenite::tungstenite::{self, Message, WebSocket};
+use automerge::Automerge;
 use automerge::sync::{self, SyncDoc as _};
-use automerge::{Automerge, Change};
 use fasti_tests::Api;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
@@ -47,24 +47,12 @@ impl Follower {
         Ok(follower)
     }
 
-    /// Waits for a message and acknowledges it. Returns its changes.
-    pub(crate) fn next(&mut self) -> anyhow::Result<Vec<u8>> {
+    /// Waits for a message and acknowledges it.
+    fn next(&mut self) -> anyhow::Result<()> {
         let received = sync::Message::decode(&self.receive()?.data)?;
         self.message.have[0].last_sync.clone_from(&received.heads);
         self.message.heads = received.heads;
-        self.send("sync", self.message.clone().encode())?;
-        Ok(Vec::from_iter(received.changes.iter()).concat())
-    }
-
-    /// Waits for a change that contains a text.
-    pub(crate) fn wait_for(&mut self, text: &str) -> anyhow::Result<()> {
-        while !String::from_utf8_lossy(&self.next()?).contains(text) {}
-        Ok(())
-    }
-
-    pub(crate) fn upload(&mut self, change: &Change) -> anyhow::Result<()> {
-        let (heads, changes) = (vec![change.hash()], change.raw_bytes().to_vec().into());
-        self.send("sync", sync::Message { heads, changes, ..self.message.clone() }.encode())
+        self.send("sync", self.message.clone().encode())
     }
 
     fn send(&mut self, kind: &str, data: Vec<u8>) -> anyhow::Result<()> {

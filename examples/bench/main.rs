@@ -16,9 +16,7 @@ mod caldav;
 mod cpu;
 mod decades;
 mod deliver;
-mod document;
 mod draft_age;
-mod editors;
 mod floor;
 mod follower;
 mod growth;
@@ -72,7 +70,7 @@ struct Args {
     /// Edits in ten years [default: 2,000,000]
     #[arg(long, value_name = "N", default_value = "2000000", hide_default_value = true)]
     edits: u64,
-    /// Policies in the overview of amendments, and in the Automerge document
+    /// Policies in the overview of amendments
     #[arg(long, value_name = "N", default_value = "5000")]
     policies: usize,
     /// Policies of 20 kB in large-document
@@ -174,15 +172,11 @@ enum What {
     Size,
     /// Lists and reports of 2,000 policies and an agenda of 3,000 meetings; with --beside, in alternating requests
     Lists,
-    /// Memory and propagation with 5,000 policies, with and without the Automerge document
-    Automerge,
     /// The network's document with 500 and 5,000 policies of ten edits each: memory, a rebuild, a first sync and drafts
     NetworkDocument,
     /// The network's document with 2,000 policies of 20 kB in three versions: a download, a first sync and drafts in JavaScript;
     /// needs `.ci/setup automerge-example`
     LargeDocument,
-    /// An Automerge client's edit at another office, and memory with 32 editors and 5,000 policies
-    Editors,
     /// Memory with 1,000 policies that each have a 2 MB document: idle, and with 20 readers of the report
     Documents,
     /// Memory with 16 concurrent imports or batches of 8 MiB, under a cap of 1 GB
@@ -366,12 +360,6 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
     }
     if wants(What::Amendments) {
         note("amendments", amendments::measure(fasti, args.policies).context("amendments")?);
-    }
-    if wants(What::Automerge) {
-        note("automerge", document::measure(fasti, args.policies as u64).context("automerge")?);
-    }
-    if wants(What::Editors) {
-        note("editors", editors::measure(fasti, args.policies as u64).context("editors")?);
     }
     if wants(What::Documents) {
         note("documents", memory::measure(fasti, args.with_documents).context("documents")?);

@@ -15,7 +15,7 @@ use crate::network::{self, BATCH, percentiles, round};
 const EDITS: u64 = 10;
 const KEYSTROKES: usize = 400;
 const DRAFTS: u64 = 10;
-/// A node counts as idle after this long without work. An office's document is updated every five seconds.
+/// A node counts as idle after this long without work.
 const IDLE_TIME: Duration = Duration::from_secs(7);
 const IDLE_CPU_SECONDS: f64 = 0.1;
 const TIMEOUT: Duration = Duration::from_secs(900);
@@ -41,9 +41,7 @@ pub(crate) fn measure(
 
     node.stop()?;
     node.upgrade_to(fasti);
-    for file in ["automerge.redb", "automerge-network.redb"] {
-        let _ = std::fs::remove_file(node.dir().join(file));
-    }
+    let _ = std::fs::remove_file(node.dir().join("automerge-network.redb"));
     node.start()?;
     figures["rebuild"] = rebuild(node)?;
     figures["idle_mb"] = json!(idle_megabytes(node)?);
@@ -140,7 +138,7 @@ fn draft(document: &mut AutoCommit, number: u64) -> anyhow::Result<Vec<u8>> {
 }
 
 pub(crate) fn editing_url(node: &Node) -> anyhow::Result<Value> {
-    node.api().send("POST", "/v1/automerge/urls?network=true&edit=true", &Value::Null)
+    node.api().send("POST", "/v1/automerge/urls?edit=true", &Value::Null)
 }
 
 fn submit(node: &Node, url: &Value, number: usize, changes: &[u8]) -> anyhow::Result<()> {

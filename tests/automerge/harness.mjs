@@ -1,4 +1,4 @@
-// The scripts' side of tests/tests/interfaces/automerge/editing.rs, which runs the nodes. Standard output carries only requests to it.
+// The scripts' side of tests/tests/interfaces/automerge/scripts.rs, which runs the nodes. Standard output carries only requests to it.
 
 import { deepStrictEqual, notStrictEqual, ok } from 'node:assert';
 import { spawnSync } from 'node:child_process';
@@ -100,18 +100,6 @@ class Office {
     return (await this.get(`/v1/events/policy-${encodeURIComponent(id)}/history`)).edits;
   }
 
-  async download() {
-    const response = await this.request('GET', '/v1/automerge');
-    return { url: response.headers.get('fasti-document'), bytes: new Uint8Array(await response.arrayBuffer()) };
-  }
-
-  /** Erases a policy, and waits until that has replaced the document. */
-  async erase(id) {
-    const { url } = await this.download();
-    this.cli('event', 'erase', `policy-${id}`, '--yes');
-    await eventually(async () => ok((await this.download()).url !== url));
-  }
-
   /** Stops the node, replaces its data with a backup, and starts it with the same API token. */
   async restore(backup) {
     await control(`stop ${this.name}`);
@@ -143,14 +131,8 @@ class Office {
   /** Adds an editor, and returns their `websocket`, `document` and `submit` URLs for the network's document. */
   async networkEditor(name) {
     const { password } = this.cli('user', 'add', name, '--role', 'editor');
+    // The previous release's nodes need `network`.
     const response = await this.request('POST', '/v1/automerge/urls?network=true&edit=true', undefined, `Basic ${btoa(`${name}:${password}`)}`);
     return response.json();
-  }
-
-  /** Adds an editor, and returns their editing URL. */
-  async editor(name, text = false) {
-    const { password } = this.cli('user', 'add', name, '--role', 'editor');
-    const response = await this.request('POST', `/v1/automerge/urls?edit=true${text ? '&text=true' : ''}`, undefined, `Basic ${btoa(`${name}:${password}`)}`);
-    return this.http.replace('http', 'ws') + (await response.json()).path;
   }
 }

@@ -168,7 +168,6 @@ async function wrongUrls(ohio) {
   await ohio.create('A', {});
   const readOnly = await connect(ohio.cli('feed', 'automerge', '--network').websocket);
   await rejects(draftOf(readOnly, 'A', ({ terms }) => (terms.budget = 5)).submit(), { code: 'forbidden', message: /--edit/ });
-  await rejects(connect(await ohio.editor('bob')), { code: 'forbidden', message: /--network/ });
   await rejects(connect(ohio.http), TypeError);
 
   const [url] = await editorUrls('A', ohio);

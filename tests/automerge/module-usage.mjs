@@ -56,14 +56,14 @@ async function tarball(ohio) {
   writeFileSync(`${project}/consumer.ts`, CONSUMER);
   run('node_modules/.bin/tsc', '--strict', '--skipLibCheck', '--target', 'es2022', '--module', 'nodenext', 'consumer.ts');
   // The program must end by itself.
-  const { websocket } = ohio.cli('feed', 'automerge', '--network', '--edit');
+  const { websocket } = ohio.cli('feed', 'automerge', '--edit');
   writeFileSync(`${project}/main.js`, `import { edit } from './consumer.js'; console.log(await edit('${websocket}'));`);
   strictEqual(run('node', 'main.js'), 'applied Records\n');
   strictEqual((await ohio.terms('2016/679')).title, 'Records');
 }
 
 async function readmes(ohio) {
-  const urls = ohio.cli('feed', 'automerge', '--network', '--edit');
+  const urls = ohio.cli('feed', 'automerge', '--edit');
   for (const page of ['README.md', 'examples/javascript/README.md']) {
     await ohio.create('YSP-2024', { start_date: '2024-04-01' });
     await becomes(async () => (await ohio.get('/v1/status')).automerge.state, 'current');
@@ -75,7 +75,7 @@ async function readmes(ohio) {
 async function guide(ohio) {
   await ohio.create('GONE', {});
   await ohio.create('YSP-2024', { title: 'Sports', description: 'Pay 100 dollars.' });
-  const urls = ohio.cli('feed', 'automerge', '--network', '--edit');
+  const urls = ohio.cli('feed', 'automerge', '--edit');
   const clashing = draftOf(await connect(urls.websocket), 'YSP-2024', ({ terms }) => (terms.title = 'Youth sports'));
   await ohio.update('YSP-2024', { title: 'School sports' });
   await clashing.submit();
@@ -104,7 +104,7 @@ async function guide(ohio) {
 async function follower(ohio) {
   for (const id of ['A', 'GONE']) await ohio.create(id, {});
   copyFileSync(`${repository}/examples/automerge/follow.mjs`, 'follow.mjs');
-  const { id, websocket } = ohio.cli('feed', 'automerge', '--network');
+  const { id, websocket } = ohio.cli('feed', 'automerge');
   const child = spawn('node', ['follow.mjs'], { env: { ...process.env, FASTI_AUTOMERGE_URL: websocket } });
   process.on('exit', () => child.kill());
   let shown;

@@ -256,7 +256,7 @@ async function amendmentAndConflict(ohio) {
 
 async function restoreAndRevocation(ohio) {
   await ohio.create('A', { title: 'Meals' });
-  const { id, websocket } = ohio.cli('feed', 'automerge', '--network', '--edit');
+  const { id, websocket } = ohio.cli('feed', 'automerge', '--edit');
   const app = await App.start([websocket]);
   ohio.cli('backup', resolve('ohio.backup'));
   await ohio.update('A', { title: 'Lunches' });

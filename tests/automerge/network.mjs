@@ -192,7 +192,7 @@ async function crash(ohio) {
 async function reference(ohio) {
   await ohio.create('2016/679', { description: 'Pay 100 dollars.' });
   await ohio.create('GONE', {});
-  const urls = ohio.cli('feed', 'automerge', '--network', '--edit');
+  const urls = ohio.cli('feed', 'automerge', '--edit');
   const { printed } = await runCodeOf('docs/reference/network-document.md', urls);
 
   const terms = await ohio.terms('2016/679');

@@ -2,7 +2,6 @@
 //! memory.
 
 pub(crate) mod attempts;
-pub(crate) mod automerge_clients;
 pub(crate) mod chosen;
 pub(crate) mod feeds;
 pub(crate) mod identity;

@@ -151,6 +151,7 @@ pub(crate) fn run(facts: &Facts) -> Vec<Check> {
         background::repairs(&facts.host.repairs),
         background::log(&facts.background),
     ]);
+    checks.extend(host::unwritten_edits(&facts.host));
     checks.push(disk(&facts.host));
     checks.extend(backups(&facts.host, facts.schedule.as_ref(), facts.now));
     checks.push(host::certificate(&facts.host, facts.now));

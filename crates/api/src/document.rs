@@ -1,4 +1,4 @@
-//! What the office's Automerge document and the network's have in common: their IDs, URLs, saved form and errors.
+//! The Automerge document's ID, URL, saved form and errors.
 
 use axum::body::Bytes;
 use fasti_core::CommandError;
@@ -19,18 +19,12 @@ pub struct SavedDocument {
 pub(crate) enum SyncError {
     /// The document has another ID than when the client joined.
     Replaced,
-    /// The office's document is unavailable.
-    Unavailable,
-    /// The network's document is unavailable.
+    /// The document is unavailable.
     Unserved,
-    /// The node lacks the memory to send the network's document.
+    /// The node lacks the memory to send the document.
     OutOfMemory,
     /// The client's sync message is invalid.
     Malformed,
-    /// The client has sent more changes than can wait.
-    Backlog,
-    /// The editors' documents have reached their limit.
-    Memory,
 }
 
 /// A document ID as automerge-repo expects it: a version 4 UUID in Base58Check.

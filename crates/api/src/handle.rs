@@ -21,7 +21,6 @@ use self::queue::{Queue, QueuedCall};
 use crate::document;
 use crate::inventory::DocumentInventory;
 use crate::network_document::NetworkDocument;
-use crate::office_jobs::PolicyDocument;
 use crate::readers::{Pool, ReaderThreads};
 use crate::services::Services;
 
@@ -54,7 +53,6 @@ pub struct Handle {
     search_index: Arc<Mutex<SearchIndex>>,
     records_index: Arc<Mutex<RecordsIndex>>,
     services: Arc<Services>,
-    document: Option<PolicyDocument>,
     network_document: Option<NetworkDocument>,
     inventory: Option<Arc<DocumentInventory>>,
 }
@@ -89,7 +87,6 @@ impl Handle {
             search_index: Arc::default(),
             records_index: Arc::default(),
             services,
-            document: None,
             network_document: None,
             inventory: None,
         };
@@ -105,12 +102,6 @@ impl Handle {
             report_reads: Pool::reports(Some(threads)),
             ..self
         }
-    }
-
-    /// Serves this Automerge document.
-    #[must_use]
-    pub fn with_document(self, document: PolicyDocument) -> Self {
-        Self { document: Some(document), ..self }
     }
 
     /// Serves the network's Automerge document.
@@ -129,16 +120,6 @@ impl Handle {
         self.inventory
             .clone()
             .ok_or_else(|| CommandError::Unavailable("it has no directory for documents".into()))
-    }
-
-    /// The policy calendar as an Automerge document.
-    ///
-    /// # Errors
-    /// [`CommandError::Unavailable`] if the node keeps none.
-    pub fn document(&self) -> Result<&PolicyDocument, CommandError> {
-        self.document
-            .as_ref()
-            .ok_or_else(|| document::unavailable("it is disabled (--no-automerge)"))
     }
 
     /// The Automerge document that all offices share.

@@ -24,10 +24,9 @@
 //! | `demo` | The controls that only the nodes of `fasti demo` have |
 //! | `http`, `listing`, `openapi` | Errors, preconditions, long responses and the OpenAPI description |
 //! | `client`, `handle`, `readers`, `state` | Access to the node |
-//! | `document` | What the two Automerge documents have in common |
-//! | `office_document`, `office_jobs` | The office's Automerge document, and the queue of its thread |
+//! | `document` | The Automerge document's ID, URL and saved form |
 //! | `network_document`, `network_keeper` | The Automerge document that every office derives from the log |
-//! | `drafts` | The writes of a draft of the network's Automerge document |
+//! | `drafts` | The writes of a draft of that document |
 //! | `files`, `inventory`, `named_documents` | The files that policies name as their documents |
 //! | `conflict` | A conflict with its passages, for all responses |
 //! | `duties` | The items that each user must act on |
@@ -62,8 +61,6 @@ mod listing;
 mod named_documents;
 mod network_document;
 mod network_keeper;
-mod office_document;
-mod office_jobs;
 mod openapi;
 mod overdue;
 mod page;
@@ -89,7 +86,6 @@ pub use compat::{Checked, Node, Tested};
 pub use document::SavedDocument;
 pub use drafts::{DraftOutcome, DraftOutcomeKind, SubmitError, Submitted, submit_draft};
 pub use duties::{Assignee, Duties, Duty, DutyKind, Ended};
-pub use fasti_document::{Answer as EditAnswer, EditOutcome, OutcomeKind as EditOutcomeKind};
 pub use files::{DocumentFiles, IncomingDocument};
 pub use handle::Handle;
 pub use handle::compat::{CoreEnd, Request};
@@ -97,10 +93,6 @@ pub use http::entry_log::ENTRY_LOG;
 pub use http::extract::path_segment;
 pub use inventory::{DocumentInventory, Holdings, MissingDocuments};
 pub use network_document::{NetworkDocument, NetworkState, NetworkStatus, Unserved};
-pub use office_document::{
-    AppliedChanges, DocumentKeeper, DocumentStore, apply_automerge, save_automerge,
-};
-pub use office_jobs::PolicyDocument;
 pub use readers::ReaderThreads;
 pub use routes::openapi_description;
 #[cfg(feature = "testing")]

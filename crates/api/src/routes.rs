@@ -154,8 +154,7 @@ routes! {
     READER   get    "/v1/report"                       report::{report, REPORT};
     READER   get    "/v1/report/overview"              report::{overview, OVERVIEW};
 
-    READER   get    "/v1/automerge"                    automerge::{read, READ};
-    READER   get    "/v1/automerge/network"            automerge::{read_network, READ_NETWORK};
+    READER   get    "/v1/automerge/network"            automerge::{read, READ};
     READER   post   "/v1/automerge/urls"               automerge::{add_url, ADD_URL};
     READER   delete "/v1/automerge/urls/{id}"          automerge::{remove_url, REMOVE_URL};
     ANYONE   get    "/automerge"                       automerge::{connect, CONNECT};
@@ -305,6 +304,7 @@ pub(crate) fn router(app: ServerState) -> Router {
     api_routes(&app)
         .merge(demo_routes(&app))
         .merge(add_on_routes)
+        .route("/v1/automerge", get(automerge::removed_download))
         // The web UI's files need no credentials, because it gets all calendar data from the API.
         .route("/assets/{name}", get(page::asset))
         .fallback(unknown_path)

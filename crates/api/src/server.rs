@@ -103,7 +103,6 @@ pub async fn serve(
     );
     background.spawn(Arc::clone(&sessions).follow());
     background.spawn(departures::disable_expired(app.clone()));
-    background.spawn(crate::office_document::editors::answer_edits(app.clone()));
     background.spawn(save_uses_regularly(app.clone()));
     background.spawn(drop_outdated_duties(app.clone()));
 

@@ -21,7 +21,6 @@ use tokio::sync::{Mutex, watch};
 use tokio_rustls::rustls::ServerConfig;
 
 use crate::access::attempts::Attempts;
-use crate::access::automerge_clients::AutomergeClients;
 use crate::access::chosen::Hasher;
 use crate::access::feeds::Feeds;
 use crate::access::large::LargeRequests;
@@ -152,7 +151,6 @@ pub(crate) struct Shared {
     pub(crate) token_reads: TokenReads,
     /// Limits the open WebSockets.
     pub(crate) sockets: Sockets,
-    pub(crate) automerge_clients: AutomergeClients,
     /// The open event streams.
     pub(crate) streams: Streams,
     /// The web UI's sessions.
@@ -211,7 +209,6 @@ impl ServerState {
             tokens: Tokens::load(&handle)?,
             token_reads: TokenReads::default(),
             sockets: Sockets::default(),
-            automerge_clients: AutomergeClients::default(),
             streams: Streams::default(),
             sessions: Arc::new(Sessions::new()),
             refusals: Arc::default(),

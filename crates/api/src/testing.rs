@@ -33,7 +33,7 @@ use fasti_core::{
 use serde_json::Value;
 use tokio::sync::{broadcast, mpsc, oneshot};
 
-pub use self::in_memory::{AutomergeConnection, InMemoryServer, NetworkConnection};
+pub use self::in_memory::{InMemoryServer, NetworkConnection};
 pub use self::paused_read::PausedRead;
 use self::paused_read::{NextPause, PausingDisk};
 use crate::handle::queue::QueuedCall;
@@ -165,11 +165,9 @@ impl TestNode {
         let state = Arc::new(State::found_network());
         let handle = serve_core(Arc::clone(&state));
 
-        let (keeper, document) = crate::DocumentKeeper::new(&handle, None);
-        std::thread::spawn(|| keeper.run());
         let (keeper, network) = NetworkKeeper::new(&handle, MemoryNetworkStore::default());
         std::thread::spawn(|| keeper.on_demand().run());
-        let handle = handle.with_document(document).with_network_document(network);
+        let handle = handle.with_network_document(network);
 
         let dir = tempfile::tempdir().unwrap();
         let inventory = crate::DocumentInventory::open(dir.path().into()).unwrap();

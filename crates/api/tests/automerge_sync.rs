@@ -11,7 +11,14 @@ use fasti_api::testing::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::socket::Client;
+use crate::common::user::User;
 use crate::common::{ask, json, send};
+
+fn start() -> TestNode {
+    let node = TestNode::start();
+    User::office(&node);
+    node
+}
 
 fn add_url(node: &TestNode) -> Value {
     json(node, "POST /v1/automerge/urls", "").json()
@@ -28,7 +35,7 @@ fn add_reader(node: &TestNode, name: &str) -> String {
 
 #[test]
 fn a_revoked_url_loses_its_open_sockets_and_no_other_url_does() {
-    let node = TestNode::start();
+    let node = start();
     let [kim, lee] = ["kim", "lee"].map(|name| add_reader(&node, name));
     let by = |user: &str, request: &str| send(&node, request, &[("authorization", user)], "");
     let operator = format!("Bearer {}", TestNode::TOKEN);
@@ -59,7 +66,7 @@ fn a_revoked_url_loses_its_open_sockets_and_no_other_url_does() {
 
 #[test]
 fn a_secret_opens_only_its_own_kind_of_url() {
-    let node = TestNode::start();
+    let node = start();
     let path = |url: Value| url["path"].as_str().unwrap().to_owned();
     let feed = path(json(&node, "POST /v1/feeds", r#"{"calendar":"default"}"#).json());
     let as_socket = json!({ "path": feed.replace("/feeds/default.ics", "/automerge") });
@@ -74,7 +81,7 @@ fn a_secret_opens_only_its_own_kind_of_url() {
 
 #[test]
 fn changes_from_a_client_are_never_loaded() {
-    let node = TestNode::start();
+    let node = start();
     let url = add_url(&node);
     let mut own = AutoCommit::new();
     own.put(ROOT, "policies", "none").unwrap();
@@ -90,7 +97,7 @@ fn changes_from_a_client_are_never_loaded() {
 
 #[test]
 fn an_invalid_message_ends_its_connection() {
-    let node = TestNode::start();
+    let node = start();
     let url = add_url(&node);
     let with_bloom =
         |bloom: &[u8]| [&[0x42, 0, 0, 1, 0, bloom.len() as u8][..], bloom, &[0]].concat();
@@ -108,7 +115,7 @@ fn an_invalid_message_ends_its_connection() {
     for (message, code) in [
         (Message::text("hello"), 1002),
         (Message::binary(nested), 1002),
-        (Message::binary(vec![0; 257 << 10]), 1009),
+        (Message::binary(vec![0; (4 << 20) + 1]), 1009),
     ] {
         let mut client = Client::join(&node, &url).unwrap();
         // The node may close the connection before a large message is sent.
@@ -119,7 +126,7 @@ fn an_invalid_message_ends_its_connection() {
 
 #[test]
 fn connections_are_limited_for_each_url_and_in_all() {
-    let (node, mut clients) = (TestNode::start(), Vec::new());
+    let (node, mut clients) = (start(), Vec::new());
     for _ in 0..4 {
         let url = add_url(&node);
         clients.extend((0..32).map(|_| Client::join(&node, &url).unwrap()));
@@ -135,25 +142,8 @@ fn connections_are_limited_for_each_url_and_in_all() {
 }
 
 #[test]
-fn too_much_history_starts_a_new_document() {
-    let node = TestNode::start();
-    let url = add_url(&node);
-    let mut client = Client::join(&node, &url).unwrap();
-    // Each version has 50 kB, and the limit is a little over 2 MiB.
-    let replaced_at = (10..70).position(|version| {
-        let payload = json!({ "policy_id": "A", "start_date": "2024-04-01", "rates": version.to_string().repeat(25_000) });
-        let written = json(&node, "POST /v1/publish", &json!({ "type": "policy_start", "payload": payload }).to_string());
-        assert!(written.status < 300, "{}", written.text);
-        url["document"] != json(&node, "GET /v1/automerge", "").header("fasti-document")
-    });
-    assert!(matches!(replaced_at, Some(40..50)), "{replaced_at:?}");
-    assert_eq!(client.receive().err(), Some(1012));
-    assert_ne!(Client::join(&node, &url).unwrap().document, client.document);
-}
-
-#[test]
 fn a_rejected_handshake_gets_an_error_message() {
-    let node = TestNode::start();
+    let node = start();
     let url = add_url(&node);
     for first in [
         json!({ "type": "join", "senderId": "app", "supportedProtocolVersions": ["2"] }),
@@ -169,4 +159,51 @@ fn a_rejected_handshake_gets_an_error_message() {
         assert!(error.r#type == "error" && error.message.contains("version 1"), "{first}");
         assert_eq!(client.receive().err(), Some(1002));
     }
+}
+
+#[test]
+fn each_device_has_its_own_url_and_a_replacement_is_reported() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let [kim, lee] = ["kim", "lee"].map(|name| office.add(name, "editor"));
+    let add = |user: &User<'_>, query: &str| {
+        user.send(&format!("POST /v1/automerge/urls?edit=true{query}"), Value::Null)
+    };
+    let queries = ["", "&name=laptop", "&name=phone"];
+    let urls = queries.map(|query| add(&kim, query).json());
+    for (query, url) in queries.into_iter().zip(urls) {
+        let others = [&lee, &office].map(|user| add(user, query).json());
+        assert!(others.iter().chain([&url]).all(|url| url["warnings"].is_null()));
+        assert!(Client::join(&node, &url).is_ok());
+        let warnings = add(&kim, query).json()["warnings"].to_string();
+        assert!(warnings.contains(url["id"].as_str().unwrap()), "{warnings}");
+        assert!(Client::join(&node, &url).is_err());
+    }
+    let feeds = office.get("/v1/feeds")["feeds"].take();
+    assert_eq!(feeds.as_array().unwrap().iter().filter(|feed| feed["name"] == "phone").count(), 3);
+    assert_eq!(
+        queries.map(|query| add(&office, query).json()["warnings"].is_null()),
+        [true, false, false]
+    );
+
+    let status = |name: &str| add(&kim, &format!("&name={name}")).status;
+    assert_eq!(["a%0Ab", &"x".repeat(101)].map(status), [422; 2]);
+    assert!((3..=16).all(|number| status(&number.to_string()) == 201));
+    assert_eq!(["17", "phone"].map(status), [422, 201]);
+}
+
+#[test]
+fn a_plain_url_opens_the_networks_document_and_the_removed_routes_name_their_successors() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let document = office.send("GET /v1/automerge/network", Value::Null);
+    for query in ["", "?network=true", "?network=false", "?edit=true&text=false"] {
+        let url = office.ok(&format!("POST /v1/automerge/urls{query}"), Value::Null);
+        assert_eq!(url["document"], document.header("fasti-document"), "{query}");
+    }
+
+    let text_url = office.send("POST /v1/automerge/urls?edit=true&text=true", Value::Null);
+    text_url.assert_problem(410, "document-removed", "drafts");
+    let download = office.send("GET /v1/automerge", Value::Null);
+    download.assert_problem(410, "document-removed", "/v1/automerge/network");
 }

@@ -369,11 +369,8 @@ fn callers(tour: &mut Tour) {
 
     tour.ask("PUT /v1/privacy", json!({ "visibility": "office" }));
     let feed = tour.ask("POST /v1/feeds", json!({ "calendar": "default" })).json();
-    tour.get("/v1/automerge");
     tour.ask("OPTIONS /automerge/submit", Value::Null);
-    let url = tour.ask("POST /v1/automerge/urls", Value::Null).json();
     tour.get("/v1/feeds");
-    tour.ask(&format!("DELETE /v1/automerge/urls/{}", url["id"].as_str().unwrap()), Value::Null);
     tour.get(feed["path"].as_str().unwrap());
     tour.ask(&format!("DELETE /v1/feeds/{}", feed["id"].as_str().unwrap()), Value::Null);
 
@@ -419,6 +416,9 @@ fn members(tour: &mut Tour) {
     unknown.assert_problem(422, "invalid", "not 999");
     tour.ask("PUT /v1/level", json!({ "level": 2, "force": true }));
     tour.get("/v1/automerge/network");
+    let url = tour.ask("POST /v1/automerge/urls", Value::Null).json();
+    tour.get("/v1/feeds");
+    tour.ask(&format!("DELETE /v1/automerge/urls/{}", url["id"].as_str().unwrap()), Value::Null);
     assert_eq!(tour.get("/v1/status").json()["level"]["active"], 2);
     evidence(tour);
     timeline(tour);

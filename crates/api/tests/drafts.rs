@@ -1,23 +1,39 @@
-//! Drafts of the network's Automerge document, and the secret URLs that accept them.
+//! Drafts of the Automerge document, and the secret URLs that accept them.
 
 use automerge::marks::{ExpandMark, Mark};
 use automerge::sync::{self, SyncDoc as _};
 use automerge::transaction::{CommitOptions, Transactable as _};
 use automerge::{ActorId, AutoCommit, ChangeHash, ObjId, ObjType, ROOT, ReadDoc as _, ScalarValue};
 use fasti_api::testing::TestNode;
+use fasti_core::CommandError;
+use fasti_core::command::EditTerms;
 use serde_json::{Value, json};
 use ureq::http::Request;
 
-use crate::automerge_edits::{office, terms};
-use crate::common::editor::Editor;
 use crate::common::socket::Client;
 use crate::common::user::User;
 use crate::common::{Got, agent, ask, description};
 
-const URLS: &str = "POST /v1/automerge/urls?network=true";
+const URLS: &str = "POST /v1/automerge/urls";
+const DESCRIPTION: &str = "Meals are covered. Taxis are covered. Hotels need approval.";
 const TEXT: &str = "A/terms/description";
 
-/// A fork of the network's document, and its user's URL.
+/// An office at level 4 with the policy `A`.
+fn office(node: &TestNode) -> User<'_> {
+    let office = User::office(node);
+    office.ok("PUT /v1/level", json!({ "level": 4, "force": true }));
+    office.publish("A", json!({
+        "start_date": "2020-04-01", "end_date": "2090-12-31", "title": "Travel", "description": DESCRIPTION, "limit": 100,
+        "steps": ["Ask", "Pay"], "limits": { "meals": 40, "taxis": 20 },
+    }));
+    office
+}
+
+fn terms(office: &User<'_>, query: &str) -> Value {
+    office.get(&format!("/v1/policies/A/terms{query}"))["payload"].take()
+}
+
+/// A fork of the document, and its user's URL.
 #[derive(Clone)]
 struct Draft<'a> {
     node: &'a TestNode,
@@ -30,7 +46,7 @@ struct Draft<'a> {
 impl<'a> Draft<'a> {
     fn new(user: &User<'a>) -> Self {
         let name = ActorId::random().to_string();
-        let url = user.ok(&format!("{URLS}&edit=true&name={name}"), Value::Null);
+        let url = user.ok(&format!("{URLS}?edit=true&name={name}"), Value::Null);
         let mut copy = download(user.node);
         Self { node: user.node, base: copy.get_heads(), copy, url, name }
     }
@@ -215,6 +231,56 @@ fn a_retry_names_the_first_entry_and_keeps_a_colleagues_revert() {
     // A refused change is not written, although the earlier ones are.
     let blank_title = json!({ "A/terms/title": " " });
     assert_eq!(draft.set(blank_title).submit(), json!({ "terms/title": "not_applied" }));
+}
+
+#[test]
+fn each_policy_is_written_once_whichever_write_of_a_submit_fails() {
+    for failing in 0..2 {
+        let node = TestNode::start();
+        let office = office(&node);
+        office.publish("B", json!({ "start_date": "2020-01-01" }));
+        let mut draft = Draft::new(&office);
+        draft.set(json!({ "A/terms/limit": 1, "B/terms/limit": 2 }));
+
+        node.fail_write_after(failing, CommandError::Unavailable("the disk is full".into()));
+        assert_eq!(draft.send().status, 503);
+        draft.submit();
+
+        for (id, limit) in [("A", 1), ("B", 2)] {
+            assert_eq!(office.get(&format!("/v1/policies/{id}/terms"))["payload"]["limit"], limit);
+            let edits = office.get(&format!("/v1/events/policy-{id}/history"))["edits"].take();
+            assert_eq!(edits.as_array().unwrap().len(), 2, "{id}");
+        }
+    }
+}
+
+#[test]
+fn a_renamed_user_keeps_their_url_and_no_edit_is_repeated() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let mut draft = Draft::new(&office.add("kim", "editor"));
+    draft.set(json!({ "A/terms/limit": 1 })).submit();
+    let before = history(&office).len();
+
+    office.ok("PATCH /v1/users/kim", json!({ "name": "kim.park" }));
+    let outcomes = draft.set(json!({ "A/terms/title": "Trips" })).submit();
+
+    assert_eq!(outcomes, json!({ "terms/title": "applied" }));
+    let edits = history(&office);
+    assert_eq!(edits.len(), before + 1);
+    assert!(edits.iter().any(|edit| edit["person"] == "kim.park"), "{edits:?}");
+}
+
+#[test]
+fn an_edit_that_was_read_before_an_erasure_is_not_written() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let mut request = EditTerms { policy: "A".into(), is_new: true, ..EditTerms::default() };
+    request.terms.insert("start_date".into(), json!("2020-01-01"));
+    node.ask(request.clone()).unwrap();
+
+    office.ok("POST /v1/erasures", json!({ "events": ["policy-A"] }));
+    assert!(matches!(node.ask(request), Err(CommandError::Unavailable(_))));
 }
 
 #[test]
@@ -592,13 +658,13 @@ fn only_the_secret_counts_and_any_origin_may_submit() {
     assert_eq!((other_route.status, other_route.header("access-control-allow-origin")), (403, ""));
     assert_eq!(post(&node, &draft.path(), &[("host", "app.example")], changes.clone()).status, 421);
 
-    for query in ["?network=true", "?edit=true"] {
+    for query in ["", "?network=true"] {
         let url = kim.ok(&format!("POST /v1/automerge/urls{query}"), Value::Null);
         assert_eq!(url["submit"], Value::Null);
         send(&url["path"].as_str().unwrap().replace('?', "/submit?")).assert_problem(
             403,
             "not-allowed",
-            "--network --edit",
+            "--edit",
         );
     }
     office.ok("PATCH /v1/users/kim", json!({ "role": "reader" }));
@@ -616,25 +682,20 @@ fn only_the_secret_counts_and_any_origin_may_submit() {
 }
 
 #[test]
-fn a_network_url_replaces_no_other_and_syncs_read_only_until_the_id_changes() {
+fn a_url_syncs_read_only_until_the_id_changes() {
     let node = TestNode::start();
     let office = office(&node);
     let rita = office.add("rita", "reader");
-    assert_eq!(rita.send(&format!("{URLS}&edit=true"), Value::Null).status, 403);
-    assert_eq!(office.send(&format!("{URLS}&edit=true&text=true"), Value::Null).status, 422);
-    let released = rita.ok("POST /v1/automerge/urls", Value::Null);
+    assert_eq!(rita.send(&format!("{URLS}?edit=true"), Value::Null).status, 403);
     let url = rita.ok(URLS, Value::Null);
     assert!(
         url["reveals"].as_str().unwrap().contains("all audiences") && url["warnings"].is_null(),
         "{url}"
     );
     assert_eq!(url["websocket"], format!("ws://{}{}", node.address, url["path"].as_str().unwrap()));
-    assert!(Client::join(&node, &released).is_ok());
 
     let mut client = Client::join(&node, &url).unwrap();
-    let document = url["document"].as_str().unwrap().replace("automerge:", "");
-    assert_eq!(client.document, format!("{document}/{}", node.office()));
-    client.document = document;
+    assert_eq!(client.peer, format!("{}/{}", url["document"].as_str().unwrap(), node.office()));
     let mut copy = AutoCommit::new();
     copy.put(ROOT, "stray", 1).unwrap();
     copy.commit();
@@ -1035,11 +1096,6 @@ fn a_description_must_be_a_string_in_a_draft_and_gets_a_warning_in_a_publication
         let warnings = office.ok("POST /v1/publish", body)["warnings"].to_string();
         assert!(warnings.contains("is not a string"), "{warnings}");
     }
-
-    let mut editor = Editor::new(&office);
-    let change = editor.set(json!({ "description": { "en": "Pay 5." } }));
-    let warnings = editor.answer(change)["warnings"].to_string();
-    assert!(warnings.contains("is not a string"), "{warnings}");
 }
 
 #[test]

@@ -5,11 +5,7 @@ mod common;
 
 mod acts;
 mod api;
-mod automerge_access;
-mod automerge_edits;
 mod automerge_sync;
-mod automerge_text;
-mod automerge_typing;
 mod cached_list;
 mod calendar_names;
 mod chosen_passwords;

@@ -175,9 +175,13 @@ fn a_leaked_token_is_traced_and_undone_under_either_name() {
         let policy = json!({ "type": "policy_start", "payload": { "policy_id": "P", "start_date": "2130-01-01" } });
         leaked.ok("POST /v1/publish", policy);
         node.audited();
-        for path in
-            ["/v1/events", "/v1/events/policy-P", "/v1/report", "/v1/automerge", "/v1/events"]
-        {
+        for path in [
+            "/v1/events",
+            "/v1/events/policy-P",
+            "/v1/report",
+            "/v1/automerge/network",
+            "/v1/events",
+        ] {
             assert_eq!(leaked.send(&format!("GET {path}"), Value::Null).status, 200);
         }
         operator.ok("DELETE /v1/tokens/token:pb", Value::Null);
@@ -186,7 +190,7 @@ fn a_leaked_token_is_traced_and_undone_under_either_name() {
             node.audited().into_iter().filter(|record| record.person.as_deref() == Some(author));
         assert_eq!(
             Vec::from_iter(records.map(|record| record.request)),
-            ["GET /v1/events", "GET /v1/report", "GET /v1/automerge", "GET /v1/status"]
+            ["GET /v1/events", "GET /v1/report", "GET /v1/automerge/network", "GET /v1/status"]
         );
         for name in ["token:pb", "publisher:pb"] {
             let undo = json!({ "person": name, "since": "2020-01-01T00:00:00Z", "preview": true });

@@ -32,22 +32,4 @@ impl Ancestors {
         let next = self.0.get(self.0.partition_point(|range| range.end <= position));
         next.is_some_and(|range| range.start <= position)
     }
-
-    pub(crate) fn union(&self, other: &Self) -> Self {
-        Self::from_ranges(self.ranges().chain(other.ranges()))
-    }
-
-    pub(crate) fn without(&self, other: &Self) -> Self {
-        self.complement().union(other).complement()
-    }
-
-    pub(crate) fn intersection(&self, other: &Self) -> Self {
-        self.without(&other.complement())
-    }
-
-    fn complement(&self) -> Self {
-        let starts = [0].into_iter().chain(self.ranges().map(|range| range.end));
-        let ends = self.ranges().map(|range| range.start).chain([usize::MAX]);
-        Self::from_ranges(starts.zip(ends).map(|(start, end)| start..end))
-    }
 }

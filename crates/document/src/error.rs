@@ -4,7 +4,7 @@
 pub(crate) const CHANGE_BYTES_MAX: u64 = 256 << 10;
 /// The limit on the rows in each of its columns.
 pub(crate) const ROWS_MAX: u64 = 1 << 17;
-/// The limit on an editor's message, and on a connection's changes that wait for their turn.
+/// The limit on a client's sync message, and on a draft's changes.
 pub const MESSAGE_BYTES_MAX: usize = 4 << 20;
 
 /// A failure that is not the fault of one change.
@@ -14,24 +14,15 @@ pub enum Error {
     /// Automerge has failed.
     #[error(transparent)]
     Automerge(#[from] automerge::AutomergeError),
-    /// Automerge has panicked on an editor's document. The other documents are unaffected.
-    #[error("Automerge failed on an editor's changes")]
-    Panic,
-    /// The stored chunks are not those of a document.
+    /// The stored rows are not those of a document.
     #[error("stored changes are missing or damaged")]
     Damaged,
     /// The node cannot read its storage or its log.
     #[error(transparent)]
     Host(Box<dyn std::error::Error + Send + Sync>),
-    /// The user's document has another ID now.
-    #[error("the document was replaced")]
-    Replaced,
-    /// No further document of an editor can be loaded.
-    #[error("too many editors are connected: their documents have reached the limit on memory")]
-    Memory,
 }
 
-/// Why the node takes no more changes from a client's copy.
+/// Why the node refuses a change of a draft.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Refusal {
@@ -44,8 +35,8 @@ pub enum Refusal {
     /// The change expands too much.
     #[error("a change has more than {ROWS_MAX} operations, or too many keys or too long ones")]
     TooManyOperations,
-    /// The change claims to be the node's, but is not in this user's document.
-    #[error("this copy has changes of another user or another document")]
+    /// The change does not descend from the document.
+    #[error("this copy has changes of another document")]
     Foreign,
     /// The change does not continue its actor's history.
     #[error("two copies have used the same actor ID")]
@@ -56,12 +47,9 @@ pub enum Refusal {
     /// The change uses a part of Automerge that has no JSON form.
     #[error("{0} are not supported")]
     Unsupported(&'static str),
-    /// The client's changes do not fit into one message.
+    /// The draft's changes are too large together.
     #[error("the unsent changes exceed {MESSAGE_BYTES_MAX} bytes")]
     Backlog,
-    /// The same client was refused for this reason on an earlier connection.
-    #[error("{0}")]
-    Earlier(String),
     /// The change passed the checks, and Automerge failed on it.
     #[error("Automerge cannot apply a change")]
     Inapplicable,

@@ -10,7 +10,7 @@ use std::sync::Arc;
 pub(crate) use automerge::legacy::{ElementId, Key, ObjectId, Op, OpId, OpType};
 use automerge::{ExpandedChange, ObjType};
 
-use crate::paths::{EDITS, POLICIES, Path, TERMS};
+use crate::paths::{POLICIES, Path, TERMS};
 
 /// An operation in a decoded change.
 #[derive(Clone)]
@@ -73,5 +73,5 @@ impl Object {
 /// Whether the keys of the map at this path are parts of paths too.
 fn has_fields(path: &Path) -> bool {
     let keys = Vec::from_iter(path.iter().map(|key| &**key));
-    matches!(keys[..], [EDITS] | [POLICIES] | [POLICIES, _] | [POLICIES, _, TERMS])
+    matches!(keys[..], [POLICIES] | [POLICIES, _] | [POLICIES, _, TERMS])
 }

@@ -32,7 +32,6 @@ const TRUNCATED: Refusal = Malformed("it is truncated");
 /// A change that is safe to parse.
 pub(crate) struct Scanned {
     pub(crate) hash: ChangeHash,
-    pub(crate) deps: Vec<ChangeHash>,
     pub(crate) bytes: Vec<u8>,
     /// Its decoded size in operations. Long keys and values, and many replaced values, count as more.
     pub(crate) weight: u64,
@@ -58,7 +57,7 @@ pub(crate) fn scan(bytes: &mut &[u8]) -> Result<Scanned, Refusal> {
     let hash = ChangeHash(Sha256::digest(&chunk[8..]).into());
     require(hash.0.starts_with(checksum), Malformed("its checksum is wrong"))?;
 
-    let deps = body.list(|body| ChangeHash::try_from(body.take(32)?).map_err(|_| TRUNCATED))?;
+    let _dependencies = body.list(|body| body.take(32).map(drop))?;
     body.actor()?;
     let seq = body.unsigned()?;
     let start_op = body.unsigned()?;
@@ -77,7 +76,7 @@ pub(crate) fn scan(bytes: &mut &[u8]) -> Result<Scanned, Refusal> {
     }
 
     *bytes = reader.0;
-    Ok(Scanned { hash, deps, bytes: chunk.to_vec(), weight })
+    Ok(Scanned { hash, bytes: chunk.to_vec(), weight })
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

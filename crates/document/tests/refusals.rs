@@ -1,48 +1,37 @@
-//! A bad change stops its sender, and nobody else.
+//! Each change of a draft is checked before Automerge applies it.
 
 use std::num::NonZeroU64;
 
 use automerge::legacy::{ElementId, Key, ObjectId, OpId, OpType};
-use automerge::marks::{ExpandMark, Mark};
-use automerge::sync::Message;
 use automerge::transaction::Transactable as _;
-use automerge::{ActorId, Change, ExpandedChange, ObjType, ReadDoc as _};
-use fasti_document::{NODE_ACTOR_PREFIX, Refusal};
-use serde_json::Value;
+use automerge::{ActorId, AutoCommit, Change, ExpandedChange, ObjId, ObjType, ROOT};
+use fasti_document::draft::Draft;
 
-use crate::support::{Client, Node, history_has};
+/// A document with one policy, a fork of it, and the policy's terms.
+fn fork() -> (AutoCommit, AutoCommit, ObjId) {
+    let mut shared = AutoCommit::new();
+    let terms = ["policies", "A", "terms"]
+        .into_iter()
+        .fold(ROOT, |map, key| shared.put_object(map, key, ObjType::Map).unwrap());
+    shared.put(&terms, "title", "Travel").unwrap();
+    shared.put(&terms, "limit", 100).unwrap();
+    let draft = shared.fork();
+    (shared, draft, terms)
+}
 
-/// Sends the bytes that `spoil` makes of an honest change, and returns the reason that the client gets.
-fn reason(spoil: impl FnOnce(&mut Client, ExpandedChange) -> Vec<u8>) -> String {
-    let mut node = Node::new();
-    let [mut sender, mut own, mut other] =
-        ["kim", "kim", "lee"].map(|user| Client::new(user, &mut node));
-    let (before, hash) = (node.json(), sender.set(1, "title", "Spoiled"));
-    let change = sender.copy.get_change_by_hash(&hash).unwrap().decode();
-    let changes = spoil(&mut sender, change).into();
-    let message = Message { changes, ..sender.generate().unwrap() };
-    let response = node.exchange(&mut sender, Some(message)).unwrap();
-    sender.receive(response);
-    assert_ne!(sender.connection.refusal(), Some(&Refusal::Inapplicable));
-    let stopped = sender.json()["edits"]["stopped"].take();
-    assert_eq!(stopped["peer"], sender.peer());
+fn refusal(shared: &mut AutoCommit, body: &[u8]) -> Option<String> {
+    let checked = Draft::scan(body).and_then(|draft| draft.check(shared.document()));
+    checked.err().map(|error| error.to_string())
+}
 
-    // It goes on reading, and writes nothing more.
-    sender.set(2, "note", "Ignored");
-    sender.settle(&mut node);
-    assert_eq!(node.json(), before);
-    for (client, name) in [(&mut own, "own"), (&mut other, "other")] {
-        client.set(3, name, "Fine");
-        client.settle(&mut node);
-        client.assert_equals(&node);
-        assert!(!history_has(&client.copy, "Spoiled"));
-    }
-    sender.sync(&mut node);
-    assert_eq!(sender.json()["policies"]["A"]["terms"]["other"], "Fine");
-    assert_eq!(other.json()["edits"]["stopped"], Value::Null);
-    node.restart();
-    assert_eq!(Client::new("kim", &mut node).json()["edits"]["stopped"], Value::Null);
-    stopped["reason"].as_str().unwrap().to_owned()
+/// Submits the bytes that `spoil` makes of an honest change, and returns the reason for refusing them.
+fn reason(spoil: impl FnOnce(&mut AutoCommit, ExpandedChange) -> Vec<u8>) -> String {
+    let (mut shared, mut draft, terms) = fork();
+    draft.put(&terms, "title", "Trips").unwrap();
+    let change = draft.get_last_local_change().unwrap().decode();
+    assert_eq!(refusal(&mut shared, &encode(change.clone())), None);
+
+    refusal(&mut shared, &spoil(&mut draft, change)).expect("the change is refused")
 }
 
 fn encode(change: ExpandedChange) -> Vec<u8> {
@@ -55,7 +44,7 @@ fn a_change_must_fit_its_ancestors() {
     fn unknown() -> OpId {
         OpId(3, ActorId::from([9]))
     }
-    let cases: [(Spoil, &str); 13] = [
+    let cases: [(Spoil, &str); 11] = [
         (|change| change.operations[0].obj = ObjectId::Id(unknown()), "unknown object"),
         (
             |change| {
@@ -72,8 +61,6 @@ fn a_change_must_fit_its_ancestors() {
         (|change| change.start_op = NonZeroU64::MIN, "counter is out of range"),
         (|change| change.start_op = NonZeroU64::new(1 << 30).unwrap(), "counter is out of range"),
         (|change| change.time = i64::MIN, "time is out of range"),
-        (|change| change.deps.clear(), "another document"),
-        (|change| change.actor_id = ActorId::from(NODE_ACTOR_PREFIX), "another user"),
         (
             |change| change.operations = vec![change.operations[0].clone(); 131_073],
             "131072 operations",
@@ -94,8 +81,8 @@ fn a_change_must_fit_its_ancestors() {
 
 #[test]
 fn only_small_uncompressed_changes_are_parsed() {
-    assert!(reason(|_, _| b"no change".to_vec()).contains("no header"));
-    assert!(reason(|client, _| client.copy.save()).contains("whole document"));
+    assert!(reason(|_, _| b"no change at all".to_vec()).contains("no header"));
+    assert!(reason(|draft, _| draft.save()).contains("whole document"));
     assert!(
         reason(|_, change| encode(change).split_last().unwrap().1.to_vec()).contains("truncated")
     );
@@ -116,67 +103,11 @@ fn only_small_uncompressed_changes_are_parsed() {
 }
 
 #[test]
-fn the_changes_before_a_refused_one_are_written() {
-    type Edit = fn(&mut automerge::transaction::Transaction<'_>, &automerge::ObjId);
-    let mark: Edit = |tx, terms| {
-        let text = tx.put_object(terms, "note", ObjType::Text).unwrap();
-        tx.splice_text(&text, 0, 0, "bold").unwrap();
-        tx.mark(text, Mark::new("bold".into(), true, 0, 2), ExpandMark::Both).unwrap();
-    };
-    let nest: Edit = |tx, terms| {
-        drop(
-            (0..30).fold(terms.clone(), |map, _| tx.put_object(map, "deep", ObjType::Map).unwrap()),
-        );
-    };
-    for (edit, expected) in [
-        (mark, "rich-text marks are not supported"),
-        (nest, "a change is invalid: its values are nested too deeply"),
-    ] {
-        let mut node = Node::new();
-        let mut client = Client::new("kim", &mut node);
-        let first = client.set(1, "title", "Trips");
-        client.edit(2, edit);
-        client.settle(&mut node);
-        assert_eq!(client.outcomes(first)[0]["outcome"], "applied");
-        assert_eq!(client.json()["edits"]["stopped"]["reason"], expected);
-    }
-}
+fn deeply_nested_values_are_refused() {
+    let (mut shared, mut draft, terms) = fork();
+    (0..30).fold(terms, |map, _| draft.put_object(map, "deep", ObjType::Map).unwrap());
 
-#[test]
-fn one_users_copy_is_never_published_under_another_name() {
-    let mut node = Node::new();
-    let mut kim = Client::new("kim", &mut node);
-    kim.set(1, "note", "refused");
-    kim.settle(&mut node);
-    kim.set(100, "title", "Unsent");
-    let mut lee = Client::new("lee", &mut node);
-    lee.copy = kim.copy;
-    lee.reconnect();
-    lee.settle(&mut node);
-    assert_eq!(lee.connection.refusal(), Some(&Refusal::Foreign));
-    assert!(node.log.is_empty());
-}
-
-#[test]
-fn a_stopped_client_keeps_its_notice_and_its_updates_on_later_connections() {
-    let mut node = Node::new();
-    let mut client = Client::new("kim", &mut node);
-    client.set(1, "title", "Unsent");
-    node.with("kim", |editor, _| client.connection.stop(editor, Refusal::Backlog)).unwrap();
-    client.reconnect();
-    client.settle(&mut node);
-    assert!(node.log.is_empty());
-
-    // The user's new device removes the notice.
-    let mut other = Client::new("kim", &mut node);
-    other.set(2, "note", "Later");
-    other.settle(&mut node);
-    client.sync(&mut node);
-    assert_eq!(
-        client.json()["edits"]["stopped"]["reason"],
-        "the unsent changes exceed 4194304 bytes"
-    );
-    assert_eq!(client.json()["policies"]["A"]["terms"]["note"], "Later");
-    client.set(3, "title", "Never sent");
-    assert!(client.generate().unwrap().changes.is_empty());
+    let body = draft.save_after(&shared.get_heads());
+    let reason = refusal(&mut shared, &body).unwrap();
+    assert!(reason.contains("nested too deeply"), "{reason}");
 }

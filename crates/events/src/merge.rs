@@ -28,7 +28,6 @@ mod sets;
 mod tests;
 mod text;
 mod tokens;
-mod typing;
 
 use std::borrow::Cow;
 
@@ -41,7 +40,6 @@ pub use self::passages::Passage;
 pub use self::passages::passages;
 pub use self::sets::{DOCUMENTS_MAX, SKIPPED_DAYS_MAX};
 use self::tokens::Tokens;
-pub use self::typing::while_typing;
 use super::event::{AMENDMENTS, canonical};
 
 /// The level from which values merge by their parts.

@@ -17,7 +17,7 @@ use fasti_document::Refusal;
 use fasti_document::draft::{Draft, DraftError, PolicyEdit, Progress, Secret};
 use serde_json::{Value, json};
 
-use crate::automerge_changes::{alter_bytes, alter_operations, edit, repair_checksum};
+use crate::changes::{alter_bytes, alter_operations, edit, repair_checksum};
 
 const STEPS_MAX: usize = 8;
 const KEYS: [&str; 15] = [

@@ -13,8 +13,7 @@
 //! | `event` | JSCalendar events, patches and publications | Flattened fields survive a round trip, and patches are idempotent |
 //! | `icalendar` | iCalendar files | Expansion is bounded, and exported events can be imported again |
 //! | `mail_reply` | iMIP replies, as MIME messages | A reply changes only the participation of invited addresses |
-//! | `automerge` | An editing client's changes | Only validation rejects a change, and the client matches the node after each response |
-//! | `draft` | A submitted draft of the network's document | Only validation rejects a draft, and the node reads the values that its author sees |
+//! | `draft` | A submitted draft of the Automerge document | Only validation rejects a draft, and the node reads the values that its author sees |
 //! | `node_file` | `node.json` | Decoded values survive a round trip |
 //! | `http` | HTTP requests | No response has a 5xx status, and a restart preserves the state |
 //! | `guard` | Histories that members signed | Nodes show the same state, regardless of delivery order and restarts |
@@ -23,8 +22,8 @@
 //! [`mutations`] alters honest entries and signs them again, so that they pass the hash and signature checks and reach
 //! validation.
 
-mod automerge_changes;
 mod bundle;
+mod changes;
 mod codecs;
 mod drafts;
 mod event;
@@ -45,7 +44,6 @@ pub type Target = fn(&[u8]);
 
 /// All targets, by name.
 pub const TARGETS: &[(&str, Target)] = &[
-    ("automerge", automerge_changes::automerge),
     ("bundle", bundle::bundle),
     ("draft", drafts::draft),
     ("event", event::event),

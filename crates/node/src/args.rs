@@ -227,7 +227,7 @@ pub enum Call {
     ///
     ///   fasti feed add policies             (prints the URL once)
     ///   fasti feed automerge                (a live feed of policies for Automerge clients)
-    ///   fasti feed automerge --edit         (the same, and its clients can edit policies)
+    ///   fasti feed automerge --edit         (the same, and its clients can submit drafts)
     ///   fasti feed list
     #[command(verbatim_doc_comment)]
     Feed {
@@ -632,27 +632,13 @@ pub enum FeedCall {
         /// The feed ID from `fasti feed list`
         id: String,
     },
-    /// The same as `AddAutomergeUrl` without options. The parser does not return it.
-    #[command(skip)]
-    Automerge,
-    /// The same as `AddAutomergeUrl` with only `edit`. The parser does not return it.
-    #[command(skip)]
-    AutomergeUrl {
-        /// Whether its clients can edit policies.
-        edit: bool,
-    },
     /// Create a secret URL for Automerge clients, and print the addresses of the policy calendar's document
-    #[command(name = "automerge")]
-    #[non_exhaustive]
-    AddAutomergeUrl {
-        /// Let its clients edit policies, with the node token's permissions
+    Automerge {
+        /// Also print a URL that accepts drafts, with the node token's permissions
         #[arg(long)]
         edit: bool,
-        /// Make its strings collaborative text, so that updateText and splice work
-        #[arg(long, requires = "edit")]
-        text: bool,
-        /// Open the network's document, which every office holds; with --edit, also print the URL for drafts
-        #[arg(long, conflicts_with = "text")]
+        /// Has no effect
+        #[arg(long, hide = true)]
         network: bool,
         /// The device or app that it is for; it replaces an earlier URL of this name and kind
         #[arg(long)]

@@ -62,14 +62,6 @@ pub fn name(path: &str) -> String {
     event::keys(path).next().unwrap_or_default()
 }
 
-/// The field that a path changes, in any period. The removal of an amendment changes `fasti:amendments`.
-pub fn name_in_any_period(path: &str) -> String {
-    match split(path) {
-        (Some(_), "") => AMENDMENTS.name.to_owned(),
-        (_, rest) => name(rest),
-    }
-}
-
 /// Whether a path controls how a publication is applied, and is no change itself.
 pub fn is_directive(path: &str) -> bool {
     path != AMENDMENTS.name && Term::named(path).is_some_and(|term| term.scope == Scope::Directive)

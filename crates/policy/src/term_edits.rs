@@ -6,14 +6,14 @@
 use std::collections::BTreeMap;
 
 use fasti_base::error::{CommandError, Object};
-use fasti_events::event::{self, Flat};
+use fasti_events::event::Flat;
 use serde_json::Value;
 
 use super::fields::{AMENDMENTS, ID, MEETING, REQUEST, Scope, Term};
 use super::outcomes::FieldOutcome;
 use super::outcomes::OutcomeKind::NotApplied;
 use super::write_back::{ENVELOPE, MergedValue, PAYLOAD};
-use super::{BASE, STATUS, amendments, display, paths, published_amendments};
+use super::{BASE, STATUS, amendments, paths};
 
 /// The names in a payload that only Fasti sets.
 const CONTROL_FIELDS: [&str; 6] = [ID.name, STATUS, BASE, REQUEST.name, PAYLOAD, ENVELOPE];
@@ -102,43 +102,6 @@ pub fn terms_on(day: &str, original: &Object, all: &Object) -> Object {
         amendments::merge(&mut terms, fields);
     }
     terms
-}
-
-/// The value at `path` within the value of the field `name`, as a flat record has it. Null if it lacks that path.
-pub fn value_within(name: &str, value: &Value, path: &str) -> Option<Value> {
-    let rest = path.strip_prefix(name).filter(|rest| rest.is_empty() || rest.starts_with('/'))?;
-    let value = value.pointer(rest).cloned().unwrap_or_default();
-    Some(if path == MEETING.name { MEETING.stored(value) } else { value })
-}
-
-/// The amendments of a version that an editor has seen, as paths and values: each field, and each amendment as a whole.
-/// `timeline` is the list of periods that was displayed, and a field counts if it has the same text there.
-pub fn shown_amendments(version: &Object, timeline: &Value) -> Vec<(String, Value)> {
-    let items = |list: &'_ Value| list.as_array().cloned().unwrap_or_default();
-    let periods = items(timeline);
-    let mut shown = Vec::new();
-    for (day, fields) in published_amendments(version) {
-        let period = periods
-            .iter()
-            .find(|period| items(&period["amendments"]).contains(&day.as_str().into()));
-        let (Some(period), Value::Object(mut fields)) = (period, fields) else { continue };
-
-        let changes = items(&period["changes"]);
-        let count = fields.len();
-        fields.retain(|name, value| {
-            let text = display::describe(name, value);
-            changes.iter().any(|change| change["name"] == *name && change["text"] == text)
-        });
-        let is_whole = fields.len() == count;
-
-        let flat = paths::flatten(fields).unwrap_or_default();
-        if is_whole {
-            shown.push((event::join(AMENDMENTS.name, &day), event::unflatten(&flat).into()));
-        }
-        let values = flat.into_iter().filter(|(_, leaf)| *leaf != amendments::null());
-        shown.extend(values.map(|(path, leaf)| (paths::in_amendment(&day, &path), leaf.to_json())));
-    }
-    shown
 }
 
 /// The warning for a pending text that differs from the one that its author sent. The author's terms do not show it, so

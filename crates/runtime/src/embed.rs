@@ -40,8 +40,7 @@ mod recovery;
 pub(crate) mod setup;
 
 pub use fasti_api::{
-    AppliedChanges, DraftOutcome, DraftOutcomeKind, EditAnswer, EditOutcome, EditOutcomeKind,
-    SavedDocument, SignOn, SubmitError, Submitted,
+    DraftOutcome, DraftOutcomeKind, SavedDocument, SignOn, SubmitError, Submitted,
 };
 pub use fasti_core::command::{self, CommandError, EventView, Written};
 pub use fasti_core::level::Level;

@@ -135,6 +135,11 @@ pub fn keep_private(dir: &Path) -> Result<(), DirectoryError> {
 
 /// Atomically writes a file that only its owner can read.
 pub(crate) fn write_private(dir: &Path, name: &str, text: &str) -> io::Result<()> {
+    write_private_bytes(dir, name, format!("{}\n", text.trim_end()).as_bytes())
+}
+
+/// Like [`write_private`], without a final line break.
+pub(crate) fn write_private_bytes(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
     let unfinished = dir.join(format!("{name}.new"));
     // A file left by a crash may have other permissions.
     match fs::remove_file(&unfinished) {
@@ -143,7 +148,7 @@ pub(crate) fn write_private(dir: &Path, name: &str, text: &str) -> io::Result<()
     }
     let mut file = create_private(&unfinished)?;
     give_to_node(dir, &file)?;
-    writeln!(file, "{}", text.trim_end())?;
+    file.write_all(bytes)?;
     file.sync_all()?;
     fs::rename(unfinished, dir.join(name))?;
     fs::File::open(dir)?.sync_all()

@@ -7,6 +7,7 @@
 //! | Module | Job |
 //! |---|---|
 //! | `folder` | The data directory: its secrets, its backups, and the running node's address |
+//! | `stored` | The migration of files that only earlier releases wrote |
 //! | `runtime` | The engine, services and background tasks of a running node |
 //! | [`embed`] | The API that creates, starts and stops a node |
 //! | `program` | The additions to that API for the `fasti` program |
@@ -30,6 +31,7 @@ mod logging;
 #[doc(hidden)]
 pub mod program;
 mod runtime;
+mod stored;
 
 #[doc(inline)]
 pub use folder::NodeFile;

@@ -24,7 +24,6 @@ mod network_file;
 mod node;
 #[cfg(feature = "add-ons")]
 mod notices;
-mod office_file;
 mod office_zone;
 mod open;
 pub(crate) mod preflight;

@@ -22,7 +22,7 @@ export interface ConnectOptions {
 }
 
 /**
- * Connects to one or several offices of a network, each by the `websocket` URL from `fasti feed automerge --network`. Resolves at once
+ * Connects to one or several offices of a network, each by the `websocket` URL from `fasti feed automerge`. Resolves at once
  * if there is a stored copy, and otherwise when an office has sent one.
  */
 export async function connect(websockets: string | readonly string[], { storage, signal }: ConnectOptions = {}): Promise<Calendar> {
@@ -157,7 +157,7 @@ export class Calendar extends Observable {
     if (hasCopy()) return;
 
     const isWrongKind = connections.some(({ absence }) => absence === 'wrong-url');
-    throw isWrongKind ? new FastiError('forbidden', "this URL opens an office's own document; create one with --network") : revokedError();
+    throw isWrongKind ? new FastiError('forbidden', "this URL was for an office's own document; create a new one with fasti feed automerge") : revokedError();
   }
 
   get #copy(): Copy {

@@ -57,7 +57,7 @@ export class Connection {
 
   constructor(websocket: string, listener: Listener) {
     if (!/^wss?:\/\//.test(websocket) || !URL.canParse(websocket)) {
-      throw new TypeError('expected the websocket URL that `fasti feed automerge --network` prints');
+      throw new TypeError('expected the websocket URL that `fasti feed automerge` prints');
     }
     this.#websocket = new URL(websocket);
     this.#listener = listener;
@@ -114,7 +114,7 @@ export class Connection {
 
   #join(peerId: string): void {
     clearTimeout(this.#timer);
-    // The peer ID of an office's own document lacks the second part.
+    // Release 0.8 also serves a document of the office's own, whose peer ID lacks the second part.
     const [document, office] = peerId.split('/');
     if (!office) return this.stop('wrong-url');
 
@@ -146,19 +146,21 @@ export class Connection {
     }
     this.#listener.left();
 
-    if (!hadJoined && !isUnavailable && (await this.#isRevoked())) return this.stop('revoked');
+    const refusal = hadJoined || isUnavailable ? undefined : await this.#findRefusal();
+    if (refusal) return this.stop(refusal);
     if (this.#closing.signal.aborted) return;
     this.#timer = setTimeout(() => this.open(), retryDelayMs(this.#failures));
     this.#failures += 1;
   }
 
   /** Browsers hide why a WebSocket was refused. The submit route tells any origin, and writes nothing without a draft. */
-  async #isRevoked(): Promise<boolean> {
+  async #findRefusal(): Promise<'revoked' | 'wrong-url' | undefined> {
     try {
       const response = await post(this.submitUrl(), undefined, PROBE_TIMEOUT_MS, this.#closing.signal);
-      return isUnknownSecret(response);
+      if (String(response.body.type).endsWith('document-removed')) return 'wrong-url';
+      return isUnknownSecret(response) ? 'revoked' : undefined;
     } catch {
-      return false;
+      return undefined;
     }
   }
 

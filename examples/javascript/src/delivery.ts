@@ -128,7 +128,7 @@ export function waitForResult(replica: Replica, answer: Answer, base: Heads, sig
 
 /** @internal */
 export function revokedError(): FastiError {
-  return new FastiError('revoked', 'the URL is wrong or was revoked; create one with fasti feed automerge --network, and add --edit to submit drafts');
+  return new FastiError('revoked', 'the URL is wrong or was revoked; create one with fasti feed automerge, and add --edit to submit drafts');
 }
 
 /** Connected offices come first. The others are tried too, because a proxy may block only WebSockets. */

@@ -21,7 +21,7 @@ const DIVERGENCE_DELAY_MS = 10_000;
  * - `behind`: the office still serves a replaced document.
  * - `other-document`: the office serves a document that is not known to be older or newer.
  * - `revoked`: the office does not accept the URL. This is final.
- * - `wrong-url`: the URL was created without `--network`. This is final.
+ * - `wrong-url`: the URL is for an office's own document, which only older releases have. This is final.
  */
 export type OfficeState = 'connecting' | 'connected' | 'offline' | 'unavailable' | 'behind' | 'other-document' | 'revoked' | 'wrong-url';
 

@@ -11,6 +11,7 @@ mod periods;
 pub(crate) mod policies;
 mod release;
 mod subscriptions;
+mod unwritten_edits;
 
 use std::fs;
 use std::path::Path;

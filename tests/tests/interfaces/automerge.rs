@@ -1,9 +1,8 @@
 //! Automerge exports, as the JavaScript library reads them.
 #![allow(clippy::unwrap_used)]
 
-mod editing;
-mod live;
 mod network;
+mod scripts;
 mod shared_heads;
 
 use std::path::Path;

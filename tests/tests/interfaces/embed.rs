@@ -306,49 +306,24 @@ async fn a_node_installs_no_signal_handler_or_log_subscriber() {
 
 #[tokio::test]
 async fn the_automerge_document_has_every_write_and_keeps_its_url() {
+    use automerge::ReadDoc as _;
+
     let (dir, node) = found("Denver").await;
-    let empty = node.automerge().await.unwrap();
+    let empty = node.network_automerge().await.unwrap();
     node.publish(policy("A")).await.unwrap();
     node.shutdown().await.unwrap();
-    assert!(node.automerge().await.is_err());
+    assert!(node.network_automerge().await.is_err());
 
     let node = start(dir.path()).await;
     node.publish(policy("B")).await.unwrap();
-    let saved = node.automerge().await.unwrap();
+    let saved = node.network_automerge().await.unwrap();
     assert_eq!(saved.url, empty.url);
-    let document =
-        json!(automerge::AutoSerde::from(&automerge::Automerge::load(&saved.bytes).unwrap()));
+    let document = automerge::Automerge::load(&saved.bytes).unwrap();
     for id in ["A", "B"] {
-        assert_eq!(document["policies"][id]["terms"]["title"], format!("Policy {id}"));
+        let title = ["policies", id, "terms", "title"]
+            .into_iter()
+            .fold(automerge::ROOT, |map, key| document.get(map, key).unwrap().unwrap().1);
+        assert_eq!(document.text(title).unwrap(), format!("Policy {id}"));
     }
-    node.shutdown().await.unwrap();
-}
-
-#[tokio::test]
-#[ignore = "needs the 0.5 binary; run .ci/compat"]
-async fn an_edit_of_the_previous_releases_automerge_document_applies_after_the_upgrade() {
-    use automerge::transaction::Transactable as _;
-    use automerge::{AutoCommit, ROOT, ReadDoc as _};
-
-    let release = crate::compatibility::compat::Release("c7d52bc9".into()).binary();
-    let mut cluster = fasti_tests::Cluster::found(&release, "Denver").unwrap();
-    let old = &mut cluster.nodes[0];
-    old.api().publish("A", "2024-04-01", "Old").unwrap();
-    let url = old.api().send("POST", "/v1/automerge/urls", &json!({})).unwrap()["document"].take();
-    let mut copy = AutoCommit::load(&old.api().bytes("/v1/automerge").unwrap()).unwrap();
-    old.stop().unwrap();
-    let heads = copy.get_heads();
-    let terms = ["policies", "A", "terms"]
-        .into_iter()
-        .fold(ROOT, |map, key| copy.get(map, key).unwrap().unwrap().1);
-    copy.put(terms, "start_date", "2024-05-01").unwrap();
-
-    let node = start(old.dir()).await;
-    let applied =
-        node.apply_automerge(url.as_str().unwrap(), &copy.save_after(&heads)).await.unwrap();
-    assert_eq!(json!(applied.answers[0].outcomes[0].outcome), "applied");
-    copy.load_incremental(&applied.changes).unwrap();
-    let mut current = AutoCommit::load(&node.automerge().await.unwrap().bytes).unwrap();
-    assert_eq!(copy.get_heads(), current.get_heads());
     node.shutdown().await.unwrap();
 }

@@ -95,24 +95,17 @@ fn a_torn_journal_record_is_reported() {
 fn failures_to_store_documents_are_reported() {
     let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
     let (dir, unmounted) = (&cluster.nodes[1].dir().to_owned(), cluster.root().join("unmounted"));
-    let automerge = dir.join("automerge.redb");
     cluster.nodes[1].stop().unwrap();
     std::os::unix::fs::symlink(&unmounted, dir.join("documents")).unwrap();
-    let _ = fs::remove_file(&automerge);
-    fs::create_dir(&automerge).unwrap();
     cluster.nodes[1].start().unwrap();
     crate::policies::documents::publish(&cluster.nodes[0], "A", b"rules");
     assert_check(dir, "documents", "error", "cannot store");
-    assert_check(dir, "automerge", "warning", "directory");
-    assert_eq!(metric(cluster.nodes[1].api(), "fasti_automerge_failing"), 1);
 
     fs::create_dir(unmounted).unwrap();
-    fs::remove_dir(automerge).unwrap();
     // A new link triggers a retry.
     cluster.nodes[0].stop().unwrap();
     cluster.nodes[0].start().unwrap();
     assert_check(dir, "documents", "ok", "");
-    assert_check(dir, "automerge", "ok", "");
 }
 
 /// The directory has no node, so the command ends before it listens.

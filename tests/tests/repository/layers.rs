@@ -142,7 +142,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         "api",
         &[
             "conflict document files http readers services text_cache yielding",
-            "doctor inventory network_document office_jobs",
+            "doctor inventory network_document",
             "handle",
             "client token_expiry",
             "duties listing named_documents network_keeper overdue resources",
@@ -150,7 +150,6 @@ const LAYERS: &[(&str, &[&str])] = &[
             "access",
             "state",
             "guard",
-            "office_document",
             "v1 caldav absent page openapi demo",
             "routes",
             "server",
@@ -170,7 +169,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "main",
         ],
     ),
-    ("runtime", &["logging", "folder", "runtime", "embed", "program"]),
+    ("runtime", &["logging", "folder", "stored", "runtime", "embed", "program"]),
     ("node", &["args", "daemon cli cluster", "demo", "main"]),
 ];
 
@@ -243,7 +242,7 @@ fn only_one_module_of_a_crate_imports_automerges_legacy_types() {
     }
 
     importers.sort();
-    assert_eq!(importers, ["document/operations", "events/document", "fuzz/automerge_changes"]);
+    assert_eq!(importers, ["document/operations", "events/document", "fuzz/changes"]);
 }
 
 /// These crates were part of `fasti_delivery`, which is the name in released filters.

@@ -52,15 +52,12 @@ pub(crate) struct Feed {
 }
 
 /// The kind of an Automerge URL.
-#[derive(Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct UrlKind {
-    /// Whether its clients can edit.
+    /// Whether it accepts drafts.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) edit: bool,
-    /// Whether its strings are collaborative text.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) text: bool,
-    /// Whether it opens the network's document, and not the office's. With `edit`, it accepts drafts.
+    /// False in a stored URL of the office's own document, which release 0.8 had. Such a URL opens nothing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) network: bool,
 }
@@ -74,7 +71,8 @@ impl Feed {
             // Without a user, any number of unnamed URLs can exist side by side.
             None => old.user.is_none() && old.name.is_some(),
         };
-        let is_same_kind = old.is_automerge() == self.is_automerge() && old.kind == self.kind;
+        let is_same_kind =
+            old.is_automerge() == self.is_automerge() && old.kind.edit == self.kind.edit;
         is_replaceable && is_same_kind && old.name == self.name
     }
 

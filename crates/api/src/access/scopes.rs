@@ -18,7 +18,6 @@ pub(crate) enum TokenScope {
 }
 
 const READS: &[&str] = &[
-    "/v1/automerge",
     "/v1/automerge/network",
     "/v1/bookings",
     "/v1/calendars",

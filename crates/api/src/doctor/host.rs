@@ -51,6 +51,22 @@ pub fn disk(host: &HostFacts) -> Check {
     }
 }
 
+/// Names the files with edits that were never written. Without any, there is no such check.
+pub(super) fn unwritten_edits(host: &HostFacts) -> Option<Check> {
+    if host.unwritten_edits.is_empty() {
+        return None;
+    }
+    Some(Check::warning(
+        "unwritten_edits",
+        format!(
+            "Before the upgrade, the node accepted Automerge edits that it may not have written: {}.",
+            list(host.unwritten_edits.iter().cloned())
+        ),
+        "Open each file with `Automerge.load`, have its user repeat the edits that the policies lack, and delete it. Do that \
+         soon: the next erasure of a policy or a person deletes these files.",
+    ))
+}
+
 /// Checks that a recent backup exists, and that one is on another disk. `now` is in Unix milliseconds.
 pub fn backups(host: &HostFacts, schedule: Option<&Backups>, now: i64) -> [Check; 2] {
     let age_max = match schedule {

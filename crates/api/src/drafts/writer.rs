@@ -186,19 +186,19 @@ fn name_reverted(edit: &PolicyEdit, outcomes: &mut Vec<DraftOutcome>, first: usi
 }
 
 fn request(edit: &PolicyEdit, draft: DraftEdit, erasures: u64) -> EditTerms {
-    let mut request = EditTerms::default();
-    request.policy.clone_from(&edit.policy);
-    request.base.clone_from(&edit.base_terms);
-    request.terms.clone_from(&edit.terms);
-    request.is_new = edit.is_new;
-    request.erasures = Some(erasures);
-    request.draft = Some(Box::new(draft));
-    request
+    EditTerms {
+        policy: edit.policy.clone(),
+        base: edit.base_terms.clone(),
+        terms: edit.terms.clone(),
+        is_new: edit.is_new,
+        erasures,
+        draft: Box::new(draft),
+    }
 }
 
 /// The files that the terms and amendments of a request name.
 fn named_files(request: &EditTerms) -> Vec<Document> {
-    let amendments = request.draft.iter().flat_map(|draft| draft.amendments.values());
+    let amendments = request.draft.amendments.values();
     let periods = amendments.filter_map(Value::as_object).chain([&request.terms]);
     periods.flat_map(Document::in_payload).collect()
 }

@@ -16,8 +16,8 @@ use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderValue, StatusCode, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use fasti_core::UserRole;
 use fasti_core::command::Person;
-use fasti_core::{Requester, UserRole};
 use jiff::Timestamp;
 use tracing::Instrument as _;
 
@@ -60,28 +60,6 @@ pub(crate) async fn write_internal(app: ServerState, did: String) {
         request: Record::INTERNAL.into(),
         did,
         status: StatusCode::OK.as_u16(),
-        refused: None,
-        unrecorded: 0,
-    };
-    append(app, record).await;
-}
-
-/// Records an action of a user's Automerge client.
-pub(crate) async fn write_for_socket(
-    app: ServerState,
-    Requester { name, role }: Requester,
-    from: Option<ClientNetwork>,
-    did: String,
-) {
-    let record = Record {
-        time: now(),
-        person: Some(name).filter(|name| !name.is_empty()),
-        role: Some(role.into()),
-        user_role: Some(role),
-        from: from.map_or_else(|| "unknown".into(), |source| source.to_string()),
-        request: "GET /automerge".into(),
-        did,
-        status: StatusCode::SWITCHING_PROTOCOLS.as_u16(),
         refused: None,
         unrecorded: 0,
     };

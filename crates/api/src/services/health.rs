@@ -101,6 +101,8 @@ pub struct HostFacts {
     pub certificate_expires: Option<i64>,
     /// The repairs whose files remain.
     pub repairs: Vec<RepairRecord>,
+    /// The paths of the files with Automerge edits that an earlier release acknowledged, but never wrote.
+    pub unwritten_edits: Vec<String>,
     /// The last dial error of each office that has not connected since.
     pub dial_errors: BTreeMap<OfficeId, String>,
 }

@@ -12,15 +12,12 @@ use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;
 use tokio::sync::watch;
 
-use crate::access::feeds::{AUTOMERGE, Feed};
-use crate::guard::auth::{self, Peer};
+use crate::guard::auth::Peer;
 use crate::network_document::NetworkDocument;
-use crate::office_document::{editors, peer};
 use crate::routes::router;
 use crate::state::ServerState;
-use crate::v1::automerge::messages;
-use crate::v1::automerge::network_peer::NetworkPeer;
-use crate::v1::feeds;
+use crate::v1::automerge::peer::SyncPeer;
+use crate::v1::automerge::{find_url, messages};
 use crate::{Guard, Handle, SignOn, document};
 
 /// Answers requests as [`serve`](crate::serve) does, on the caller's runtime. It starts no background task.
@@ -61,40 +58,16 @@ impl InMemoryServer {
         response
     }
 
-    /// Connects an Automerge client to the path of a secret URL.
-    ///
-    /// # Errors
-    /// If the URL is unknown, or the document is unavailable.
-    pub async fn connect(&self, path: &str) -> io::Result<AutomergeConnection> {
-        let feed = self.find_feed(path)?;
-        let source = auth::source(&self.app, &Request::default());
-        let peer =
-            peer::Peer::join(peer::Access { app: self.app.clone(), feed, source }, "test").await;
-        Ok(AutomergeConnection(peer.map_err(closed)?))
-    }
-
     /// Connects a client of the network's document to the path of a secret URL.
     ///
     /// # Errors
     /// If the URL is unknown, or the document is unavailable.
     pub async fn follow(&self, path: &str) -> io::Result<NetworkConnection> {
-        self.find_feed(path)?;
+        let secret = path.split_once("token=").unwrap_or_default().1;
+        find_url(&self.app, secret).ok().flatten().ok_or(io::ErrorKind::NotFound)?;
         let document = self.app.node.network_document().map_err(io::Error::other)?.clone();
-        let peer = NetworkPeer::join(&self.app).await.map_err(closed)?;
+        let peer = SyncPeer::join(&self.app).await.map_err(closed)?;
         Ok(NetworkConnection { document, peer })
-    }
-
-    /// Answers all changes that Automerge clients have sent, as a background task of the real server does.
-    ///
-    /// # Errors
-    /// If the node cannot write.
-    pub async fn answer_edits(&self) -> io::Result<()> {
-        let due = &self.app.node.document().map_err(io::Error::other)?.due;
-        let next = || due.borrow().keys().next().cloned();
-        while let Some(user) = next() {
-            editors::answer(&self.app, &user).await.map_err(io::Error::other)?;
-        }
-        Ok(())
     }
 
     /// The text that the index of duties keeps, after the cleanup that the real server runs every few seconds.
@@ -105,35 +78,12 @@ impl InMemoryServer {
         self.app.duties.drop_outdated(&self.app.node).await.map_err(io::Error::other)?;
         Ok(self.app.duties.cached_text().await)
     }
-
-    fn find_feed(&self, path: &str) -> io::Result<Feed> {
-        let secret = path.split_once("token=").unwrap_or_default().1;
-        Ok(feeds::find(&self.app, AUTOMERGE, secret).ok_or(io::ErrorKind::NotFound)?)
-    }
-}
-
-/// An Automerge client's connection, without a WebSocket. It sees the changes that preceded it, and its own answers.
-pub struct AutomergeConnection(peer::Peer);
-
-impl AutomergeConnection {
-    /// The document's `automerge:` URL.
-    pub fn url(&self) -> String {
-        document::url(&self.0.id)
-    }
-
-    /// Takes the client's sync message, if it has one, and returns the node's next one.
-    ///
-    /// # Errors
-    /// If the node would close the WebSocket.
-    pub async fn exchange(&mut self, message: Option<&[u8]>) -> io::Result<Option<Vec<u8>>> {
-        self.0.exchange(decode(message)?).await.map_err(closed)
-    }
 }
 
 /// A connection to the network's document, without a WebSocket.
 pub struct NetworkConnection {
     document: NetworkDocument,
-    peer: NetworkPeer,
+    peer: SyncPeer,
 }
 
 impl NetworkConnection {

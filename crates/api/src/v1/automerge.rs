@@ -1,18 +1,12 @@
 //! The policy calendar as an Automerge document: its bytes, its WebSocket, and the secret URLs that open the WebSocket.
 //!
-//! A URL's kind selects one of three documents:
-//!
-//! | URL | Document | A client's changes |
-//! |---|---|---|
-//! | plain | The office's shared document, with the adopted policies that its calendars show | Are ignored |
-//! | `edit` | The user's own copy of that | Become edits of policies |
-//! | `network` | The network's document | Are ignored. With `edit`, they can be posted as a draft. |
+//! A client's changes over the WebSocket are ignored. With a URL for editing, it can post them as a draft.
 //!
 //! The URLs are stored like calendar feeds, so each is a [`Feed`] whose calendar is [`AUTOMERGE`].
 
+pub(crate) mod health;
 pub(crate) mod messages;
-pub(crate) mod network_health;
-pub(crate) mod network_peer;
+pub(crate) mod peer;
 mod session;
 mod upgrade;
 
@@ -26,7 +20,7 @@ use self::upgrade::{Switching, Upgrade};
 use super::feeds::{self, FeedQuery, Stored};
 use super::login::ClientAddress;
 use crate::access::feeds::{AUTOMERGE, Feed, UrlKind};
-use crate::document::{self, SavedDocument};
+use crate::document;
 use crate::guard::audit::{self, Did};
 use crate::guard::auth::{self, Caller};
 use crate::guard::browser::{self, SUBMIT_PATH};
@@ -34,28 +28,17 @@ use crate::http::extract::{Id, Query};
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::{Binary, Created, DocumentUrl, NoContent};
-use crate::office_document::peer::{self, Access};
 use crate::state::{AppState, ServerState};
 
 const NAME_BYTES_MAX: usize = 100;
 const REVEALS: &str = "every adopted policy for all audiences, its earlier versions, and the names and reasons of the users who changed or approved it";
 
-pub(crate) const READ: Doc = Doc::new("readAutomerge", "Download the policy calendar as an Automerge document")
-    .details("It has the adopted policies that this office's calendars show, and reflects every earlier write.");
-
-pub(crate) async fn read(app: AppState) -> Result<(DocumentUrl, Binary), Problem> {
-    download(app.node.document()?.save().await?)
-}
-
-pub(crate) const READ_NETWORK: Doc = Doc::new("readNetworkAutomerge", "Download the network's Automerge document")
+pub(crate) const READ: Doc = Doc::new("readNetworkAutomerge", "Download the Automerge document")
     .details("It has every adopted policy for all audiences, with authors and reasons. Offices with the same entries return the same heads.")
     .errors(&[409]);
 
-pub(crate) async fn read_network(app: AppState) -> Result<(DocumentUrl, Binary), Problem> {
-    download(app.node.network_document()?.save().await.map_err(CommandError::from)?)
-}
-
-fn download(saved: SavedDocument) -> Result<(DocumentUrl, Binary), Problem> {
+pub(crate) async fn read(app: AppState) -> Result<(DocumentUrl, Binary), Problem> {
+    let saved = app.node.network_document()?.save().await.map_err(CommandError::from)?;
     let url = HeaderValue::try_from(saved.url).map_err(|_| Problem::unexpected())?;
     Ok((DocumentUrl(url), Binary(saved.bytes.into())))
 }
@@ -68,15 +51,13 @@ pub(crate) struct AutomergeUrl {
     path: String,
     /// The current document's `automerge:` URL.
     document: String,
-    /// For the network's document: the WebSocket's URL, with the host of this request.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    websocket: Option<String>,
-    /// For the network's document with `edit`: the URL to which drafts are posted, with the host of this request.
+    /// The WebSocket's URL, with the host of this request.
+    websocket: String,
+    /// With `edit`: the URL to which drafts are posted, with the host of this request.
     #[serde(skip_serializing_if = "Option::is_none")]
     submit: Option<String>,
-    /// For the network's document: what anyone with the URL can read.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    reveals: Option<String>,
+    /// What anyone with the URL can read.
+    reveals: String,
     /// Names the URL that this one has replaced. Absent otherwise.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     warnings: Vec<String>,
@@ -84,36 +65,28 @@ pub(crate) struct AutomergeUrl {
 
 #[derive(Deserialize, JsonSchema)]
 pub(crate) struct UrlQuery {
-    /// Whether its clients can edit policies, in the name of its user. Requires the editor role.
+    /// Whether it accepts drafts, in the name of its user. Requires the editor role.
     #[serde(default)]
     edit: bool,
-    /// Whether its strings are collaborative text, and its user sees their own pending values. Requires `edit`.
+    /// Refused with status 410 if true. The document's strings are always collaborative text.
     #[serde(default)]
     text: bool,
-    /// Whether it opens the network's document, which every office holds. With `edit`, it accepts drafts of that document.
-    #[serde(default)]
-    network: bool,
+    /// Has no effect.
+    #[serde(rename = "network")]
+    _network: Option<bool>,
     /// The device or app that it is for, in up to 100 bytes. A user can have 16 named URLs.
     name: Option<String>,
 }
 
 impl UrlQuery {
-    /// Refuses an invalid name, options that exclude each other, and editing by a user whose `role` is too low.
+    /// Refuses an invalid name, a text URL, and editing by a user whose `role` is too low.
     fn check(&self, role: UserRole) -> Result<(), Problem> {
-        let Self { edit, text, network, .. } = *self;
-        if edit && role < UserRole::Editor {
+        if self.edit && role < UserRole::Editor {
             let what = "create a URL for editing".into();
             return Err(CommandError::Only { who: Who::from(UserRole::Editor), what }.into());
         }
-        if text && network {
-            return Err(Problem::unprocessable(
-                "text: the strings of the network's document are always collaborative text; leave it out",
-            ));
-        }
-        if text && !edit {
-            return Err(Problem::unprocessable(
-                "text: only a URL for editing has collaborative text; add edit=true",
-            ));
+        if self.text {
+            return Err(gone("text URLs are gone; leave out text, and edit with drafts"));
         }
 
         let is_valid = |name: &str| {
@@ -130,7 +103,7 @@ impl UrlQuery {
 
 pub(crate) const ADD_URL: Doc = Doc::new("addAutomergeUrl", "Create a secret URL for Automerge clients")
     .details("The URL is shown only in this response. A user's URL replaces their previous one of the same kind and name, and ends with the user.")
-    .errors(&[403, 409, 422]);
+    .errors(&[403, 409, 410, 422]);
 
 pub(crate) async fn add_url(
     app: AppState,
@@ -139,18 +112,12 @@ pub(crate) async fn add_url(
     Query(query): Query<UrlQuery>,
 ) -> Result<(Extension<Did>, Created<Json<AutomergeUrl>>), Problem> {
     query.check(caller.role)?;
-    let UrlQuery { edit, text, network, name } = query;
+    let UrlQuery { edit, name, .. } = query;
+    let document_id = app.node.network_document()?.id().await.map_err(CommandError::from)?;
 
     // The node's token has an empty name.
     let user = Some(caller.name.clone()).filter(|name| !name.is_empty());
-    let kind = UrlKind { edit, text, network };
-    let document_id = if network {
-        app.node.network_document()?.id().await.map_err(CommandError::from)?
-    } else {
-        let owner = peer::owner(&app, user.as_deref(), kind).await?;
-        app.node.document()?.id(owner).await?
-    };
-
+    let kind = UrlKind { edit, network: true };
     let Stored { id, secret, replaced } =
         feeds::store(&app, AUTOMERGE.into(), user, kind, name).await?;
     let warning = |old| {
@@ -163,18 +130,17 @@ pub(crate) async fn add_url(
     let path = format!("/automerge?token={secret}");
     let origin = origin(&app, &headers);
     let url = AutomergeUrl {
-        websocket: network.then(|| format!("{}{path}", origin.replacen("http", "ws", 1))),
-        submit: (network && edit).then(|| format!("{origin}{SUBMIT_PATH}?token={secret}")),
-        reveals: network.then(|| REVEALS.into()),
+        websocket: format!("{}{path}", origin.replacen("http", "ws", 1)),
+        submit: edit.then(|| format!("{origin}{SUBMIT_PATH}?token={secret}")),
+        reveals: REVEALS.into(),
         document: document::url(&document_id),
         id,
         path,
         warnings,
     };
 
-    let of_network = if network { " of the network's document" } else { "" };
     let for_editing = if edit { " for editing" } else { "" };
-    let done = audit::did(format!("added Automerge URL {}{of_network}{for_editing}", url.id));
+    let done = audit::did(format!("added Automerge URL {}{for_editing}", url.id));
     Ok((done, Created(Json(url))))
 }
 
@@ -213,10 +179,10 @@ pub(crate) async fn remove_url(
 
 pub(crate) const CONNECT: Doc = Doc::new("followAutomerge", "Follow the Automerge document over a WebSocket")
     .details(
-        "Serves version 1 of the automerge-repo protocol. The token is the only credential, and decides whether the client can edit. The node's peer ID \
-         is the current document's URL. For the network's document, a slash and the office's ID follow it.",
+        "Serves version 1 of the automerge-repo protocol. The token is the only credential. The node's peer ID is the current \
+         document's URL, a slash, and the office's ID.",
     )
-    .errors(&[404, 429, 503]);
+    .errors(&[404, 410, 429, 503]);
 
 pub(crate) async fn connect(
     app: AppState,
@@ -225,22 +191,15 @@ pub(crate) async fn connect(
     Upgrade { response, connection }: Upgrade,
 ) -> Result<Switching, Problem> {
     let secret = query.token.unwrap_or_default();
-    let feed = feeds::find(&app, AUTOMERGE, &secret)
-        .ok_or_else(|| auth::wrong(&app, source, unknown_url))?;
-
-    let updates = if feed.kind.network {
-        app.node.network_document()?.subscribe()
-    } else {
-        app.node.document()?.updates.subscribe()
-    };
+    let feed = find_url(&app, &secret)?.ok_or_else(|| auth::wrong(&app, source, unknown_url))?;
+    let updates = app.node.network_document()?.subscribe();
 
     // The connection counts toward the limit on sockets until the task drops its slot.
     let slot = app.sockets.admit(&feed.hash)?;
     tokio::spawn(async move {
         let _slot = slot;
         if let Ok(connection) = connection.await {
-            let access = Access { app: ServerState::clone(&app), feed, source };
-            session::serve(connection, updates, access, access_ended(&app, &secret)).await;
+            session::serve(connection, updates, &app, access_ended(&app, &secret)).await;
         }
     });
     Ok(response)
@@ -262,7 +221,30 @@ async fn access_ended(app: &AppState, secret: &str) -> &'static str {
     "the URL was revoked"
 }
 
+/// The URL that a secret opens, if any. Fails for a stored URL of the office's document.
+pub(crate) fn find_url(app: &ServerState, secret: &str) -> Result<Option<Feed>, Problem> {
+    match feeds::find(app, AUTOMERGE, secret) {
+        Some(feed) if !feed.kind.network => Err(gone(
+            "this URL was for the office's own Automerge document, which is gone; create a new one with fasti feed automerge, \
+             add --edit to submit drafts, and remove this one with fasti feed remove",
+        )),
+        found => Ok(found),
+    }
+}
+
+/// `GET /v1/automerge`
+pub(crate) async fn removed_download() -> Problem {
+    gone(
+        "the office's own Automerge document is gone; download GET /v1/automerge/network, and read standings, meetings and \
+         deadlines from GET /v1/policies/{id}/terms and GET /v1/events",
+    )
+}
+
+fn gone(detail: &'static str) -> Problem {
+    Problem::new(StatusCode::GONE, "document-removed", detail)
+}
+
 pub(super) fn unknown_url() -> Problem {
-    let detail = "Automerge URL not found; create one with fasti feed automerge, and add --network for the network's document";
+    let detail = "Automerge URL not found; create one with fasti feed automerge";
     Problem::new(StatusCode::NOT_FOUND, "unknown-feed", detail)
 }

@@ -24,7 +24,6 @@ use crate::Client;
 use crate::doctor::{self, Check, Facts};
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
-use crate::office_document;
 use crate::services::BackgroundFacts;
 use crate::state::{AppState, ServerState};
 
@@ -82,9 +81,7 @@ async fn run_checks(app: &AppState) -> Vec<Check> {
     checks.push(booking_zones(app).await);
     checks.push(crate::token_expiry::check(&app.node).await);
     checks.extend(super::documents::status::check(app).await);
-    checks.extend(office_document::health::check(app));
-    checks.extend(office_document::health::check_stray_edits(app));
-    checks.extend(super::automerge::network_health::checks(app).await);
+    checks.extend(super::automerge::health::checks(app).await);
     checks.push(doctor::audit_log(&app.handle.services().audit.failures()));
     checks.extend(super::revocations::check(app).await);
     checks.extend(super::users::check_ambiguous(app).await);

@@ -15,11 +15,9 @@ use fasti_document::MESSAGE_BYTES_MAX;
 use schemars::{JsonSchema, json_schema};
 use serde::Deserialize;
 
-use super::automerge::unknown_url;
-use super::feeds;
+use super::automerge::{find_url, unknown_url};
 use super::login::ClientAddress;
 use crate::Client;
-use crate::access::feeds::AUTOMERGE;
 use crate::access::places::ConnectionPermit;
 use crate::drafts::{self, Submission, SubmitError, Submitted};
 use crate::guard::audit::{self, Did};
@@ -82,7 +80,7 @@ pub(crate) const SUBMIT: Doc = Doc::new("submitDraft", "Submit a draft of the ne
     )
     .outcomes(&[
         (409, "This office lacks the draft's base, or cannot serve the document yet. Retry later."),
-        (410, "This office's document has another ID. Do not resubmit the values automatically."),
+        (410, "This office's document has another ID, or the URL must be replaced. Do not resubmit the values automatically."),
         (422, "The draft is invalid. The detail has the remedy."),
     ])
     .errors(&[404, 409, 410, 422, 429]);
@@ -97,7 +95,7 @@ pub(crate) async fn submit(
     changes: Changes,
 ) -> Result<Audited, Problem> {
     let secret = query.token.as_deref().unwrap_or_default();
-    let user = Url::find(&app, secret).ok_or_else(|| auth::wrong(&app, source, unknown_url))?.user;
+    let user = Url::find(&app, secret)?.ok_or_else(|| auth::wrong(&app, source, unknown_url))?.user;
     if let Some(connection) = &changes.connection {
         // Marks the connection as authenticated.
         connection.know();
@@ -129,21 +127,20 @@ struct Url {
 }
 
 impl Url {
-    fn find(app: &AppState, secret: &str) -> Option<Self> {
-        let feed = feeds::find(app, AUTOMERGE, secret)?;
+    fn find(app: &AppState, secret: &str) -> Result<Option<Self>, Problem> {
+        let Some(feed) = find_url(app, secret)? else { return Ok(None) };
         let user = match &feed.user {
-            Some(author) => Arc::new(app.people.requester(author)?),
-            None => auth::operator(),
+            Some(author) => app.people.requester(author).map(Arc::new),
+            None => Some(auth::operator()),
         };
-        Some(Self { user, accepts_drafts: feed.kind.network && feed.kind.edit })
+        Ok(user.map(|user| Self { user, accepts_drafts: feed.kind.edit }))
     }
 
     /// The user of a URL, if they may submit a draft through it now.
     fn editor(app: &AppState, secret: &str) -> Result<Caller, Problem> {
-        let url = Self::find(app, secret).ok_or_else(unknown_url)?;
+        let url = Self::find(app, secret)?.ok_or_else(unknown_url)?;
         if !url.accepts_drafts {
-            let detail =
-                "this URL accepts no drafts; create one with fasti feed automerge --network --edit";
+            let detail = "this URL accepts no drafts; create one with fasti feed automerge --edit";
             return Err(Problem::new(StatusCode::FORBIDDEN, "not-allowed", detail));
         }
         if url.user.role < UserRole::Editor {

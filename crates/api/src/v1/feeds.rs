@@ -56,10 +56,7 @@ pub(crate) struct FeedSummary {
     /// For an Automerge URL: whether its clients can edit.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     edit: bool,
-    /// For an Automerge URL: whether its strings are collaborative text.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    text: bool,
-    /// For an Automerge URL: whether it opens the network's document.
+    /// For an Automerge URL: true if it works. Any other was for the office's own document, and can only be removed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     network: bool,
     /// For an Automerge URL: the device or app that it is for.
@@ -100,7 +97,6 @@ pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<FeedList>
         added: feed.added,
         user: feed.user.map(|author| app.people.name_of(&author)),
         edit: feed.kind.edit,
-        text: feed.kind.text,
         network: feed.kind.network,
         name: feed.name,
     };

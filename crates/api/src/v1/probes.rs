@@ -18,7 +18,6 @@ use crate::doctor::{Check, remote};
 use crate::http::operation::Doc;
 use crate::http::problem::Problem;
 use crate::http::response::{PlainText, Prometheus};
-use crate::office_document;
 use crate::services::{BackgroundFacts, Targets};
 use crate::state::AppState;
 use crate::{Metric, MetricKind};
@@ -90,8 +89,7 @@ async fn of_core(app: &AppState) -> Vec<Metric> {
     if let Ok(all) = app.handle.ask(Subscriptions).await {
         metrics.extend(of_systems(&all, &*app.handle.services().targets));
     }
-    metrics.extend(office_document::health::metric(app));
-    metrics.extend(super::automerge::network_health::metrics(app).await);
+    metrics.extend(super::automerge::health::metrics(app).await);
     metrics.extend(of_files(app).await);
     metrics.extend(super::documents::status::metrics(app).await);
     if let Ok(offices) = app.handle.ask(ErasureBacklog).await {

@@ -1,7 +1,6 @@
 //! A client over real HTTP, which holds each answer against the API's description.
 
 pub(crate) mod description;
-pub(crate) mod editor;
 pub(crate) mod socket;
 pub(crate) mod user;
 

@@ -21,6 +21,8 @@ pub(crate) struct Frame {
 
 pub(crate) struct Client {
     pub(crate) socket: WebSocket<TcpStream>,
+    /// The node's peer ID.
+    pub(crate) peer: String,
     pub(crate) document: String,
 }
 
@@ -29,7 +31,9 @@ impl Client {
     pub(crate) fn join(node: &TestNode, url: &Value) -> Result<Self, u16> {
         let mut client = Self::open(node, url)?;
         client.send("join", Vec::new());
-        client.document = client.receive().unwrap().sender_id.replace("automerge:", "");
+        client.peer = client.receive().unwrap().sender_id;
+        let (document, _office) = client.peer.split_once('/').unwrap();
+        client.document = document.replace("automerge:", "");
         Ok(client)
     }
 
@@ -44,7 +48,7 @@ impl Client {
             }
             result => result.unwrap().0,
         };
-        Ok(Self { socket, document: String::new() })
+        Ok(Self { socket, peer: String::new(), document: String::new() })
     }
 
     pub(crate) fn send(&mut self, kind: &str, data: Vec<u8>) {

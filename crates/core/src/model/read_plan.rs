@@ -25,7 +25,7 @@ requests! {
         /// The events to read.
         scope: ReadScope,
     } for Anyone, query = true;
-    /// Prepare to read policies as this office's calendars show them.
+    /// Prepare to read the outlines or the workbook rows of some policies.
     PlanPolicyCalendar {
         /// Policy IDs. Ask for at most [`PLANNED_POLICIES_MAX`] at a time.
         ids: Vec<String>,
@@ -121,20 +121,6 @@ impl fmt::Debug for Opaque {
 /// The response to [`PlanPolicyCalendar`]. Execute it on a snapshot that was taken afterward.
 #[derive(Clone, Debug)]
 pub struct PolicyCalendarPlan {
-    /// The network's current day.
-    pub today: String,
-    /// The time zone in which days begin.
-    pub time_zone: String,
-    /// The number of erasures in the log.
-    pub erasures: u64,
-    /// Whether entries await merging. Until they are merged, a snapshot can still show erased events.
-    pub is_merging: bool,
-    /// The number of requests to erase a person.
-    pub person_erasures: u64,
-    /// The names of the fields that have an open conflict, by the policy's UID.
-    pub(crate) conflicts: BTreeMap<String, BTreeSet<String>>,
-    /// The other values in those conflicts, by UID and path.
-    pub(crate) conflict_values: BTreeMap<String, BTreeMap<String, Vec<serde_json::Value>>>,
     pub(crate) plan: ReadPlan,
 }
 

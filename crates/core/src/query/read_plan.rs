@@ -13,15 +13,12 @@ use fasti_replication::log::graph::Index;
 
 use super::head_start::HeadStart;
 use super::viewer::Context;
-use super::views::{conflict_values, terms};
 use crate::model::network_document::{NetworkPlan, PlanNetworkDocument};
 use crate::model::read_plan::{
     Opaque, PLANNED_POLICIES_MAX, PolicyCalendarPlan, PolicyRange, ReadPlan, ReadScope, full_batch,
 };
 use crate::state::approvals::{Approvals, Policy};
 use crate::state::caching::is_caching;
-use crate::state::rules::adoption::Scope;
-use crate::state::rules::conflicts;
 
 impl PolicyRange {
     /// Whether the range has only policies with a proposal, or with an approval.
@@ -49,35 +46,15 @@ impl ReadPlan {
         Self::of_events(cx, scope, uids)
     }
 
-    /// Plans a read of policies as this office's calendars show them. A reader has no index of conflicts, so the plan copies those.
+    /// Plans a read of these policies and their predecessors.
     pub(crate) fn of_calendar(cx: Context<'_>, ids: &[String]) -> PolicyCalendarPlan {
-        let Context { log, calendars, now, .. } = cx;
         let mut uids: BTreeSet<String> = ids.iter().map(|id| policy::uid(id)).collect();
         // A policy's timeline depends on its successors.
-        let predecessors = calendars.approvals().all_predecessors(&uids);
+        let predecessors = cx.calendars.approvals().all_predecessors(&uids);
         uids.extend(predecessors);
-        let settings = terms::settings(Scope::now(log, calendars), now);
 
-        PolicyCalendarPlan {
-            today: settings.today,
-            time_zone: settings.time_zone,
-            erasures: log.erasures().all().len() as u64,
-            is_merging: calendars.merge_queue().is_pending(),
-            person_erasures: calendars.retention().person_requests().count() as u64,
-            conflicts: uids
-                .iter()
-                .map(|uid| (uid.clone(), conflicts::field_names(log, calendars, uid)))
-                .collect(),
-            conflict_values: uids
-                .iter()
-                .map(|uid| (uid.clone(), conflict_values::of_policy(cx, uid)))
-                .collect(),
-            plan: Self::of_events(
-                cx,
-                ReadScope::Range(PolicyRange::default()),
-                Vec::from_iter(uids),
-            ),
-        }
+        let scope = ReadScope::Range(PolicyRange::default());
+        PolicyCalendarPlan { plan: Self::of_events(cx, scope, Vec::from_iter(uids)) }
     }
 
     /// Plans a read for the network's Automerge document of adopted policies.

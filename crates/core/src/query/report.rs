@@ -6,7 +6,6 @@
 
 mod authors;
 pub(crate) mod cached;
-mod calendar;
 mod compliance;
 mod confirmed;
 pub(crate) mod confirmers;

@@ -6,7 +6,6 @@
 pub(crate) mod bookings;
 pub(crate) mod cards;
 mod choices;
-pub(crate) mod conflict_values;
 pub(crate) mod conflicts;
 pub(crate) mod erasures;
 mod event_history;

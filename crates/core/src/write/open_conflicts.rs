@@ -49,8 +49,6 @@ pub(super) struct NewEdit<'a> {
     pub(super) resolved: Option<&'a Conflict>,
     /// Whether its author edited a copy that shows no conflicts, such as the event in a calendar app.
     pub(super) is_from_copy: bool,
-    /// Whether its author's app saves each keystroke.
-    pub(super) is_keystroke: bool,
 }
 
 /// An event's conflicts before an edit.
@@ -229,7 +227,6 @@ fn lasting_texts(new: NewEdit<'_>, edits: &FieldEdits) -> Vec<LastingText> {
         }
         let Some(mut edit) = TextEdit::new(scope, uid, path, leaf.as_ref()) else { continue };
         edit.is_from_copy = new.is_from_copy;
-        edit.is_keystroke = new.is_keystroke;
 
         // An overwrite mark already keeps every value.
         let is_resolved = new.resolved.is_some_and(|conflict| is_in_field(conflict, path));

@@ -65,7 +65,6 @@ pub(crate) struct Transaction<'a> {
     // A handler sets these before it commits an edit, and they apply to all later edits. See the `set_*` methods.
     author_time: AuthorTime,
     resolution: Option<Resolution>,
-    is_incremental: bool,
     is_from_copy: bool,
     /// The salt of the next edit or proposal, if it is not random. That entry takes it.
     next_salt: Option<[u8; 16]>,
@@ -155,7 +154,6 @@ impl<'a> Transaction<'a> {
             resolution: None,
             ended_conflicts: Vec::new(),
             keeping_marks: Vec::new(),
-            is_incremental: false,
             is_from_copy: false,
             next_salt: None,
         }
@@ -207,11 +205,6 @@ impl<'a> Transaction<'a> {
     /// Declares that the edits from now on resolve a conflict.
     pub(crate) fn set_resolution(&mut self, resolution: Resolution) {
         self.resolution = Some(resolution);
-    }
-
-    /// Declares whether the edits from now on come from an app that saves each keystroke.
-    pub(crate) fn set_incremental(&mut self, is_incremental: bool) {
-        self.is_incremental = is_incremental;
     }
 
     /// Declares that the edits from now on derive from a copy that shows no conflicts, whatever their kind of change.

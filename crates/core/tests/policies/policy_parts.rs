@@ -2,16 +2,14 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_core::command::{
-    AgendaQuery, BookingState, BookingsQuery, Erase, NewResource, PersonRole, PlanPolicyCalendar,
-    Version,
+    AgendaQuery, BookingState, BookingsQuery, Erase, NewResource, PersonRole, Version,
 };
 use fasti_core::outbox::{DeliveryState, Filter};
 use fasti_core::resource::{Description, ResourceKind, Terms};
 use serde_json::{Value, json};
 
-use crate::common::planned::disk;
 use crate::common::systems::confirm_all;
-use crate::policies::effective::offices::{Offices, UID, propose, reject, withdraw};
+use crate::policies::effective::offices::{Offices, UID, reject, withdraw};
 
 fn meeting(rule: &str) -> Value {
     json!({"time": "09:00", "timeZone": "America/Denver", "duration": "PT1H", "rule": rule, "title": "Sync"})
@@ -154,20 +152,6 @@ fn the_rooms_owner_books_the_approved_meetings() {
     assert_eq!(booked(&mut offices), ["2024-01-05T09:00:00", "2024-01-12T09:00:00"]);
     offices.by(offices.all[0], "ann", PersonRole::Approver, withdraw()).unwrap();
     assert_eq!(booked(&mut offices), [""; 0]);
-}
-
-#[test]
-fn the_document_keeps_a_revoked_policy_that_is_proposed_again_for_other_offices() {
-    let mut offices = Offices::approved();
-    let [core, denver, boston] = offices.all;
-    offices.by(core, "ann", PersonRole::Approver, withdraw()).unwrap();
-    offices.publish("policy_update", json!({"fasti:offices": ["Office 2"]})).unwrap();
-    offices.by(denver, "bob", PersonRole::Editor, propose()).unwrap();
-    assert_eq!(offices.shown()["status"], "cancelled");
-
-    let plan = offices.world.ask(boston, PlanPolicyCalendar { ids: vec!["YSP".into()] }).unwrap();
-    let (_, entry) = plan.read(&disk(&offices.world, boston)).unwrap().remove(0);
-    assert_eq!(entry.unwrap()["standing"], "cancelled");
 }
 
 #[test]

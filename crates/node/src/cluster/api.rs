@@ -129,7 +129,7 @@ impl Api {
         check(path, answer)
     }
 
-    /// Submits a draft's changes through the result of `POST /v1/automerge/urls?network=true&edit=true`, and returns the outcomes.
+    /// Submits a draft's changes through the result of `POST /v1/automerge/urls?edit=true`, and returns the outcomes.
     ///
     /// # Errors
     /// If the node refuses the draft.

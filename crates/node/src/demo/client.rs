@@ -35,7 +35,7 @@ struct Frame {
 impl Client {
     /// Creates a URL for the network's document at a node, and connects to it.
     pub(crate) fn connect(api: &Api) -> anyhow::Result<Self> {
-        let url = api.send("POST", "/v1/automerge/urls?network=true", &Value::Null)?;
+        let url = api.send("POST", "/v1/automerge/urls", &Value::Null)?;
         let host = api.address().0.trim_start_matches("http://");
         let stream = TcpStream::connect(host)?;
         stream.set_read_timeout(Some(TIMEOUT))?;

@@ -37,7 +37,7 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
 
     // The other office must have the changes that the draft is based on.
     heads::wait_until_equal(cluster)?;
-    let path = "/v1/automerge/urls?network=true&edit=true";
+    let path = "/v1/automerge/urls?edit=true";
     let url = writer.api().send("POST", path, &Value::Null)?;
     let name = ActorId::random().to_string();
     let answer = writer.api().submit_draft(&url, &name, &draft.save_after(&base))?;

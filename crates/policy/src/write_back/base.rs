@@ -50,9 +50,6 @@ pub struct Base {
     /// Whether the items that an edit adds at the end of a list go to the end of the current list.
     #[serde(skip)]
     pub appends: bool,
-    /// Whether its author is typing now, so that a changed line without a stop is no heading.
-    #[serde(skip)]
-    pub is_typed: bool,
     /// Whether the system has had a newer delivery.
     #[serde(skip)]
     pub age: Age,

@@ -11,7 +11,7 @@ use fasti_base::level::Level;
 use fasti_calendar::three_way::normalized;
 use fasti_events::event::Leaf;
 use fasti_events::event::LeafExt as _;
-use fasti_events::merge::{PARTS_LEVEL, Shape, merge_at, while_typing};
+use fasti_events::merge::{PARTS_LEVEL, Shape, merge_at};
 use jiff::civil::Date;
 use serde_json::Value;
 
@@ -200,10 +200,8 @@ impl Sides<'_> {
             return Some(Variants { newer_wins: list.clone(), older_wins: list });
         }
 
-        let versions = if is_newer { [&base, &own, current] } else { [&base, current, &own] };
-        let merge =
-            |[base, sides @ ..]: [&Value; 3]| merge_at(history.level(), shape, base, &sides);
-        let variants = if held.is_typed { while_typing(versions, merge) } else { merge(versions) }?;
+        let sides = if is_newer { [&own, current] } else { [current, &own] };
+        let variants = merge_at(history.level(), shape, &base, &sides)?;
         Some(Variants { newer_wins: Leaf::of(&variants[0])?, older_wins: Leaf::of(&variants[1])? })
     }
 }

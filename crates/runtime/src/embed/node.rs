@@ -5,7 +5,7 @@ use std::time::Duration;
 use std::{fmt, io};
 
 use fasti_api::services::Network as _;
-use fasti_api::{AppliedChanges, SavedDocument, SubmitError, Submitted};
+use fasti_api::{SavedDocument, SubmitError, Submitted};
 use fasti_core::command::{EventView, Request, WithEffects, Written};
 use fasti_core::policy::PolicyEvent;
 use fasti_core::query::Reader;
@@ -139,64 +139,6 @@ impl Node {
         changes: &[u8],
     ) -> Result<Submitted, SubmitError> {
         fasti_api::submit_draft(&self.0.handle, document, draft, changes).await
-    }
-
-    /// The office's own Automerge document, with every change that was durable before the call.
-    ///
-    /// It includes the edits made through [`Self::apply_automerge`], even pending and refused ones, and the node's
-    /// answer to each.
-    ///
-    /// # Errors
-    /// If [`Config::automerge`] is off, the document cannot be stored, or the node has stopped.
-    pub async fn automerge(&self) -> Result<SavedDocument, CommandError> {
-        fasti_api::save_automerge(&self.0.handle).await
-    }
-
-    /// Writes edits that were made in a copy of [the document](Self::automerge), with the operator's permissions.
-    ///
-    /// `url` is the copy's [`SavedDocument::url`], and `changes` is the result of its `save_after`. Repeating a call
-    /// writes nothing twice.
-    ///
-    /// ```
-    /// use automerge::transaction::Transactable as _;
-    /// use automerge::{AutoCommit, ROOT, ReadDoc as _};
-    /// use fasti_runtime::embed::EditOutcomeKind;
-    /// # use fasti_runtime::embed::{self, Config, Node, PolicyEvent};
-    ///
-    /// # #[tokio::main(flavor = "current_thread")]
-    /// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    /// # let dir = tempfile::tempdir()?;
-    /// # embed::init(&dir, "Denver").await?;
-    /// # let node = Node::start(Config::loopback(dir.path())).await?;
-    /// # node.publish(PolicyEvent::from_json(serde_json::json!({
-    /// #     "type": "policy_start", "payload": { "policy_id": "YSP-2024", "start_date": "2024-04-01" },
-    /// # }))?).await?;
-    /// let saved = node.automerge().await?;
-    /// let mut copy = AutoCommit::load(&saved.bytes)?;
-    /// let (heads, mut terms) = (copy.get_heads(), ROOT);
-    /// for key in ["policies", "YSP-2024", "terms"] {
-    ///     terms = copy.get(&terms, key)?.ok_or("no such policy")?.1;
-    /// }
-    /// copy.put(&terms, "start_date", "2024-05-01")?;
-    ///
-    /// let applied = node.apply_automerge(&saved.url, &copy.save_after(&heads)).await?;
-    /// assert_eq!(applied.answers[0].outcomes[0].outcome, EditOutcomeKind::Applied);
-    /// copy.load_incremental(&applied.changes)?;
-    /// # node.shutdown().await?;
-    /// # Ok(())
-    /// # }
-    /// ```
-    ///
-    /// # Errors
-    /// [`CommandError::Invalid`] if the document was replaced, or a change is invalid or lacks its dependencies. The
-    /// changes before that one are written. [`CommandError::TooLarge`] if `changes` exceeds the size limit.
-    /// [`CommandError::Unavailable`] if the call should be repeated.
-    pub async fn apply_automerge(
-        &self,
-        url: &str,
-        changes: &[u8],
-    ) -> Result<AppliedChanges, CommandError> {
-        fasti_api::apply_automerge(&self.0.handle, url, changes).await
     }
 
     /// Sends any request in [`command`](super::command) to the node, with the operator's permissions.

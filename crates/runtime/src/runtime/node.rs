@@ -14,9 +14,7 @@ use std::time::Duration;
 
 use fasti_api::internal::{NetworkKeeper, NetworkStore as _};
 use fasti_api::services::Demo;
-use fasti_api::{
-    Client, DocumentInventory, DocumentKeeper, DocumentStore as _, Handle, ReaderThreads,
-};
+use fasti_api::{Client, DocumentInventory, Handle, ReaderThreads};
 use fasti_core::entry::Signer;
 use fasti_core::query::Viewer;
 use fasti_core::{Disk, NetworkId};
@@ -35,7 +33,6 @@ use super::error::{RunError, StartError};
 use super::http::HttpServer;
 use super::introductions::{self, Introducer};
 use super::network_file::NetworkFile;
-use super::office_file::DocumentFile;
 use super::office_zone::OfficeZone;
 use super::open::{self, Opened};
 use super::renewal::Renewal;
@@ -48,6 +45,7 @@ use super::{keeper, preflight, successor};
 use crate::folder::audit::AuditLog;
 use crate::folder::{self, documents, settings, startup};
 use crate::logging;
+use crate::stored::unwritten_edits;
 
 /// The `tracing` target of the span around a node.
 pub const SPAN_TARGET: &str = "fasti_node::span";
@@ -176,8 +174,8 @@ struct Components {
     engine_finished: watch::Receiver<bool>,
     /// The thread that checks and compacts the database. `None` until the node is ready.
     renewal: Option<Renewal>,
-    /// The threads that maintain the Automerge documents.
-    document_threads: Vec<JoinHandle<()>>,
+    /// The thread that derives the Automerge document. `None` if that is disabled.
+    document_thread: Option<JoinHandle<()>>,
 }
 
 impl Components {
@@ -213,8 +211,8 @@ impl Components {
         let inventory = DocumentInventory::open(config.dir.join(documents::FOLDER));
         let inventory = Arc::new(inventory.map_err(StartError::System)?);
         let handle = handle.with_inventory(Arc::clone(&inventory));
-        let (handle, document_threads) =
-            spawn_documents(config, handle).map_err(StartError::System)?;
+        let (handle, document_thread) =
+            spawn_document(config, handle).map_err(StartError::System)?;
         let handle = Client::new(&handle.with_reader_threads(readers), Viewer::Office);
 
         let runtime = tokio::runtime::Handle::current();
@@ -267,7 +265,7 @@ impl Components {
             handle,
             engine_finished,
             renewal: None,
-            document_threads,
+            document_thread,
         })
     }
 
@@ -291,6 +289,8 @@ impl Components {
             Renewal::start(store, &config.dir, &services.monitor.background)
                 .map_err(StartError::System)?,
         );
+
+        unwritten_edits::start(&config.dir, store.meta().network, handle).await;
 
         let listen = services.addresses.own();
         if let Some(http) = &mut http {
@@ -371,10 +371,10 @@ impl Components {
         let finished = self.engine_finished.wait_for(|finished| *finished).await.is_ok();
         // Closes the connections to external systems while their runtime still exists.
         self.deliverer.subscriptions(&[]);
-        // The open store keeps another node away from the documents' files.
+        // The open store keeps another node away from the document's file.
         let handle = self.handle.clone();
-        let threads = self.document_threads;
-        let _ = tokio::task::spawn_blocking(move || stop_documents(&handle, threads)).await;
+        let thread = self.document_thread;
+        let _ = tokio::task::spawn_blocking(move || stop_document(&handle, thread)).await;
         if let Some(renewal) = self.renewal {
             // A compaction that outlived the node could remove the next node's temporary file.
             let _ = tokio::task::spawn_blocking(|| renewal.stop()).await;
@@ -405,43 +405,31 @@ fn spawn_engine(engine: Engine) -> Result<watch::Receiver<bool>, StartError> {
     Ok(receiver)
 }
 
-/// Starts the threads of the office's and the network's Automerge documents, and adds both documents to the handle.
-fn spawn_documents(
+/// Starts the thread of the Automerge document, and adds the document to the handle.
+fn spawn_document(
     config: &Config,
     handle: Handle,
-) -> std::io::Result<(Handle, Vec<JoinHandle<()>>)> {
-    let mut office_file = DocumentFile::new(&config.dir);
-    let mut network_file = NetworkFile::new(&config.dir);
+) -> std::io::Result<(Handle, Option<JoinHandle<()>>)> {
+    let mut file = NetworkFile::new(&config.dir);
     if !config.automerge {
-        // They would miss later erasures.
-        office_file.destroy()?;
-        network_file.destroy()?;
-        return Ok((handle, Vec::new()));
+        // It would miss later erasures.
+        file.destroy()?;
+        return Ok((handle, None));
     }
 
-    let (office_keeper, office) = DocumentKeeper::new(&handle, Some(Box::new(office_file)));
-    let (network_keeper, network) = NetworkKeeper::new(&handle, network_file);
-    let threads = vec![
-        spawn_named("automerge", || office_keeper.run())?,
-        spawn_named("derivation", || network_keeper.run())?,
-    ];
-    Ok((handle.with_document(office).with_network_document(network), threads))
-}
-
-fn spawn_named(name: &str, run: impl FnOnce() + Send + 'static) -> std::io::Result<JoinHandle<()>> {
+    let (keeper, document) = NetworkKeeper::new(&handle, file);
     let span = Span::current();
-    std::thread::Builder::new().name(name.into()).spawn(move || span.in_scope(run))
+    let run = move || span.in_scope(|| keeper.run());
+    let thread = std::thread::Builder::new().name("derivation".into()).spawn(run)?;
+    Ok((handle.with_network_document(document), Some(thread)))
 }
 
-/// Blocks until the documents' threads have ended.
-fn stop_documents(handle: &Handle, threads: Vec<JoinHandle<()>>) {
-    if let Ok(office) = handle.document() {
-        office.stop();
+/// Blocks until the document's thread has ended.
+fn stop_document(handle: &Handle, thread: Option<JoinHandle<()>>) {
+    if let Ok(document) = handle.network_document() {
+        document.stop();
     }
-    if let Ok(network) = handle.network_document() {
-        network.stop();
-    }
-    for thread in threads {
+    if let Some(thread) = thread {
         let _ = thread.join();
     }
 }

@@ -1,7 +1,7 @@
 //! The network's document on real nodes, with the stock JavaScript libraries, the client module and the example app.
 //! The scenarios are scripts in `tests/automerge`.
 
-use super::editing::{run, run_from};
+use super::scripts::{run, run_from};
 use crate::compatibility::compat::Release;
 
 #[test]

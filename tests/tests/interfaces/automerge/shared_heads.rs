@@ -2,7 +2,8 @@
 
 use std::fs;
 
-use fasti_tests::{Cluster, Node, fasti, fasti_with_faults, has, wait_for};
+use automerge::{AutoSerde, Automerge};
+use fasti_tests::{Cluster, Node, fasti, fasti_with_faults, has, refuses, wait_for};
 use serde_json::{Value, json};
 
 const FILE: &str = "automerge-network.redb";
@@ -39,7 +40,6 @@ fn a_missing_damaged_or_crashed_file_gives_the_same_document() {
     }
     let node = &mut cluster.nodes[0];
     let before = current(node);
-    assert!(!node.dir().join("automerge.redb").exists(), "no client used the office's document");
 
     let file = node.dir().join(FILE);
     let damages: [&dyn Fn(); 3] =
@@ -71,6 +71,41 @@ fn an_erased_text_leaves_the_file_without_any_client() {
 }
 
 #[test]
+fn only_adopted_terms_enter_the_history() {
+    let cluster = Cluster::found(&fasti(), "Ohio").unwrap();
+    let node = &cluster.nodes[0];
+    let run = |line: &str| node.call(&Vec::from_iter(line.split(' '))).unwrap();
+    let start = |options: &str| {
+        run(&format!("policy publish policy_start --start 2024-04-01 --policy {options}"));
+    };
+    let download = || Automerge::load(&node.api().bytes("/v1/automerge/network").unwrap()).unwrap();
+    let history_has = |text| String::from_utf8_lossy(&download().save_nocompress()).contains(text);
+
+    run("policy four-eyes off");
+    start("A --title Meals");
+    let link = json!({ "@type": "Link", "href": "data:text/plain,Hidden", "rel": "enclosure" });
+    node.api().send("PATCH", "/v1/events/policy-A", &json!({ "links": { "1": link } })).unwrap();
+    run("policy approve A");
+    run("policy publish policy_update --policy A --title HiddenChange");
+    start("DRAFT --title HiddenDraft --draft");
+    start("PROPOSAL --title HiddenProposal --propose");
+    run("policy reject PROPOSAL --reason No");
+    for (uid, privacy) in
+        [("policy-a@example.org", "private"), ("policy-b@example.org", "public"), ("c", "secret")]
+    {
+        let event = json!({ "uid": uid, "title": "Hidden", "start": "2030-01-01T09:00:00", "privacy": privacy });
+        node.api().send("POST", "/v1/events", &event).unwrap();
+    }
+
+    let policies = json!(AutoSerde::from(&download()))["policies"].take();
+    assert_eq!(Vec::from_iter(policies.as_object().unwrap().keys()), ["A"]);
+    assert!(history_has("Meals") && !history_has("Hidden"));
+
+    run("policy approve A");
+    assert!(history_has("Change"));
+}
+
+#[test]
 fn a_node_without_automerge_keeps_no_file() {
     let mut cluster = Cluster::found(&fasti(), "Ohio").unwrap();
     let node = &mut cluster.nodes[0];
@@ -81,6 +116,7 @@ fn a_node_without_automerge_keeps_no_file() {
 
     assert_eq!(node.api().get("/v1/status").unwrap().get("automerge"), None);
     assert!(!node.dir().join(FILE).exists());
+    refuses(node.dir(), &["feed", "automerge"], "--no-automerge");
 }
 
 /// A node's status of the document, once that reflects its whole log.

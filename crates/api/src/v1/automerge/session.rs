@@ -4,7 +4,7 @@
 //! 2. The client sends `request` or `sync` for a document. Both sides then send `sync` whenever the other lacks changes.
 //! 3. The node closes the connection with a reason, which is an [`End`].
 //!
-//! A connection serves one document, whose URL starts the node's peer ID, and ends when that is replaced. [`AnyPeer`] computes the
+//! A connection serves one document, whose URL starts the node's peer ID, and ends when that is replaced. [`SyncPeer`] computes the
 //! content of the sync messages.
 
 use std::convert::Infallible;
@@ -23,12 +23,10 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::messages::{Incoming, Metadata, Outgoing, VERSION};
-use super::network_peer::NetworkPeer;
-use crate::document::{self, SyncError};
-use crate::office_document::peer::{Access, Peer};
+use super::peer::SyncPeer;
+use crate::document::SyncError;
+use crate::state::ServerState;
 
-/// The largest message from a read-only client. It needs about one byte for each change that it has.
-const READER_MESSAGE_BYTES_MAX: usize = 256 << 10;
 /// Messages are sent in frames of this size, because a socket keeps a buffer as large as its largest frame.
 const FRAME_BYTES_MAX: usize = 16 << 10;
 /// The least time between two messages from a client. Faster ones wait in the socket.
@@ -50,28 +48,18 @@ const MALFORMED: End =
     End(CloseCode::Protocol, "expected a message of the automerge-repo protocol, version 1");
 const TOO_LARGE: End = End(CloseCode::Size, "the message is too large");
 const REPLACED: End = End(CloseCode::Restart, "the document was replaced; connect again");
-const UNAVAILABLE: End =
-    End(CloseCode::Again, "the document is unavailable; GET /v1/automerge has the reason");
 const UNSERVED: End =
     End(CloseCode::Again, "the document is unavailable; GET /v1/automerge/network has the reason");
 const OUT_OF_MEMORY: End =
     End(CloseCode::Again, "the node lacks the memory to send this document; use another office");
-const BACKLOG: End = End(CloseCode::Again, "too many changes are waiting; connect again");
-const MEMORY: End = End(
-    CloseCode::Again,
-    "too many editors are connected: their documents have reached the limit on memory",
-);
 
 impl From<SyncError> for End {
     fn from(error: SyncError) -> Self {
         match error {
             SyncError::Replaced => REPLACED,
-            SyncError::Unavailable => UNAVAILABLE,
             SyncError::Unserved => UNSERVED,
             SyncError::OutOfMemory => OUT_OF_MEMORY,
             SyncError::Malformed => MALFORMED,
-            SyncError::Backlog => BACKLOG,
-            SyncError::Memory => MEMORY,
         }
     }
 }
@@ -80,15 +68,11 @@ impl From<SyncError> for End {
 pub(super) async fn serve(
     connection: Upgraded,
     updates: watch::Receiver<()>,
-    access: Access,
+    app: &ServerState,
     ended: impl Future<Output = &'static str>,
 ) {
-    // A client of the network's document can offer the changes that it has from another office.
-    let limit = if access.feed.kind.edit || access.feed.kind.network {
-        fasti_document::MESSAGE_BYTES_MAX
-    } else {
-        READER_MESSAGE_BYTES_MAX
-    };
+    // A client can offer the changes that it has from another office.
+    let limit = fasti_document::MESSAGE_BYTES_MAX;
     let config = WebSocketConfig::default()
         .read_buffer_size(4096)
         .max_message_size(Some(limit))
@@ -100,7 +84,7 @@ pub(super) async fn serve(
     let End(code, reason) = tokio::select! {
         biased;
         reason = ended => End(CloseCode::Away, reason),
-        Err(end) = follow(&mut socket, updates, access) => end,
+        Err(end) = follow(&mut socket, updates, app) => end,
     };
     tracing::debug!(reason, "an Automerge connection ended");
 
@@ -116,10 +100,10 @@ pub(super) async fn serve(
 async fn follow(
     socket: &mut Socket,
     mut updates: watch::Receiver<()>,
-    access: Access,
+    app: &ServerState,
 ) -> Result<Infallible, End> {
-    let (mut peer, client) = read_join(socket, access).await?;
-    let id = peer.document_id().to_owned();
+    let (mut peer, client) = read_join(socket, app).await?;
+    let id = peer.id.clone();
     let own_id = peer.own_id();
     let (sender_id, target_id) = (own_id.as_str(), client.as_str());
     let peer_metadata = Metadata { is_ephemeral: true };
@@ -137,20 +121,11 @@ async fn follow(
     loop {
         // `None` is a step without a message, in which the node can send its own changes.
         let incoming = tokio::select! {
-            incoming = socket.receive() => match incoming {
-                Err(End(CloseCode::Size, _)) => {
-                    if let AnyPeer::Office(peer) = peer {
-                        peer.refuse_backlog().await;
-                    }
-                    return Err(TOO_LARGE);
-                }
-                incoming => Some(incoming?),
-            },
+            incoming = socket.receive() => Some(incoming?),
             _ = updates.changed() => None,
             () = sleep_until(next_ping) => {
                 socket.ping().await?;
                 next_ping = Instant::now() + PING_INTERVAL;
-                // The exchange keeps an editor's document loaded.
                 None
             }
         };
@@ -173,12 +148,7 @@ async fn follow(
                     .await?;
                 continue;
             }
-            Some(Incoming { kind, document_id, .. }) if kind == "sync" => {
-                let AnyPeer::Office(peer) = &peer else { continue };
-                peer.note_other_copy(document_id).await?;
-                None
-            }
-            // Clients also send messages for other clients.
+            // Clients also offer other documents, and send messages for other clients.
             _ => continue,
         };
 
@@ -191,11 +161,11 @@ async fn follow(
 }
 
 /// Waits for the client's first message. Returns its sync and its peer ID, or tells it why it is refused.
-async fn read_join(socket: &mut Socket, access: Access) -> Result<(AnyPeer, String), End> {
+async fn read_join(socket: &mut Socket, app: &ServerState) -> Result<(SyncPeer, String), End> {
     let join = timeout(CLIENT_TIMEOUT, socket.receive()).await.unwrap_or(Err(TIMED_OUT));
     let client = join.as_ref().map(|join| join.sender_id.clone()).unwrap_or_default();
     let accepted = match join {
-        Ok(join) => accept(join, access).await,
+        Ok(join) => accept(join, app).await,
         Err(end) => Err(end),
     };
 
@@ -207,51 +177,15 @@ async fn read_join(socket: &mut Socket, access: Access) -> Result<(AnyPeer, Stri
     Ok((accepted?, client))
 }
 
-/// Checks a client's first message, and opens the document of its URL.
-async fn accept(join: Incoming, access: Access) -> Result<AnyPeer, End> {
+/// Checks a client's first message, and opens the document.
+async fn accept(join: Incoming, app: &ServerState) -> Result<SyncPeer, End> {
     let versions = join.supported_protocol_versions;
     let is_supported = versions.is_none_or(|all| all.iter().any(|version| version == VERSION));
     if join.kind != "join" || !is_supported {
         return Err(MALFORMED);
     }
 
-    if access.feed.kind.network {
-        return Ok(AnyPeer::Network(Box::new(NetworkPeer::join(&access.app).await?)));
-    }
-    Ok(AnyPeer::Office(Box::new(Peer::join(access, &join.sender_id).await?)))
-}
-
-/// A client of the office's document or of the network's.
-enum AnyPeer {
-    Office(Box<Peer>),
-    Network(Box<NetworkPeer>),
-}
-
-impl AnyPeer {
-    fn document_id(&self) -> &str {
-        match self {
-            Self::Office(peer) => &peer.id,
-            Self::Network(peer) => &peer.id,
-        }
-    }
-
-    /// The node's peer ID.
-    fn own_id(&self) -> String {
-        match self {
-            Self::Office(peer) => document::url(&peer.id),
-            Self::Network(peer) => peer.own_id(),
-        }
-    }
-
-    async fn exchange(
-        &mut self,
-        message: Option<automerge::sync::Message>,
-    ) -> Result<Option<Vec<u8>>, SyncError> {
-        match self {
-            Self::Office(peer) => peer.exchange(message).await,
-            Self::Network(peer) => peer.exchange(message).await,
-        }
-    }
+    Ok(SyncPeer::join(app).await?)
 }
 
 /// A WebSocket that carries CBOR messages, with timeouts and a limit on the client's rate.
@@ -281,7 +215,7 @@ impl Socket {
     }
 
     async fn send(&mut self, message: Outgoing<'_>) -> Result<(), End> {
-        let bytes = cbor4ii::serde::to_vec(Vec::new(), &message).map_err(|_| UNAVAILABLE)?;
+        let bytes = cbor4ii::serde::to_vec(Vec::new(), &message).map_err(|_| UNSERVED)?;
         drop(message);
 
         let mut rest = Bytes::from(bytes);

@@ -17,7 +17,7 @@ use crate::query::views;
 use crate::state::rules;
 use crate::write::handlers::policies::selection::Selection;
 use crate::write::handlers::policies::{approvals, reinstate, settings, sign_off};
-use crate::write::handlers::publications::{drafts, term_edits};
+use crate::write::handlers::publications::drafts;
 use crate::write::transaction::Transaction;
 
 impl Handler<PolicyEvent> for Dispatcher<'_> {
@@ -35,11 +35,7 @@ impl Handler<PolicyEvent> for Dispatcher<'_> {
 
 impl Handler<EditTerms> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: EditTerms) -> Handled<EditTerms> {
-        let tx = &mut self.transaction(actor);
-        match request.draft.clone() {
-            Some(draft) => drafts::submit(tx, request, &draft),
-            None => term_edits::edit(tx, &request),
-        }
+        drafts::submit(&mut self.transaction(actor), request)
     }
 }
 

@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 
 use fasti_base::disk::{DiskError, Table, key_text, scan};
-use fasti_policy::{self as policy, parts};
+use fasti_base::ids::NetworkId;
+use fasti_policy as policy;
+use fasti_replication::bodies::retention::cleanup::Cleanup;
+use fasti_replication::log::entry::About;
 use fasti_replication::statement::Statement;
 
 use super::Reader;
@@ -35,22 +38,32 @@ impl Reader<'_> {
         Ok(if may_affect_all { None } else { Some(ids) })
     }
 
-    /// Like [`Self::policy_ids`], for those that changed or whose meetings changed after a change number.
-    pub fn policy_ids_changed(&self, after: u64) -> Result<BTreeSet<String>, DiskError> {
-        let mut ids = BTreeSet::new();
-        let mut meetings = BTreeSet::new();
-        self.each_change(after, |Change { uids, .. }| {
-            ids.extend(policy_ids_among(&uids));
-            meetings.extend(uids.into_iter().filter(|uid| parts::is_meeting(uid)));
+    /// Whether a policy was erased, or a person's erasure was requested, after a change number. The erasure of an ordinary event
+    /// does not count.
+    pub fn has_erased_policy_or_person(
+        &self,
+        network: &NetworkId,
+        after: u64,
+    ) -> Result<bool, DiskError> {
+        let mut erased = BTreeSet::new();
+        let mut changed_policies = BTreeSet::new();
+        let mut has_erased_person = false;
+        self.each_change(after, |Change { row, uids, .. }| {
+            changed_policies.extend(policy_ids_among(&uids));
+            match row.map(|row| Statement::of(&row.entry.link)) {
+                Some(Ok(Statement::Erase(erasure))) => erased.extend(erasure.events),
+                Some(Ok(Statement::Cleanup(Cleanup::ErasePerson(_)))) => has_erased_person = true,
+                _ => {}
+            }
             true
         })?;
-
-        for uid in meetings {
-            let Some(meeting) = self.event(&uid)? else { continue };
-            let Some(policy_uid) = parts::parent(&meeting.event) else { continue };
-            ids.extend(policy::candidate_id(policy_uid).map(str::to_owned));
+        if has_erased_person || erased.is_empty() {
+            return Ok(has_erased_person);
         }
-        Ok(ids)
+
+        // An erasure names digests of UIDs. A policy is still listed until its removal appears among the changes.
+        let mut policies = self.policy_ids()?.into_iter().chain(changed_policies);
+        Ok(policies.any(|id| erased.contains(&About::event(network, &policy::uid(&id)))))
     }
 }
 

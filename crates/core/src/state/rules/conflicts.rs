@@ -35,7 +35,7 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 
 pub(crate) use self::detection::detect;
-pub(crate) use self::listing::{field_names, is_open, of_event, open, slice, unsettled, within};
+pub(crate) use self::listing::{is_open, of_event, open, slice, unsettled, within};
 pub(crate) use crate::model::{Conflict, Position};
 use crate::state::CalendarState;
 use crate::state::calendars::conflicts::ConflictHint;

@@ -155,7 +155,6 @@ impl Transaction<'_> {
             parents: parents.as_deref(),
             resolved: self.resolution.as_ref().map(|resolution| &resolution.conflict),
             is_from_copy: is_from_copy && can_keep_unseen,
-            is_keystroke: self.is_incremental,
         };
         let mut open = OpenConflicts::keep(new, edits, effect);
         self.keeping_marks.append(&mut open.added_marks);

@@ -1,7 +1,5 @@
 //! No value is lost unseen: neither behind an object, nor to an edit from a copy that showed only the other side.
 
-use fasti_core::command::EditTerms;
-
 use super::*;
 
 impl Network {
@@ -12,16 +10,6 @@ impl Network {
         network.update(network.waco, json!({name: newer}));
         network.heal();
         network
-    }
-
-    /// Ann's app saves a value over the one that shows.
-    fn type_value(&mut self, name: &str, value: Value) {
-        let mut request = EditTerms::default();
-        request.policy = "A".into();
-        request.base.insert(name.into(), self.terms_at(self.core)[name].take());
-        request.terms.insert(name.into(), value);
-        request.is_incremental = true;
-        self.ask_as(self.core, "ann", request).unwrap();
     }
 }
 
@@ -44,37 +32,6 @@ fn a_value_and_an_object_are_one_conflict_between_whole_values() {
                 assert_eq!(network.terms_at(network.reno)["budget"], *keep);
             }
         }
-    }
-}
-
-#[test]
-fn typing_leaves_each_kind_of_conflict_open() {
-    type Typed = fn(usize) -> Value;
-    let fields: [(&str, Typed); 6] = [
-        ("title", |n| json!(format!("Travel {n}"))),
-        ("budget", |n| json!(n)),
-        ("steps", |n| json!([{"text": "Book"}, {"text": format!("Keep {n}"), "done": n == 1}])),
-        ("description", |n| json!(format!("Ask HR. Pay {n} dollars."))),
-        ("start_date", |n| json!(format!("2024-01-{:02}", n + 1))),
-        ("limits", |n| if n < 2 { json!(n) } else { json!({"meals": n}) }),
-    ];
-    for (name, typed) in fields {
-        let hidden = typed(1);
-        let mut network =
-            Network::with_conflict(json!({name: typed(0)}), name, [&hidden, &typed(2)]);
-        // A conflict lists at most 16 values.
-        for n in 3..=22 {
-            network.type_value(name, typed(n));
-        }
-
-        let disputed = network.disputed();
-        let values = disputed[0].as_array().unwrap_or_else(|| panic!("{name} has no conflict"));
-        assert_eq!(values[0], typed(22));
-        assert!(values.contains(&hidden) && values.len() <= 3, "{name}: {disputed}");
-
-        network.resolve(network.core, hidden.clone());
-        assert_eq!(network.disputed(), json!([]), "{name}");
-        assert_eq!(network.terms_at(network.reno)[name], hidden);
     }
 }
 

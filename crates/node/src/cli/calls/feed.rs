@@ -9,16 +9,9 @@ use crate::cli::client::{Client, parameters, read};
 use crate::cli::print::{Cell, cell, clean, fact, pretty, render, table, time, warnings};
 
 pub(crate) fn call(client: &Client, call: FeedCall, json: bool) -> anyhow::Result<String> {
-    let read_only = UrlOptions::default();
     match call {
         FeedCall::Add { calendar } => add(client, &calendar, json),
-        FeedCall::Automerge => automerge(client, &read_only, json),
-        FeedCall::AutomergeUrl { edit } => {
-            automerge(client, &UrlOptions { edit, ..read_only }, json)
-        }
-        FeedCall::AddAutomergeUrl { edit, text, network, name } => {
-            automerge(client, &UrlOptions { edit, text, network, name }, json)
-        }
+        FeedCall::Automerge { edit, name, .. } => automerge(client, edit, name.as_deref(), json),
         FeedCall::List => render(&client.get("/v1/feeds")?, json, list),
         FeedCall::Remove { id } => remove(client, &id, json),
     }
@@ -42,77 +35,50 @@ fn add(client: &Client, calendar: &str, json: bool) -> anyhow::Result<String> {
     Ok(fact("address", &url, false))
 }
 
-/// The options of `fasti feed automerge`.
-#[derive(Default)]
-struct UrlOptions {
-    edit: bool,
-    text: bool,
-    network: bool,
-    name: Option<String>,
-}
-
-impl UrlOptions {
-    /// The request's query, with its `?`. Options that are not set are left out, because an older node refuses them.
-    fn query(&self) -> String {
-        let query = parameters(&[
-            ("edit", self.edit.then_some("true")),
-            ("text", self.text.then_some("true")),
-            ("network", self.network.then_some("true")),
-            ("name", self.name.as_deref()),
-        ]);
-        query.replacen('&', "?", 1)
-    }
-
-    /// The route that downloads the document which the URL syncs. A text URL has none.
-    fn download_path(&self) -> Option<&'static str> {
-        match (self.network, self.text) {
-            (true, _) => Some("/v1/automerge/network"),
-            (false, false) => Some("/v1/automerge"),
-            (false, true) => None,
-        }
-    }
-}
-
 /// `POST /v1/automerge/urls`
 #[derive(Deserialize)]
 struct AutomergeUrl {
     path: String,
-    document: Option<String>,
-    submit: Option<String>,
-    id: Option<String>,
-    reveals: Option<String>,
+    document: String,
+    id: String,
+    reveals: String,
 }
 
-fn automerge(client: &Client, options: &UrlOptions, json: bool) -> anyhow::Result<String> {
-    let path = format!("/v1/automerge/urls{}", options.query());
+fn automerge(
+    client: &Client,
+    edit: bool,
+    name: Option<&str>,
+    json: bool,
+) -> anyhow::Result<String> {
+    let options = parameters(&[("edit", edit.then_some("true")), ("name", name)]);
+    // Without `network`, a node of release 0.8 creates a URL for another document.
+    let path = format!("/v1/automerge/urls?network=true{options}");
     let (mut response, _) = client.ask("POST", &path, None, None)?;
     let url: AutomergeUrl = read(&response)?;
     warnings(&response);
 
     let address = client.address();
     let websocket = format!("{}{}", address.replacen("http", "ws", 1), url.path);
-    let download = options.download_path().map(|path| format!("{address}{path}"));
+    let download = format!("{address}/v1/automerge/network");
     // The node's own answer lacks its address if the request came through the local socket.
-    let submit = url.submit.map(|_| format!("{address}{}", url.path.replacen('?', "/submit?", 1)));
+    let submit = edit.then(|| format!("{address}{}", url.path.replacen('?', "/submit?", 1)));
 
     if json {
         response["websocket"] = json!(websocket);
         if let Some(submit) = submit {
             response["submit"] = json!(submit);
         }
-        if let Some(download) = download {
-            response["download"] = json!(download);
-        }
+        response["download"] = json!(download);
         return Ok(pretty(&response));
     }
 
     let facts = [
         ("websocket", Some(websocket)),
-        ("document", url.document),
+        ("document", Some(url.document)),
         ("submit", submit),
-        ("download", download),
-        ("id", url.id),
-        ("reveals", url.reveals),
+        ("download", Some(download)),
+        ("id", Some(url.id)),
+        ("reveals", Some(url.reveals)),
     ];
     let mut out = String::new();
     for (name, value) in facts {
@@ -138,8 +104,6 @@ struct Feed {
     network: bool,
     #[serde(default)]
     edit: bool,
-    #[serde(default)]
-    text: bool,
     name: Option<String>,
 }
 
@@ -152,14 +116,11 @@ fn list(Feeds { feeds }: Feeds) -> String {
 
 fn row(feed: &Feed) -> [Cell; 3] {
     let mut notes = Vec::new();
-    if feed.network {
-        notes.push("network");
+    if feed.calendar == "/automerge" && !feed.network {
+        notes.push("gone");
     }
     if feed.edit {
         notes.push("edit");
-    }
-    if feed.text {
-        notes.push("text");
     }
     notes.extend(feed.name.as_deref());
 

@@ -94,10 +94,6 @@ const MAIN_PAGE_SECTIONS: [(&str, &[(&str, &str)]); 5] = [
                 "automerge-network.redb",
                 "In the data directory: the network's Automerge document, which the node can rebuild.",
             ),
-            (
-                "automerge.redb",
-                "In the data directory: the office's Automerge document, if a client has used it.",
-            ),
             ("fasti.redb", "In the data directory: the database, with the log and the calendar."),
             (
                 "fasti.journal",

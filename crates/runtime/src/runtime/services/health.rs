@@ -19,7 +19,8 @@ use super::background::Background;
 use super::backups::BackupService;
 use crate::folder::{damaged, host};
 use crate::runtime::certificate::Certificate;
-use crate::runtime::{network_file, office_file};
+use crate::runtime::network_file;
+use crate::stored::unwritten_edits;
 
 /// Where to find the facts about the node's machine.
 pub(crate) struct Host {
@@ -139,7 +140,7 @@ impl Health for Monitor {
 
     fn file_sizes(&self) -> BTreeMap<String, u64> {
         let Some(Host { dir, .. }) = self.host.get() else { return BTreeMap::new() };
-        let names = [crate::folder::STORE, office_file::FILE_NAME, network_file::FILE_NAME];
+        let names = [crate::folder::STORE, network_file::FILE_NAME];
         names.into_iter().map(|name| (name.into(), host::used_bytes(&dir.join(name)))).collect()
     }
 
@@ -149,6 +150,7 @@ impl Health for Monitor {
         };
         let mut facts = host::facts(dir, Some(*office));
         facts.repairs = damaged::repairs(dir, &*self.background.store);
+        facts.unwritten_edits = unwritten_edits::files(dir);
         facts.dial_errors = self.dial_errors();
         facts.write_error = self.failure();
         facts.certificate_expires =

@@ -31,8 +31,6 @@ pub(crate) struct TextEdit<'a> {
     text: &'a str,
     /// Whether it was made in a copy that does not show the other value, as in a calendar app. Then it settles no passage.
     pub(crate) is_from_copy: bool,
-    /// Whether its author's app saves each keystroke.
-    pub(crate) is_keystroke: bool,
 }
 
 /// A conflict that stays open.
@@ -57,7 +55,7 @@ impl<'a> TextEdit<'a> {
             return None;
         }
         let text = new?.as_str()?;
-        Some(Self { scope, uid, path, text, is_from_copy: false, is_keystroke: false })
+        Some(Self { scope, uid, path, text, is_from_copy: false })
     }
 
     /// The conflict between two values of the field. `None` if there is none, or if this edit does not keep it open.
@@ -69,16 +67,10 @@ impl<'a> TextEdit<'a> {
             return None;
         }
 
-        let mut values = match parents {
+        let values = match parents {
             Some(parents) => sides::under(scope, uid, path, parents),
             None => sides::of(scope, uid, path),
         };
-        let count_before = values.len();
-        // Each keystroke that clashed has left a value, of which only each author's last one counts.
-        if self.is_keystroke && count_before > 2 {
-            values = sides::latest_by_author(scope, uid, path, &values);
-        }
-        let drops_values = values.len() < count_before;
 
         // Only a conflict between exactly two different texts can last.
         let (shown_origin, shown) = values.first()?;
@@ -89,9 +81,7 @@ impl<'a> TextEdit<'a> {
         let shown = shown.as_ref()?.as_str()?;
         let other = other.as_ref()?.as_str()?;
 
-        let mut lasting = self.apply(vec![*shown_origin, *other_origin], shown, other)?;
-        lasting.is_narrowed |= drops_values;
-        Some(lasting)
+        self.apply(vec![*shown_origin, *other_origin], shown, other)
     }
 
     /// The amendment's conflict with an earlier period, if it lasts.

@@ -3,10 +3,8 @@
 //! The list has four sections, which a [`Position`] orders: conflicts within events, disputed policies, displaced bookings, and
 //! forks. Conflict hints are updated at the end of each step, so they lack the current step's edits.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use fasti_policy::fields::{END, START};
-use fasti_policy::{STATUS, paths};
 use fasti_replication::replica::Replica;
 
 use super::detection::detect;
@@ -85,19 +83,6 @@ pub(crate) fn unsettled(log: &Replica, calendars: &CalendarState, uid: &str) -> 
         }
     }
     hints.into_iter().filter_map(|hint| conflict_of(log, calendars, uid, hint)).collect()
-}
-
-/// The payload fields of a policy that have an open conflict. A conflict about the schedule concerns both days.
-pub(crate) fn field_names(log: &Replica, calendars: &CalendarState, uid: &str) -> BTreeSet<String> {
-    let names = |conflict| match conflict {
-        Conflict::Field { path, .. } => {
-            Vec::from_iter(paths::of_stored(&path).map(|path| paths::name_in_any_period(&path)))
-        }
-        Conflict::Time { .. } => vec![START.name.to_owned(), END.name.to_owned()],
-        Conflict::Canceled { .. } => vec![STATUS.to_owned()],
-        _ => Vec::new(),
-    };
-    of_event(log, calendars, uid).flat_map(names).collect()
 }
 
 /// Whether [`open`] lists a conflict.

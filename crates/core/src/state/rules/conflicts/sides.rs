@@ -66,27 +66,6 @@ pub(crate) fn within(scope: Scope<'_>, uid: &str, path: &str) -> Vec<Side> {
     with_replaced(scope, &edits, path, edits.variants(path))
 }
 
-/// Drops each side whose edit is an ancestor of another side's edit by the same author. An author is an office and a user
-/// name.
-pub(super) fn latest_by_author(
-    Scope { log, calendars, .. }: Scope<'_>,
-    uid: &str,
-    path: &str,
-    sides: &[Side],
-) -> Vec<Side> {
-    let edits = calendars.documents().edits(log.graph(), uid);
-    let author = |at: Index| {
-        // An edit with an undecided mark counts for the author who first wrote the shown value.
-        let origin = undecided::origins::<2>(&edits, at, path).map_or(at, |[shown, _]| shown);
-        (log.origin_of(origin), log.person_of(origin))
-    };
-    let follows = |new: Index, old: Index| {
-        new != old && log.graph().is_ancestor(old, &[new]) && author(new) == author(old)
-    };
-    let is_latest = |old: Index| !sides.iter().any(|(new, _)| follows(*new, old));
-    sides.iter().filter(|(at, _)| is_latest(*at)).cloned().collect()
-}
-
 /// The edits that wrote a field's live values. Unlike the sides, these include no removal and no replaced value.
 pub(crate) fn writers(
     Scope { log, calendars, .. }: Scope<'_>,

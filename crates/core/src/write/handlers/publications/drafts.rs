@@ -22,16 +22,16 @@ use self::choices::Choices;
 use self::differences::Differences;
 use self::entries::Entries;
 use super::term_edits::{self, Saved};
-use crate::model::{DraftEdit, EditTerms};
+use crate::model::EditTerms;
 use crate::state::rules::adoption::Scope;
 use crate::write::transaction::Transaction;
 
-/// Applies an edit with its `draft`.
+/// Applies an edit, and reports the outcome of each field.
 pub(crate) fn submit(
     tx: &mut Transaction<'_>,
     mut request: EditTerms,
-    draft: &DraftEdit,
 ) -> Result<Written, CommandError> {
+    let draft = &*request.draft.clone();
     term_edits::check(tx, &request)?;
     let uid = policy::uid(&request.policy);
     let entries = Entries::find(Scope::now(tx.log(), tx.calendars()), &uid, &draft.search);

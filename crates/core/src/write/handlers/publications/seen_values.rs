@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use fasti_events::event::{Leaf, LeafExt as _, unflatten};
 use fasti_policy::fields::FROM;
-use fasti_policy::term_edits::{Edited, value_within};
+use fasti_policy::term_edits::Edited;
 use fasti_policy::write_back::{History as _, record_of};
 use fasti_policy::{self as policy, PolicyEvent, amendments, paths};
 use fasti_replication::log::graph::Index;
@@ -19,7 +19,6 @@ use fasti_replication::statement::annotation::Annotation;
 use serde_json::Value;
 
 use super::earlier_values::Earlier;
-use crate::model::EditTerms;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
 use crate::write::transaction::Transaction;
@@ -39,11 +38,10 @@ struct FieldWrite {
     sent: Option<Leaf>,
 }
 
-/// The values of the changed fields that the request states as seen or as its base, in their stored form.
+/// The values of the changed fields in the edit's base, in their stored form.
 pub(super) fn stated(
     tx: &Transaction<'_>,
     publication: &PolicyEvent,
-    request: &EditTerms,
     edited: &Edited,
 ) -> Vec<SeenValue> {
     let from = edited.record.get(FROM.name).and_then(Value::as_str).and_then(policy::parse_day);
@@ -52,20 +50,14 @@ pub(super) fn stated(
     let mut all = Vec::new();
     for path in &edited.paths {
         let (_, field) = paths::split(path);
-        let seen = request.seen.iter().filter_map(|(name, value)| value_within(name, value, path));
         let in_base = edited.base.get(path).map_or(Value::Null, Leaf::to_json);
-        for value in seen.chain([in_base]) {
-            let stored = Leaf::of(&value).and_then(|leaf| history.stored_form(field, &leaf));
-            all.push((paths::target(path, from), stored.unwrap_or(value)));
-        }
+        let stored = Leaf::of(&in_base).and_then(|leaf| history.stored_form(field, &leaf));
+        all.push((paths::target(path, from), stored.unwrap_or(in_base)));
 
         // An edit that replaces the object `limits` has also seen its members, such as `limits/meals`.
         let prefix = format!("{path}/");
         for (member, leaf) in edited.base.iter().filter(|(name, _)| name.starts_with(&prefix)) {
             all.push((paths::target(member, from), leaf.to_json()));
-        }
-        for (member, value) in request.seen.iter().filter(|(name, _)| name.starts_with(&prefix)) {
-            all.push((paths::target(member, from), value.clone()));
         }
     }
     all

@@ -1,4 +1,4 @@
-//! Applies an app's edit of a policy's terms, which states the values that its author saw.
+//! Applies a draft's edit of a policy's terms, which states the values that its author saw.
 //!
 //! The request has the fields before the edit (its base) and after it. Only their differences are written, and those are merged
 //! with the changes that the author has not seen. For example, Ana's form shows the limit 50 and the title "Travel". While she
@@ -12,16 +12,15 @@ use std::collections::BTreeSet;
 use fasti_base::error::{CommandError, Object, Written, invalid};
 use fasti_policy::fields::{FROM, ID, REVIEW};
 use fasti_policy::outcomes::OutcomeKind::{Applied, NotApplied};
-use fasti_policy::sender_time::{Sender, Sent};
-use fasti_policy::term_edits::{Edited, pending_merge_warning, shown_amendments, terms_on};
+use fasti_policy::sender_time::Sender;
+use fasti_policy::term_edits::{Edited, pending_merge_warning, terms_on};
 use fasti_policy::write_back::{Base, Salt};
 use fasti_policy::{self as policy, FieldOutcome, PolicyEvent, PolicyKind, paths};
 use fasti_replication::replica::Replica;
 
 use super::write_back::{self, StartingRecord};
 use super::{seen_values, sender};
-use crate::model::{DraftEdit, EditTerms};
-use crate::query::views::terms::stated;
+use crate::model::EditTerms;
 use crate::state::CalendarState;
 use crate::state::rules::{history, meetings};
 use crate::write::authorship::AuthorTime;
@@ -41,20 +40,10 @@ pub(super) struct Saved {
     pub(super) outcomes: Vec<FieldOutcome>,
 }
 
-/// Applies an edit that is not a draft's.
-pub(crate) fn edit(tx: &mut Transaction<'_>, request: &EditTerms) -> Result<Written, CommandError> {
-    check(tx, request)?;
-    let Saved { mut written, outcomes } = save(tx, request)?;
-    tx.report(outcomes, written.pending, &mut written.warnings);
-    Ok(written)
-}
-
 /// Refuses an edit of a policy that the actor may not see, or from before an erasure.
 pub(super) fn check(tx: &Transaction<'_>, request: &EditTerms) -> Result<(), CommandError> {
     // Values that were read before an erasure could bring erased text back.
-    if let Some(known) = request.erasures
-        && known != erasure_count(tx.log(), tx.calendars())
-    {
+    if request.erasures != erasure_count(tx.log(), tx.calendars()) {
         return Err(CommandError::Unavailable(
             "an erasure has arrived since the edit was read".into(),
         ));
@@ -105,8 +94,7 @@ fn ineffective_changes(
     let has_changes = !edited.paths.is_empty() || !outcomes.is_empty();
     for directive in [FROM.name, REVIEW.name] {
         // A directive stays in a draft after it has applied to an earlier submit.
-        let has_applied =
-            request.draft.is_some() && request.base.get(directive) == request.terms.get(directive);
+        let has_applied = request.base.get(directive) == request.terms.get(directive);
         if edited.record.contains_key(directive) && !has_changes && !has_applied {
             ineffective.push(NotApplied.of(directive, Some(ALONE)));
         }
@@ -117,25 +105,19 @@ fn ineffective_changes(
 /// The changes that lead from `base` to the request's values.
 fn edited_from(base: Object, request: &EditTerms) -> Result<Edited, CommandError> {
     let edited = Edited::between(&request.policy, base, request.terms.clone())?;
-    match &request.draft {
-        Some(draft) => edited.with_amendments(&draft.base_amendments, &draft.amendments),
-        None => Ok(edited),
-    }
+    edited.with_amendments(&request.draft.base_amendments, &request.draft.amendments)
 }
 
 fn create(tx: &mut Transaction<'_>, request: &EditTerms) -> Result<Saved, CommandError> {
     // The request has a base if the author's earlier edits of the policy were refused. All fields are new nevertheless.
     let Edited { mut record, paths, .. } = edited_from(Object::new(), request)?;
     record.insert(ID.name.into(), request.policy.as_str().into());
-    let mut publication = PolicyEvent::new(PolicyKind::Start, record)?;
+    let publication = PolicyEvent::new(PolicyKind::Start, record)?;
 
-    let sender = load_sender(tx, &mut publication, request);
-    let first_new_entry = tx.log().graph().len();
-    tx.set_author_time(sender.time.map_or(AuthorTime::Now, AuthorTime::WithBase));
+    tx.set_author_time(AuthorTime::Now);
     let mut written = events::publish(tx, &publication)?;
     written.warnings.extend(sender::warning(tx, &publication));
     written.pending |= !tx.policy(&written.uid).lifecycle.was_adopted();
-    sender::store(tx, &written.uid, sender, first_new_entry);
 
     let outcomes = paths.iter().map(|path| Applied.of(path, None)).collect();
     Ok(Saved { written, outcomes })
@@ -147,38 +129,32 @@ fn update(
     request: &EditTerms,
     edited: &Edited,
 ) -> Result<Saved, CommandError> {
-    let kind = match request.draft.as_ref().and_then(|draft| draft.cancels) {
+    let kind = match request.draft.cancels {
         Some(true) => PolicyKind::Cancel,
         // Publishing its start reinstates a canceled policy.
         Some(false) => PolicyKind::Start,
         None => PolicyKind::Update,
     };
     let only_id = Object::from_iter([(ID.name.to_owned(), request.policy.as_str().into())]);
-    let mut publication = PolicyEvent {
+    let publication = PolicyEvent {
         kind,
         data: edited.record.clone(),
         ..PolicyEvent::new(PolicyKind::Update, only_id)?
     };
-    let sender = load_sender(tx, &mut publication, request);
     let uid = publication.uid();
 
     // Describe everything that the author has seen.
-    let mut base = match &request.draft {
-        Some(draft) => base_of_draft(request, draft, edited)?,
-        None => base_on_day(tx, &uid, request, edited),
-    };
+    let mut base = base_of_draft(request, edited)?;
     base.appends = true;
-    base.is_typed = request.is_typed;
-    base.seen.extend(seen_values::stated(tx, &publication, request, edited));
+    base.seen.extend(seen_values::stated(tx, &publication, edited));
     base.seen.extend(seen_values::merges(tx, &uid, &base.seen));
 
-    tx.set_incremental(request.is_incremental);
     let origin = StartingRecord {
         salt: SALT,
         delivered: &base,
         latest: &base,
         values: &edited.base,
-        sender,
+        sender: Sender::default(),
     };
     let write_back::Applied { mut written, outcomes, merges, .. } =
         write_back::apply(tx, &publication, origin)?;
@@ -188,22 +164,10 @@ fn update(
     Ok(Saved { written, outcomes })
 }
 
-/// The base of an author who saw the terms of one day, and the amendments in the request's timeline.
-fn base_on_day(tx: &Transaction<'_>, uid: &str, request: &EditTerms, edited: &Edited) -> Base {
-    let record = tx.policy(uid);
-    let day = request.day.unwrap_or(record.today);
-    let mut base = Base::of_values(SALT, &edited.base, stated(&record), day);
-    base.seen = shown_amendments(stated(&record), &request.timeline);
-    base
-}
-
 /// A draft shows the original terms and each amendment apart. So its base has the original terms, and for each edited amendment
 /// the terms that the draft had on that day.
-fn base_of_draft(
-    request: &EditTerms,
-    draft: &DraftEdit,
-    edited: &Edited,
-) -> Result<Base, CommandError> {
+fn base_of_draft(request: &EditTerms, edited: &Edited) -> Result<Base, CommandError> {
+    let draft = &request.draft;
     // A draft that reinstates the policy saw it canceled.
     let was_canceled = draft.cancels == Some(false);
     let mut base = Base::of_periods(SALT, &edited.base, was_canceled);
@@ -214,22 +178,6 @@ fn base_of_draft(
         base.terms_on.insert(day.to_owned(), Base::of_periods(SALT, &terms, false));
     }
     Ok(base)
-}
-
-/// Adds the author's time to the publication, and loads the times that it is compared with.
-///
-/// The base says what the author has seen, so the time counts only against changes that it lacks, as for a write-back.
-fn load_sender(tx: &Transaction<'_>, publication: &mut PolicyEvent, request: &EditTerms) -> Sender {
-    if let Some(seconds) = request.time {
-        let time = seconds.saturating_mul(1_000_000);
-        Sent { time, source: String::new(), is_delivery: false }.add_to(publication);
-    }
-
-    // A write-back has its delivery's version. No delivery has this one.
-    let delivery_version = Some(0);
-    let sender = sender::load(tx, publication, delivery_version).unwrap_or_default();
-    // Without a source, the author's own edits are not ordered by their times.
-    Sender { source: None, ..sender }
 }
 
 pub(super) fn is_created_by_actor(tx: &Transaction<'_>, uid: &str) -> bool {

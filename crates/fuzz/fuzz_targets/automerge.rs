@@ -1,4 +1,0 @@
-//! The target `automerge`, for libFuzzer.
-#![no_main]
-
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| fasti_fuzz::run("automerge", bytes));
