@@ -9,17 +9,16 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use fasti_base::ids::{EntryHash, Incarnation, LogId, NetworkId, OfficeId, TicketId};
+use fasti_base::time::Now;
 use fasti_core::command::{Approve, Condition};
-use fasti_core::entry::{About, Body, Link, RULES, Run, Signature, Signer, Verifier};
-use fasti_core::event::{self, Leaf};
-use fasti_core::message::Message;
-use fasti_core::policy::PolicyEvent;
-use fasti_core::receipts::Receipt;
-use fasti_core::statement::{Admit, EventEdit, Invite, Role, Statement};
-use fasti_core::{
-    Command, Config, Core, Effect, EntryHash, Incarnation, Input, LogId, NetworkId, Now, OfficeId,
-    TicketId,
-};
+use fasti_core::{Command, Config, Core, Effect, Input};
+use fasti_events::event::{self, Leaf};
+use fasti_policy::PolicyEvent;
+use fasti_replication::bodies::receipts::Receipt;
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::{About, Body, Link, RULES, Run, Signature, Signer, Verifier};
+use fasti_replication::statement::{Admit, EventEdit, Invite, Role, Statement};
 use fasti_store::{CACHE_BYTES, Store};
 use fasti_tests::{Cluster, Fasti, Node};
 use serde_json::{Value, json};
@@ -224,7 +223,7 @@ impl Past {
             past.authors.push(Author { signer, log, seq: 0, last: EntryHash(network.0) });
         }
         let last = past.core.entries() as u32 - 1;
-        past.heads = vec![fasti_core::log::row(&*past.store, last)?.hash];
+        past.heads = vec![fasti_replication::log::row(&*past.store, last)?.hash];
         past.core.handle(past.now, Input::Connected(past.authors[0].log.author));
         past.step()?;
         Ok(past)
@@ -248,7 +247,8 @@ impl Past {
         self.core.handle(self.now, Input::Command(0, publish.into()));
         self.core.handle(self.now, Input::Command(0, approve.into()));
         self.step()?;
-        let approval = fasti_core::log::row(&*self.store, self.core.entries() as u32 - 1)?.hash;
+        let approval =
+            fasti_replication::log::row(&*self.store, self.core.entries() as u32 - 1)?.hash;
         self.heads = vec![approval];
         let receipt = Statement::Receipt(Receipt { stored: vec![approval], confirmed: Vec::new() });
         for who in 0..self.authors.len() {

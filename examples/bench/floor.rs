@@ -8,8 +8,8 @@ use std::net::{TcpListener, TcpStream};
 use std::thread;
 use std::time::Instant;
 
-use fasti_core::entry::{Ed25519, Signer, Verifier as _};
-use fasti_core::{NetworkId, OfficeId};
+use fasti_base::ids::{NetworkId, OfficeId};
+use fasti_replication::log::entry::{Ed25519, Signer, Verifier as _};
 use fasti_store::{Meta, Store};
 use serde_json::{Value, json};
 

@@ -5,15 +5,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use fasti_core::entry::{Bundle, Signer};
-use fasti_core::log::{self, Wanted};
-use fasti_core::message::Message;
-use fasti_core::policy::PolicyEvent;
-use fasti_core::statement::{Admit, Invite, Role};
-use fasti_core::{
-    Command, Config, Core, DiskError, Input, Memory, NetworkId, Now, OfficeId, Reader, TicketId,
-    Write,
-};
+use fasti_base::disk::{DiskError, Memory, Write};
+use fasti_base::ids::{NetworkId, OfficeId, TicketId};
+use fasti_base::time::Now;
+use fasti_core::query::Reader;
+use fasti_core::{Command, Config, Core, Input};
+use fasti_policy::PolicyEvent;
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::{Bundle, Signer};
+use fasti_replication::log::{self, Wanted};
+use fasti_replication::statement::{Admit, Invite, Role};
 use serde::Serialize;
 use serde_json::json;
 
@@ -118,7 +119,10 @@ pub(crate) fn receive_burst(count: u64) -> anyhow::Result<(Duration, Vec<Vec<Wri
     }
     // A receiver may store entries and merge them later, which would leave out most of the work.
     let last = format!("policy-YSP-{}", count - 1);
-    anyhow::ensure!(Reader(&*receiver.disk).event(&last)?.is_some(), "{last} is not merged");
+    anyhow::ensure!(
+        Reader::office(&*receiver.disk).event(&last)?.is_some(),
+        "{last} is not merged"
+    );
     Ok((took, commits))
 }
 

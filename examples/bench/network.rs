@@ -5,7 +5,7 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use fasti_core::log::{self, Wanted};
+use fasti_replication::log::{self, Wanted};
 use fasti_store::{CACHE_BYTES, Store};
 use fasti_tests::{Api, Cluster, Fasti, Node};
 use serde_json::{Value, json};

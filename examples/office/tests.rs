@@ -109,7 +109,7 @@ async fn each_version_is_applied_once_and_none_that_is_older_also_after_a_restar
 async fn a_delivery_can_be_three_times_as_large_as_the_largest_event() {
     let dir = tempfile::tempdir().unwrap();
     let office = start_simply(&dir.path().join("office.db")).await;
-    let text = "x".repeat(3 * fasti_core::event::EVENT_BYTES_MAX);
+    let text = "x".repeat(3 * fasti_events::event::EVENT_BYTES_MAX);
     assert_eq!(office.deliver("a", 1, &text), applied(1));
 }
 

@@ -35,9 +35,10 @@ use axum::extract::{Extension, Request};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use fasti_core::UserRole;
+use fasti_base::disk::DiskError;
+use fasti_base::error::{CommandError, Who};
+use fasti_base::person::PersonRole;
 use fasti_core::command::RemoteUsers;
-use fasti_core::{CommandError, DiskError, Who};
 
 use self::data::DataRequest;
 pub(crate) use self::free_busy::{FREE_BUSY, free_busy};
@@ -57,39 +58,40 @@ const CAPABILITIES: HeaderValue = HeaderValue::from_static(
 );
 
 /// The allowed methods, each with the role that it requires.
-pub(crate) const METHODS: [(&str, UserRole); 13] = [
-    ("OPTIONS", UserRole::Reader),
-    ("GET", UserRole::Reader),
-    ("HEAD", UserRole::Reader),
-    ("PUT", UserRole::Reader),
-    ("DELETE", UserRole::Reader),
-    ("COPY", UserRole::Staff),
-    ("MOVE", UserRole::Staff),
-    ("PROPFIND", UserRole::Reader),
-    ("PROPPATCH", UserRole::Reader),
-    ("REPORT", UserRole::Reader),
-    ("POST", UserRole::Reader),
-    ("MKCALENDAR", UserRole::Editor),
-    ("MKCOL", UserRole::Editor),
+pub(crate) const METHODS: [(&str, PersonRole); 13] = [
+    ("OPTIONS", PersonRole::Reader),
+    ("GET", PersonRole::Reader),
+    ("HEAD", PersonRole::Reader),
+    ("PUT", PersonRole::Reader),
+    ("DELETE", PersonRole::Reader),
+    ("COPY", PersonRole::Staff),
+    ("MOVE", PersonRole::Staff),
+    ("PROPFIND", PersonRole::Reader),
+    ("PROPPATCH", PersonRole::Reader),
+    ("REPORT", PersonRole::Reader),
+    ("POST", PersonRole::Reader),
+    ("MKCALENDAR", PersonRole::Editor),
+    ("MKCOL", PersonRole::Editor),
 ];
 
 /// The principal's name for a caller with the node's token.
 const OPERATOR: &str = "operator";
 
 /// The role that a method requires. Readers respond and keep personal data; the core refuses their other writes.
-pub(crate) fn role_for(method: &Method) -> UserRole {
+pub(crate) fn role_for(method: &Method) -> PersonRole {
     let listed = METHODS.iter().find(|(name, _)| *name == method.as_str());
-    listed.map_or(UserRole::Reader, |(_, role)| *role)
+    listed.map_or(PersonRole::Reader, |(_, role)| *role)
 }
 
 /// Gives the refusal for a missing role the form that apps understand (RFC 3744, section 7.1.1).
-pub(crate) fn as_webdav_error(role: UserRole, response: Response) -> Response {
+pub(crate) fn as_webdav_error(role: PersonRole, response: Response) -> Response {
     let passed_role_check = response.extensions().get::<RequiredRole>().is_some();
-    if passed_role_check || response.status() != StatusCode::FORBIDDEN || role == UserRole::Reader {
+    if passed_role_check || response.status() != StatusCode::FORBIDDEN || role == PersonRole::Reader
+    {
         return response;
     }
 
-    let refusal = CommandError::Only { who: Who::from(role), what: "do this".into() };
+    let refusal = CommandError::Only { who: Who::People(role), what: "do this".into() };
     let (mut parts, _) = response.into_parts();
     let (error, body) = Refusal::from(refusal).into_response().into_parts();
     parts.headers.extend(error.headers);
@@ -394,7 +396,7 @@ fn unsupported() -> Refusal {
 /// Reads an iCalendar object. Oversized attachments do not count toward the limit, because they are not stored.
 async fn read_event(body: Body) -> Result<Bytes, Refusal> {
     let too_large = || {
-        let max = fasti_core::event::ICALENDAR_BYTES_MAX;
+        let max = fasti_events::event::ICALENDAR_BYTES_MAX;
         objects::too_large(&format!("the event has more than {max} bytes in iCalendar"))
     };
     let bytes =
@@ -402,8 +404,8 @@ async fn read_event(body: Body) -> Result<Bytes, Refusal> {
             StatusCode::PAYLOAD_TOO_LARGE => too_large(),
             _ => Refusal::Problem(problem),
         })?;
-    let text = fasti_core::attachments::shorten_icalendar(&bytes);
-    match text.len() > fasti_core::event::ICALENDAR_BYTES_MAX {
+    let text = fasti_events::attachments::shorten_icalendar(&bytes);
+    match text.len() > fasti_events::event::ICALENDAR_BYTES_MAX {
         true => Err(too_large()),
         false => Ok(Bytes::from(text.into_owned())),
     }

@@ -9,12 +9,13 @@ mod stream;
 use std::ops::Deref;
 use std::sync::Arc;
 
+use fasti_base::disk::Disk;
+use fasti_base::error::CommandError;
 use fasti_core::command::{
-    ConflictCursor, CountConflicts, DescribeNode, NodeSummary, Object, PlanPolicyCalendar,
-    PlanRead, PolicyOutline, PolicyRange, PolicyView, ReadPlan, ReadScope, Request,
+    ConflictCursor, CountConflicts, Object, PlanPolicyCalendar, PlanRead, PolicyOutline,
+    PolicyRange, PolicyView, ReadPlan, ReadScope, Request, StatusView, StatusWithoutConflicts,
 };
 use fasti_core::query::{Batch, Keyed, List, Page, PageRange, Reader, Snapshot, Viewer};
-use fasti_core::{CommandError, Disk};
 use tokio::task::JoinSet;
 
 #[cfg(feature = "add-ons")]
@@ -49,8 +50,8 @@ impl Client {
 
     /// Sends a request to the engine, waiting for room in its queue.
     pub async fn ask<R: Request>(&self, request: R) -> Result<R::Answer, CommandError> {
-        let pending = self.queue.send(self.viewer.call(request.into_call())).await?;
-        R::from_response(pending.wait().await)
+        let pending = self.queue.send(self.viewer.command(request.into())).await?;
+        R::from_reply(pending.wait().await)
     }
 
     /// Sends several requests in order before waiting for any, so that they can share a commit.
@@ -60,13 +61,13 @@ impl Client {
     ) -> Vec<Result<R::Answer, CommandError>> {
         let mut queued = Vec::with_capacity(requests.len());
         for request in requests {
-            queued.push(self.queue.send(self.viewer.call(request.into_call())).await);
+            queued.push(self.queue.send(self.viewer.command(request.into())).await);
         }
 
         let mut answers = Vec::with_capacity(queued.len());
         for pending in queued {
             answers.push(match pending {
-                Ok(pending) => R::from_response(pending.wait().await),
+                Ok(pending) => R::from_reply(pending.wait().await),
                 Err(error) => Err(error),
             });
         }
@@ -154,8 +155,8 @@ impl Client {
     }
 
     /// The node's status. Its conflicts are counted last, so they reflect at least the entries of its frontier.
-    pub(crate) async fn status(&self) -> Result<NodeSummary, CommandError> {
-        let mut status = self.ask(DescribeNode).await?;
+    pub(crate) async fn status(&self) -> Result<StatusView, CommandError> {
+        let mut status = self.ask(StatusWithoutConflicts).await?;
         let mut next = Some(ConflictCursor::default());
         while let Some(from) = next {
             let counts = self.ask(CountConflicts { from }).await?;

@@ -9,9 +9,9 @@ pub(crate) mod remote;
 
 use std::collections::BTreeMap;
 
+use fasti_base::ids::OfficeId;
 use fasti_calendar::Zone;
-use fasti_core::OfficeId;
-use fasti_core::command::{AwaitedOffice, NodeSummary, OfficeLinks, SubscriptionView};
+use fasti_core::command::{AwaitedOffice, OfficeLinks, StatusView, SubscriptionView};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -96,7 +96,7 @@ pub(crate) struct Facts {
     /// The last dial error of each address that an operator entered without a member.
     pub(crate) address_errors: BTreeMap<String, String>,
     /// The core's status, or the reason that it did not respond.
-    pub(crate) status: Result<NodeSummary, String>,
+    pub(crate) status: Result<StatusView, String>,
     /// The names of subscriptions with a flagged attempt that is not resolved.
     pub(crate) flagged: Vec<String>,
     /// The IDs of the policies with a recent sync loop.
@@ -176,7 +176,7 @@ pub(crate) fn audit_log(failures: &AuditFailures) -> Check {
     }
 }
 
-fn office_zone(status: &NodeSummary, network_zone: Option<&Zone>) -> Check {
+fn office_zone(status: &StatusView, network_zone: Option<&Zone>) -> Check {
     const ID: &str = "office_zone";
     match network_zone {
         Some(network) if status.time_zone_unset && !network.is_utc() => Check::warning(
@@ -210,7 +210,7 @@ pub(crate) fn booking_zones(shifted: &[String]) -> Check {
     )
 }
 
-fn required_approval(status: &NodeSummary, is_required: bool) -> Check {
+fn required_approval(status: &StatusView, is_required: bool) -> Check {
     const ID: &str = "required_approval";
     match (is_required, status.members.len()) {
         (true, _) => Check::ok(ID, "Every policy edit awaits approval."),

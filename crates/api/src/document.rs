@@ -1,7 +1,7 @@
 //! The Automerge document's ID, URL, saved form and errors.
 
 use axum::body::Bytes;
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use sha2::{Digest as _, Sha256};
 
 /// The policy calendar at one moment.

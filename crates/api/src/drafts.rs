@@ -14,9 +14,8 @@ mod writer;
 use std::collections::BTreeMap;
 
 use automerge::ChangeHash;
-use fasti_core::CommandError;
-use fasti_core::command::Reason;
-use fasti_core::internal::{DraftEntries, FindDraftEntries};
+use fasti_base::error::CommandError;
+use fasti_core::command::{DraftEntries, FindDraftEntries, Reason};
 use fasti_core::query::Viewer;
 use fasti_document::draft::{Draft, DraftError, Progress, Secret};
 

@@ -22,14 +22,15 @@ mod policies;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use fasti_core::UserRole;
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_base::person::PersonRole;
 use fasti_core::command::{
-    Act, DescribeMembers, OwnKeys, POLICIES_AT_ONCE, PolicyRange, SignatureView, Subscriptions,
+    Act, IsDeadlocked, MayApprove, Members, OwnKeys, POLICIES_AT_ONCE, PolicyRange, SignatureView,
+    Subscriptions,
 };
-use fasti_core::internal::{IsDeadlocked, MayApprove};
 use fasti_core::query::{Page, Viewer};
-use fasti_core::statement::Role;
-use fasti_core::{CommandError, OfficeId};
+use fasti_replication::statement::Role;
 use tokio::sync::{Mutex, MutexGuard};
 
 pub use self::assignee::Assignee;
@@ -63,16 +64,16 @@ impl Duties {
     ) -> Result<Page<Duty>, CommandError> {
         let mut page = Collector::new(after, limit);
         let client = Client::new(handle, assignee.viewer.clone());
-        let role = assignee.viewer.user_role();
+        let role = assignee.viewer.role();
         let own_keys = client.ask(OwnKeys).await?;
-        let own_office = client.ask(DescribeMembers).await?.into_iter().find(|member| member.this);
+        let own_office = client.ask(Members).await?.into_iter().find(|member| member.this);
         let Some(own_office) = own_office else { return Ok(page.finish()) };
-        if role < UserRole::Staff {
+        if role < PersonRole::Staff {
             return Ok(page.finish());
         }
 
         // A user's role is limited by the roles of their office.
-        let edits_policies = role >= UserRole::Editor && own_office.roles != [Role::Auditor];
+        let edits_policies = role >= PersonRole::Editor && own_office.roles != [Role::Auditor];
         let approves = client.ask(MayApprove).await?;
 
         // Only the sections up to the revisions need the index, so later pages skip its update.
@@ -84,7 +85,7 @@ impl Duties {
             drop(index);
             add_revisions(handle, &policies, assignee, &own_keys, &mut page).await?;
         }
-        if role == UserRole::Operator {
+        if role == PersonRole::Operator {
             add_repairs(handle, &client, &mut page).await?;
         }
         if approves {
@@ -144,7 +145,7 @@ fn with_own_work(
 ) -> BTreeMap<String, Arc<Indexed>> {
     let is_own = |(office, person): &(OfficeId, Option<String>)| {
         own_keys.contains(office)
-            && assignee.answers_for(std::slice::from_ref(person), UserRole::Editor)
+            && assignee.answers_for(std::slice::from_ref(person), PersonRole::Editor)
     };
     let own =
         index.policies.iter().filter(|(_, policy)| policy.outline.contributors.iter().any(is_own));

@@ -13,7 +13,7 @@ use std::io::{self, Read as _, Seek as _, Write as _};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use fasti_core::policy::documents::DocumentHash;
+use fasti_policy::documents::DocumentHash;
 use sha2::{Digest as _, Sha256};
 use tempfile::NamedTempFile;
 

@@ -1,7 +1,6 @@
 //! The API's connection to the node. Reads use database snapshots, commands go to the core's thread, changes come back
 //! once they are durable, and [`Services`] provide the rest.
 
-pub(crate) mod compat;
 pub(crate) mod queue;
 
 use std::any::TypeId;
@@ -9,15 +8,14 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::{ReportView, Request};
 use fasti_core::proof::Evidence;
-use fasti_core::reader::{RecordsIndex, SearchIndex};
+use fasti_core::query::{RecordsIndex, SearchIndex};
 use fasti_core::step::Appended;
 use tokio::sync::{Mutex, OwnedMutexGuard, broadcast, mpsc};
 
-use self::compat::CoreEnd;
-use self::queue::{Queue, QueuedCall};
+use self::queue::{Queue, QueuedCommand};
 use crate::document;
 use crate::inventory::DocumentInventory;
 use crate::network_document::NetworkDocument;
@@ -36,7 +34,7 @@ const BATCHES_MAX: usize = 1024;
 #[derive(Debug)]
 pub struct EngineEnd {
     /// The queue of requests, in order of arrival.
-    pub calls: mpsc::Receiver<QueuedCall>,
+    pub commands: mpsc::Receiver<QueuedCommand>,
     /// The channel on which to broadcast changes, in order, as soon as they are durable.
     pub appended: broadcast::Sender<Arc<[Appended]>>,
 }
@@ -58,27 +56,13 @@ pub struct Handle {
 }
 
 impl Handle {
-    /// Creates a handle, and the [`EngineEnd`] on which Fasti's engine receives its requests.
-    ///
-    /// Internal: outside the compatibility promise.
-    pub fn for_engine(services: Services) -> (Self, EngineEnd) {
-        let (sender, calls) = mpsc::channel(REQUESTS_MAX);
-        let (handle, appended) = Self::with_queue(services, Queue::Engine(sender));
-        (handle, EngineEnd { calls, appended })
-    }
-
-    /// Creates a handle, and the [`CoreEnd`] on which a program that drives its own core receives its requests.
-    pub fn with_services(services: Services) -> (Self, CoreEnd) {
-        let (sender, requests) = mpsc::channel(REQUESTS_MAX);
-        let (handle, appended) = Self::with_queue(services, Queue::Released(sender));
-        (handle, CoreEnd { requests, appended })
-    }
-
-    fn with_queue(services: Services, queue: Queue) -> (Self, broadcast::Sender<Arc<[Appended]>>) {
+    /// Creates a handle, and the [`EngineEnd`] on which the engine receives its commands.
+    pub fn new(services: Services) -> (Self, EngineEnd) {
+        let (sender, commands) = mpsc::channel(REQUESTS_MAX);
         let services = Arc::new(services);
         let appended = broadcast::Sender::new(BATCHES_MAX);
         let handle = Self {
-            queue,
+            queue: Queue(sender),
             appended: appended.downgrade(),
             short_reads: Pool::short(None),
             long_reads: Pool::long(None),
@@ -90,7 +74,7 @@ impl Handle {
             network_document: None,
             inventory: None,
         };
-        (handle, appended)
+        (handle, EngineEnd { commands, appended })
     }
 
     /// Reads on these threads instead of the blocking pool of the caller's runtime.
@@ -134,7 +118,7 @@ impl Handle {
 
     /// Sends a request as the office, from a thread outside the runtime.
     pub(crate) fn ask_blocking<R: Request>(&self, request: R) -> Result<R::Answer, CommandError> {
-        R::from_response(self.queue.call_blocking(request.into_call())?)
+        R::from_reply(self.queue.ask_blocking(request.into()))
     }
 
     /// Waits for the index that all searches share.
@@ -190,92 +174,27 @@ impl Handle {
 
 #[cfg(test)]
 mod tests {
-    use std::collections::BTreeSet;
-
+    use fasti_base::ids::OfficeId;
     use fasti_core::command::Status;
-    use fasti_core::{Disk, Memory, OfficeId};
+    use fasti_core::query::Viewer;
 
     use super::*;
-    use crate::{Metric, Node};
-
-    struct Nobody;
-
-    impl Node for Nobody {
-        fn office(&self) -> OfficeId {
-            OfficeId([0; 32])
-        }
-
-        fn addresses(&self) -> Vec<String> {
-            Vec::new()
-        }
-
-        fn unready(&self) -> Option<String> {
-            None
-        }
-
-        fn metrics(&self) -> Vec<Metric> {
-            Vec::new()
-        }
-
-        fn panic_once(&self) -> bool {
-            false
-        }
-
-        fn cut(&self, _: BTreeSet<OfficeId>) -> bool {
-            false
-        }
-
-        fn log_end(&self) -> u64 {
-            0
-        }
-
-        fn users(&self) -> io::Result<Option<Vec<u8>>> {
-            Ok(None)
-        }
-
-        fn keep_users(&self, _: &[u8]) -> io::Result<()> {
-            Ok(())
-        }
-
-        fn disk(&self) -> io::Result<Arc<dyn Disk>> {
-            Ok(Arc::new(Memory::default()))
-        }
-
-        fn back_up(&self) -> Result<mpsc::Receiver<io::Result<Vec<u8>>>, String> {
-            Err("nobody has anything".into())
-        }
-
-        fn report(&self, _: &Evidence) -> io::Result<ReportView> {
-            Err(io::Error::other("nobody has anything"))
-        }
-
-        fn bundle(&self, _: Box<Evidence>) -> Result<mpsc::Receiver<io::Result<Vec<u8>>>, String> {
-            Err("nobody has anything".into())
-        }
-    }
-
-    #[test]
-    fn a_combined_node_is_reachable_through_both_interfaces() {
-        let (handle, _core) = Handle::new(Arc::new(Nobody));
-        let (node, services) = (handle.node(), handle.services());
-        assert_eq!([node.office(), services.network.office()], [OfficeId([0; 32]); 2]);
-        assert_eq!(node.back_up().unwrap_err(), "nobody has anything");
-        assert_eq!(services.backups.stream().unwrap_err().to_string(), "nobody has anything");
-    }
+    use crate::{Client, testing};
 
     #[tokio::test]
     async fn a_caller_learns_that_the_core_is_gone() {
-        let (handle, mut core) = Handle::new(Arc::new(Nobody));
+        let (handle, mut core) = Handle::new(testing::services(OfficeId([0; 32]), Arc::default()));
+        let client = Client::new(&handle, Viewer::Office);
         let mut follower = handle.follow().unwrap();
         let asking = tokio::spawn({
-            let handle = handle.clone();
-            async move { handle.ask(Status).await }
+            let client = client.clone();
+            async move { client.ask(Status).await }
         });
-        drop(core.requests.recv().await);
+        drop(core.commands.recv().await);
         let unanswered = asking.await.unwrap().unwrap_err();
         assert!(unanswered.to_string().contains("may or may not"), "{unanswered}");
         drop(core);
-        let unasked = handle.ask(Status).await.unwrap_err();
+        let unasked = client.ask(Status).await.unwrap_err();
         assert!(unasked.to_string().contains("nothing was changed"), "{unasked}");
         assert!(handle.follow().is_err());
         assert!(follower.recv().await.is_err());

@@ -9,9 +9,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use fasti_core::policy::documents::{DOCUMENT_BYTES_MAX, DocumentHash};
+use fasti_base::ids::OfficeId;
+use fasti_core::backup;
 use fasti_core::query::{DocumentReference, Reader};
-use fasti_core::{OfficeId, backup};
+use fasti_policy::documents::{DOCUMENT_BYTES_MAX, DocumentHash};
 use serde::{Deserialize, Serialize};
 
 use crate::files::{DocumentFiles, UPLOAD, hash_in_name, is_partial, locked, remove};

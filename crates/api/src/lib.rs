@@ -32,7 +32,6 @@
 //! | `duties` | The items that each user must act on |
 //! | [`doctor`] | Diagnostic checks for operators |
 //! | [`services`] | The traits that the node implements, one per job |
-//! | `compat` | The combined trait of release 0.1 |
 
 #![cfg_attr(
     not(feature = "add-ons"),
@@ -45,7 +44,6 @@ mod access;
 #[cfg(feature = "add-ons")]
 mod caldav;
 mod client;
-mod compat;
 mod conflict;
 mod demo;
 pub mod doctor;
@@ -82,13 +80,11 @@ pub use access::people::{MailRecipient, mail_recipients};
 pub use access::sessions::LINK_TTL;
 pub use access::sign_on::{Answered, Departure, Provider, SignOn};
 pub use client::Client;
-pub use compat::{Checked, Node, Tested};
 pub use document::SavedDocument;
 pub use drafts::{DraftOutcome, DraftOutcomeKind, SubmitError, Submitted, submit_draft};
 pub use duties::{Assignee, Duties, Duty, DutyKind, Ended};
 pub use files::{DocumentFiles, IncomingDocument};
 pub use handle::Handle;
-pub use handle::compat::{CoreEnd, Request};
 pub use http::entry_log::ENTRY_LOG;
 pub use http::extract::path_segment;
 pub use inventory::{DocumentInventory, Holdings, MissingDocuments};
@@ -106,11 +102,9 @@ pub use v1::report::{
 };
 
 /// The channel to Fasti's own engine, and the thread of the network's Automerge document.
-///
-/// Internal: outside the compatibility promise.
 pub mod internal {
     pub use crate::handle::EngineEnd;
-    pub use crate::handle::queue::QueuedCall;
+    pub use crate::handle::queue::QueuedCommand;
     pub use crate::network_document::{HeadsReport, MemoryNetworkStore, NetworkStore};
     pub use crate::network_keeper::NetworkKeeper;
 }

@@ -3,11 +3,11 @@
 use std::collections::VecDeque;
 
 use axum::body::Body;
+use fasti_base::disk::DiskError;
+use fasti_base::error::CommandError;
 use fasti_calendar::ical;
 use fasti_core::command::Object;
-use fasti_core::query::Reader;
-use fasti_core::reader::{Item, ItemHead};
-use fasti_core::{CommandError, DiskError};
+use fasti_core::query::{Item, ItemHead, Reader};
 use serde_json::Value;
 
 use crate::client::{Client, Rest};

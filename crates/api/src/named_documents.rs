@@ -3,7 +3,7 @@
 //! A client uploads a file first, and then names its hash in the terms. Every write of terms calls [`check`] before, and
 //! [`finish`] after. Until a policy names it, an upload is kept only for a grace period.
 
-use fasti_core::policy::documents::Document;
+use fasti_policy::documents::Document;
 
 use crate::Client;
 use crate::http::problem::{Problem, invalid};

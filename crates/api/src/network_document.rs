@@ -14,7 +14,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, mpsc};
 use std::time::Instant;
 
 use automerge::Automerge;
-use fasti_core::{CommandError, OfficeId};
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
 use tokio::sync::{oneshot, watch};
 
 use self::comparison::Comparison;

@@ -3,7 +3,7 @@
 mod errors;
 mod schemas;
 
-use fasti_core::UserRole;
+use fasti_base::person::PersonRole;
 use schemars::Schema;
 use serde_json::{Map, Value, json};
 
@@ -34,7 +34,7 @@ pub(crate) struct Endpoint {
     pub(crate) method: String,
     pub(crate) path: &'static str,
     /// The lowest sufficient role, or `None` if no credentials are needed.
-    pub(crate) role: Option<UserRole>,
+    pub(crate) role: Option<PersonRole>,
     pub(crate) doc: Doc,
     /// Functions that describe the handler's signature and its middleware.
     pub(crate) describers: Vec<fn(&mut Operation<'_>)>,

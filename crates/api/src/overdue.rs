@@ -4,11 +4,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use fasti_core::CommandError;
-use fasti_core::command::{
-    AsOf, NodeSummary, PolicyRange, PolicySettings, ReadScope, ReportDetail,
-};
-use fasti_core::policy::DutyState;
+use fasti_base::error::CommandError;
+use fasti_core::command::{AsOf, PolicyRange, PolicySettings, ReadScope, ReportDetail, StatusView};
+use fasti_policy::DutyState;
 use tokio::sync::Mutex;
 
 use crate::{Client, Metric};
@@ -44,7 +42,7 @@ struct Inputs {
 }
 
 impl OverdueCounts {
-    pub(crate) async fn metrics(&self, client: &Client, status: &NodeSummary) -> Vec<Metric> {
+    pub(crate) async fn metrics(&self, client: &Client, status: &StatusView) -> Vec<Metric> {
         self.refresh(client, status).await;
         let help = "Policies for which an office's sign-off is overdue.";
         let metric = |(office, count): (&String, &u32)| Metric {
@@ -55,7 +53,7 @@ impl OverdueCounts {
     }
 
     /// Starts a count, unless one is running, its result would be the same, or the pause after the last has not ended.
-    async fn refresh(&self, client: &Client, status: &NodeSummary) {
+    async fn refresh(&self, client: &Client, status: &StatusView) {
         let Ok(mut last) = Arc::clone(&self.last).try_lock_owned() else { return };
         let Ok(settings) = client.ask(PolicySettings {}).await else { return };
         let inputs = Inputs { frontier: status.frontier.to_string(), today: settings.today };

@@ -13,7 +13,7 @@ use axum::http::{StatusCode, Uri, header};
 use axum::middleware::{from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get};
-use fasti_core::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_core::command::Object;
 
 use crate::access::scopes;
@@ -49,12 +49,12 @@ pub fn openapi_description() -> &'static str {
 }
 
 /// For a route that needs no credentials, or checks them itself.
-const ANYONE: Option<UserRole> = None;
-const READER: Option<UserRole> = Some(UserRole::Reader);
-const STAFF: Option<UserRole> = Some(UserRole::Staff);
-const EDITOR: Option<UserRole> = Some(UserRole::Editor);
-const APPROVER: Option<UserRole> = Some(UserRole::Approver);
-const OPERATOR: Option<UserRole> = Some(UserRole::Operator);
+const ANYONE: Option<PersonRole> = None;
+const READER: Option<PersonRole> = Some(PersonRole::Reader);
+const STAFF: Option<PersonRole> = Some(PersonRole::Staff);
+const EDITOR: Option<PersonRole> = Some(PersonRole::Editor);
+const APPROVER: Option<PersonRole> = Some(PersonRole::Approver);
+const OPERATOR: Option<PersonRole> = Some(PersonRole::Operator);
 
 /// Each row has the lowest sufficient role, the method, the path, and the module with the handler and its [`Doc`].
 ///
@@ -291,7 +291,7 @@ fn demo_routes(app: &ServerState) -> Router<ServerState> {
     Router::new()
         .route("/demo", demo::controls(controls))
         .route_layer(from_fn_with_state(dry_run::Rule::undescribed(), dry_run::guard))
-        .route_layer(from_fn_with_state((app.clone(), UserRole::Operator, scopes), auth::require))
+        .route_layer(from_fn_with_state((app.clone(), PersonRole::Operator, scopes), auth::require))
 }
 
 /// All routes, with their middleware. Here and below, a later layer wraps the earlier ones, and so sees a request first.
@@ -370,12 +370,12 @@ mod tests {
 
     use super::*;
 
-    const ROLES: [UserRole; 5] = [
-        UserRole::Reader,
-        UserRole::Staff,
-        UserRole::Editor,
-        UserRole::Approver,
-        UserRole::Operator,
+    const ROLES: [PersonRole; 5] = [
+        PersonRole::Reader,
+        PersonRole::Staff,
+        PersonRole::Editor,
+        PersonRole::Approver,
+        PersonRole::Operator,
     ];
 
     #[test]
@@ -392,7 +392,7 @@ mod tests {
 
     /// The rows of the manual's table of user roles.
     fn table_of_roles() -> String {
-        let row = |(role, may): (UserRole, &str)| {
+        let row = |(role, may): (PersonRole, &str)| {
             let methods: Vec<&str> =
                 caldav::METHODS.iter().filter(|it| it.1 == role).map(|it| it.0).collect();
             let name = json!(role);

@@ -1,6 +1,6 @@
 //! The services that the API needs from a node besides its core, with one trait per job.
 //!
-//! A node implements each trait and passes them to [`Handle::with_services`](crate::Handle::with_services).
+//! A node implements each trait and passes them to [`Handle::new`](crate::Handle::new).
 
 mod audit;
 mod backups;
@@ -13,9 +13,10 @@ use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
 
+use fasti_base::disk::Disk;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::ReportView;
 use fasti_core::proof::Evidence;
-use fasti_core::{Disk, OfficeId};
 use tokio::sync::mpsc;
 
 pub use audit::{AuditFailures, AuditSink, Record};
@@ -80,7 +81,7 @@ pub trait Storage: Send + Sync + 'static {
     fn snapshot(&self) -> io::Result<Arc<dyn Disk>>;
 
     /// The number of the last change. It advances before the change is sent to
-    /// [`CoreEnd::appended`](crate::CoreEnd::appended).
+    /// [`EngineEnd::appended`](crate::internal::EngineEnd::appended).
     fn last_change(&self) -> u64;
 }
 

@@ -3,7 +3,6 @@
 //! The node passes its settings as a [`Guard`]. The server builds one [`ServerState`] from them, which middleware uses. A
 //! handler takes an [`AppState`] instead, which adds a client that acts as the request's caller.
 
-use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::io;
 use std::ops::Deref;
@@ -13,9 +12,8 @@ use std::time::Instant;
 
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
+use fasti_base::person::{Person, PersonRole};
 use fasti_calendar::Zone;
-use fasti_core::Requester;
-use fasti_core::command::{Person, PersonRole};
 use fasti_core::query::Viewer;
 use tokio::sync::{Mutex, watch};
 use tokio_rustls::rustls::ServerConfig;
@@ -53,8 +51,6 @@ pub struct Guard {
     pub behind_proxy: bool,
     /// The single sign-on settings.
     pub sign_on: SignOn,
-    /// The single sign-on groups whose members are staff. Like those in [`SignOn::roles`], they restrict access.
-    pub staff_groups: BTreeSet<String>,
     /// The office's IANA time zone. It applies if neither an event nor its calendar has one.
     pub zone: String,
 }
@@ -81,9 +77,8 @@ impl FromRequestParts<ServerState> for AppState {
         parts: &mut Parts,
         server: &ServerState,
     ) -> Result<Self, Infallible> {
-        let caller =
-            parts.extensions.get::<Arc<Requester>>().map(|person| Requester::clone(person));
-        let viewer = caller.map_or(Viewer::Public(PersonRole::Reader), Viewer::from);
+        let caller = parts.extensions.get::<Arc<Person>>().map(|person| Person::clone(person));
+        let viewer = caller.map_or(Viewer::Public(PersonRole::Reader), Viewer::Person);
         Ok(Self { handle: Client::new(&server.node, viewer), server: server.clone() })
     }
 }
@@ -179,8 +174,6 @@ pub(crate) struct Shared {
     /// See [`crate::Guard::behind_proxy`].
     pub(crate) behind_proxy: bool,
     pub(crate) sign_on: Arc<SignOn>,
-    /// See [`crate::Guard::staff_groups`].
-    pub(crate) staff_groups: Arc<BTreeSet<String>>,
     /// See [`crate::Guard::zone`].
     pub(crate) zone: Zone,
     /// Becomes true when the server stops, which ends event streams.
@@ -225,8 +218,7 @@ impl ServerState {
             https: guard.tls.is_some(),
             names: guard.names.clone().into(),
             behind_proxy: guard.behind_proxy,
-            sign_on: Arc::new(guard.sign_on.clone().with_staff_groups(&guard.staff_groups)),
-            staff_groups: Arc::new(guard.staff_groups.clone()),
+            sign_on: Arc::new(guard.sign_on.clone()),
             zone: Zone::iana(&guard.zone).unwrap_or_else(Zone::utc),
             stopping,
         })))

@@ -2,13 +2,14 @@
 //! port, without a disk or a peer network.
 //!
 //! A [`TestNode`] shares its `State` with the server. That stands in for the node's services, and runs one step of the core
-//! for each call, so a write is complete when its call returns. Tests can inject failures there, and add concurrent edits
+//! for each command, so a write is complete when its reply arrives. Tests can inject failures there, and add concurrent edits
 //! through [`Boston`].
 
 mod in_memory;
 mod paused_read;
+mod services;
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -16,30 +17,31 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
-use fasti_core::command::{self, Condition, Object, Patch, ReportView, Request as _};
-use fasti_core::disk::Each;
-use fasti_core::entry::Signer;
-use fasti_core::internal::{Call, Output, Response};
-use fasti_core::message::Message;
-use fasti_core::outbox::Target;
-use fasti_core::proof::Evidence;
+use fasti_base::disk::{Disk, DiskError, Each, Memory, Table, Write};
+use fasti_base::error::CommandError;
+use fasti_base::ids::{NetworkId, OfficeId, TicketId};
+use fasti_base::time::Now;
+use fasti_core::command::{self, Condition, Object, Patch, Request as _};
 use fasti_core::query::Reader;
-use fasti_core::statement::{Admit, Invite, Role};
 use fasti_core::step::Appended;
-use fasti_core::{
-    CommandError, Config, Core, Disk, DiskError, Effect, Input, Memory, NetworkId, Now, OfficeId,
-    Table, TicketId, Write,
-};
+use fasti_core::{Command, Config, Core, Effect, Input, Reply};
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::Signer;
+use fasti_replication::statement::{Admit, Invite, Role};
 use serde_json::Value;
 use tokio::sync::{broadcast, mpsc, oneshot};
 
 pub use self::in_memory::{InMemoryServer, NetworkConnection};
 pub use self::paused_read::PausedRead;
 use self::paused_read::{NextPause, PausingDisk};
-use crate::handle::queue::QueuedCall;
+pub use self::services::{MemoryAccess, services};
+use crate::handle::queue::QueuedCommand;
 use crate::network_document::MemoryNetworkStore;
 use crate::network_keeper::NetworkKeeper;
-use crate::{Backups, Guard, Handle, Metric, MetricKind, Node, Record, Request, SignOn};
+use crate::services::{
+    AuditSink, BackupSource, ByteStream, Health, ServiceError, Services, Storage,
+};
+use crate::{Backups, Guard, Handle, Metric, MetricKind, Record, SignOn};
 
 /// A running test node. Dropping it stops it.
 ///
@@ -61,8 +63,6 @@ struct State {
     snapshot: Mutex<Option<Arc<Memory>>>,
     pause: NextPause,
     engine: Mutex<Engine>,
-    users: Mutex<Option<Vec<u8>>>,
-    tokens: Mutex<Option<Vec<u8>>>,
     audited: Mutex<Vec<Record>>,
     unready: AtomicBool,
     /// The chunks of the next backup.
@@ -112,7 +112,7 @@ fn now() -> Now {
     static START: std::sync::OnceLock<Instant> = std::sync::OnceLock::new();
     let passed = START.get_or_init(Instant::now).elapsed().as_micros() as u64;
     let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    Now { monotonic: fasti_core::Instant(passed), wall: wall.as_millis() as i64 }
+    Now { monotonic: fasti_base::time::Instant(passed), wall: wall.as_millis() as i64 }
 }
 
 fn locked<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -135,35 +135,19 @@ impl TestNode {
     ///
     /// # Panics
     /// If this machine has no free port or no memory.
-    pub fn start_with(change: impl FnOnce(&mut Guard)) -> Self {
-        match std::env::var_os("FASTI_TEST_CORE_END") {
-            Some(_) => Self::start_with_core_end(change),
-            None => Self::launch(change, State::serve_engine_end),
-        }
-    }
-
-    /// Like [`Self::start_with`], but requests pass through the released [`CoreEnd`](crate::CoreEnd). If the environment
-    /// variable `FASTI_TEST_CORE_END` is set, every test node starts this way.
-    ///
-    /// Internal: outside the compatibility promise.
-    pub fn start_with_core_end(change: impl FnOnce(&mut Guard)) -> Self {
-        Self::launch(change, State::serve_core_end)
-    }
-
     #[expect(clippy::unwrap_used, reason = "a test that can't begin has failed")]
-    fn launch(change: impl FnOnce(&mut Guard), serve_core: fn(Arc<State>) -> Handle) -> Self {
+    pub fn start_with(change: impl FnOnce(&mut Guard)) -> Self {
         let mut guard = Guard {
             token: Self::TOKEN.into(),
             tls: None,
             names: Vec::new(),
             behind_proxy: false,
             sign_on: SignOn::default(),
-            staff_groups: [].into(),
             zone: "UTC".into(),
         };
         change(&mut guard);
         let state = Arc::new(State::found_network());
-        let handle = serve_core(Arc::clone(&state));
+        let handle = Arc::clone(&state).serve();
 
         let (keeper, network) = NetworkKeeper::new(&handle, MemoryNetworkStore::default());
         std::thread::spawn(|| keeper.on_demand().run());
@@ -241,8 +225,6 @@ impl TestNode {
     }
 
     /// Pauses the next request that reads an entry with this text from a snapshot.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn pause_read_of(&self, text: &str) -> PausedRead {
         self.state.pause.set(text)
     }
@@ -298,13 +280,13 @@ impl Boston<'_> {
     pub fn patch(&mut self, uid: &str, patch: &Value) {
         let patch = patch.as_object().cloned().unwrap_or_else(Object::new);
         let patch = Patch { uid: uid.into(), patch, condition: Condition::Always };
-        self.core.call(now(), 0, patch.into_call());
+        self.core.handle(now(), Input::Command(0, patch.into()));
         let boston = self.core.office();
         self.node.state.input(Input::Connected(boston));
-        for output in step(&mut self.core, &self.disk) {
-            match output {
-                Output::Response(_, response) => drop(Patch::from_response(response).unwrap()),
-                Output::Effect(Effect::Push { frame, .. }) => {
+        for effect in step(&mut self.core, &self.disk) {
+            match effect {
+                Effect::Reply(_, reply) => drop(Patch::from_reply(reply).unwrap()),
+                Effect::Push { frame, .. } => {
                     if let Ok(Message::Push(_)) = Message::decode(&frame) {
                         self.node.state.input(Input::Received(boston, frame));
                     }
@@ -322,12 +304,12 @@ fn open(network: NetworkId, office: u8, disk: Arc<dyn Disk>) -> Core {
 }
 
 #[expect(clippy::unwrap_used, reason = "a test that can't go on has failed")]
-fn step(core: &mut Core, disk: &Memory) -> Vec<Output> {
+fn step(core: &mut Core, disk: &Memory) -> Vec<Effect> {
     let commit = |writes: &[Write]| {
         disk.commit(writes);
         Ok::<_, DiskError>(())
     };
-    core.step(now()).commit(commit).unwrap()
+    core.step(now()).persist(commit).unwrap()
 }
 
 impl State {
@@ -352,9 +334,7 @@ impl State {
                 followers: None,
                 most_rows_read: 0,
             }),
-            tokens: Mutex::default(),
             audited: Mutex::default(),
-            users: Mutex::default(),
             unready: AtomicBool::new(false),
             backup: Mutex::default(),
         };
@@ -373,74 +353,63 @@ impl State {
         state
     }
 
-    /// Answers the calls of a new handle on a thread.
-    fn serve_engine_end(self: Arc<Self>) -> Handle {
-        let node = Arc::clone(&self) as Arc<dyn Node>;
-        let (handle, mut end) = Handle::for_engine(node.into());
-        locked(&self.engine).followers = Some(end.appended);
-        std::thread::spawn(move || {
-            while let Some(QueuedCall { call, reply }) = end.calls.blocking_recv() {
-                let _ = reply.send(self.call(call));
-            }
+    /// Answers the commands of a new handle on a thread.
+    fn serve(self: Arc<Self>) -> Handle {
+        let (handle, mut end) = Handle::new(Services {
+            health: self.clone(),
+            storage: self.clone(),
+            audit: self.clone(),
+            backups: self.clone(),
+            ..services(signer(DENVER).office(), Arc::clone(&self.disk))
         });
-        handle
-    }
-
-    /// Like [`Self::serve_engine_end`], through the released `Command` and `Reply`.
-    fn serve_core_end(self: Arc<Self>) -> Handle {
-        let (handle, mut end) = Handle::new(Arc::clone(&self) as Arc<dyn Node>);
         locked(&self.engine).followers = Some(end.appended);
         std::thread::spawn(move || {
-            while let Some(Request { command, reply }) = end.requests.blocking_recv() {
-                let _ = reply.send(self.ask(command));
+            while let Some(QueuedCommand { command, reply }) = end.commands.blocking_recv() {
+                let _ = reply.send(self.run(command));
             }
         });
         handle
     }
 
     fn ask<R: command::Request>(&self, request: R) -> Result<R::Answer, CommandError> {
-        R::from_response(self.call(request.into_call()))
+        R::from_reply(self.run(request.into()))
     }
 
-    fn call(&self, call: Call) -> Response {
+    fn run(&self, command: Command) -> Reply {
         // The server checks revocations in the background, which must not use up a failure that is meant for a request.
-        let is_background =
-            || ["CheckAccess", "SetAccess"].iter().any(|name| format!("{call:?}").contains(name));
+        let is_background = || {
+            ["CheckAccess", "SetAccess"].iter().any(|name| format!("{command:?}").contains(name))
+        };
         if let Some(Some(error)) = locked(&self.engine).failures.pop_front_if(|_| !is_background())
         {
-            return Response::error(error);
+            return Err(error);
         }
-        if call.writes()
+        if command.writes()
             && let Some(Some(error)) = locked(&self.engine).write_failures.pop_front()
         {
-            return Response::error(error);
+            return Err(error);
         }
 
-        // Without a peer network, a call that the core does not answer in one step never completes.
-        let unanswered =
-            || Response::error(CommandError::Unavailable("it waits for others".into()));
-        self.run_step(|core| core.call(now(), 0, call)).unwrap_or_else(unanswered)
-    }
-
-    fn input(&self, input: Input) {
-        self.run_step(|core| core.handle(now(), input));
+        // Without a peer network, a command that the core does not answer in one step never completes.
+        let unanswered = || Err(CommandError::Unavailable("it waits for others".into()));
+        self.input(Input::Command(0, command)).unwrap_or_else(unanswered)
     }
 
     /// Gives the core an input, commits its step and tells followers. Returns the step's response, and drops other effects.
-    fn run_step(&self, give_input: impl FnOnce(&mut Core)) -> Option<Response> {
+    fn input(&self, input: Input) -> Option<Reply> {
         let mut engine = locked(&self.engine);
-        give_input(&mut engine.core);
-        let outputs = step(&mut engine.core, &self.disk);
+        engine.core.handle(now(), input);
+        let effects = step(&mut engine.core, &self.disk);
 
         let rows = self.counted.rows.swap(0, Ordering::Relaxed);
         engine.most_rows_read = engine.most_rows_read.max(rows);
         *locked(&self.snapshot) = None;
 
         let mut answer = None;
-        for output in outputs {
-            match output {
-                Output::Response(_, response) => answer = Some(response),
-                Output::Effect(Effect::Appended(changes)) => {
+        for effect in effects {
+            match effect {
+                Effect::Reply(_, reply) => answer = Some(reply),
+                Effect::Appended(changes) => {
                     if let Some(followers) = &engine.followers {
                         let _ = followers.send(changes.into());
                     }
@@ -452,21 +421,13 @@ impl State {
     }
 }
 
-impl Node for State {
-    fn office(&self) -> OfficeId {
-        signer(DENVER).office()
-    }
-
-    fn addresses(&self) -> Vec<String> {
-        vec!["/ip4/127.0.0.1/udp/4001/quic-v1".into()]
-    }
-
+impl Health for State {
     fn unready(&self) -> Option<String> {
         self.unready.load(Ordering::Relaxed).then(|| "the log is being read; wait a moment".into())
     }
 
-    fn backups(&self) -> Option<Backups> {
-        Some(Backups { every_s: 86_400, ..Backups::default() })
+    fn not_admitted(&self) -> Option<String> {
+        None
     }
 
     fn metrics(&self) -> Vec<Metric> {
@@ -478,65 +439,36 @@ impl Node for State {
             value: locked(&self.engine).core.entries() as f64,
         }]
     }
+}
 
-    fn panic_once(&self) -> bool {
-        false
-    }
-
-    fn cut(&self, _offices: BTreeSet<OfficeId>) -> bool {
-        false
-    }
-
-    fn disk(&self) -> io::Result<Arc<dyn Disk>> {
+impl Storage for State {
+    fn snapshot(&self) -> io::Result<Arc<dyn Disk>> {
         let mut snapshot = locked(&self.snapshot);
         let snapshot = snapshot.get_or_insert_with(|| Arc::new(Memory::clone(&self.disk))).clone();
         Ok(Arc::new(PausingDisk { snapshot, pause: self.pause.clone() }))
     }
 
-    fn log_end(&self) -> u64 {
+    fn last_change(&self) -> u64 {
         Reader::office(&*self.disk).last_number().unwrap_or_default()
     }
+}
 
-    fn users(&self) -> io::Result<Option<Vec<u8>>> {
-        Ok(locked(&self.users).clone())
-    }
-
-    fn keep_users(&self, users: &[u8]) -> io::Result<()> {
-        *locked(&self.users) = Some(users.to_vec());
-        Ok(())
-    }
-
-    fn tokens(&self) -> io::Result<Option<Vec<u8>>> {
-        Ok(locked(&self.tokens).clone())
-    }
-
-    fn keep_tokens(&self, tokens: &[u8]) -> io::Result<()> {
-        *locked(&self.tokens) = Some(tokens.to_vec());
-        Ok(())
-    }
-
-    fn audit(&self, record: &Record) -> io::Result<()> {
+impl AuditSink for State {
+    fn append(&self, record: &Record) -> io::Result<()> {
         locked(&self.audited).push(record.clone());
         Ok(())
     }
+}
 
-    fn back_up(&self) -> Result<mpsc::Receiver<io::Result<Vec<u8>>>, String> {
+impl BackupSource for State {
+    fn stream(&self) -> Result<ByteStream, ServiceError> {
         let pieces = std::mem::take(&mut *locked(&self.backup));
         let (sender, receiver) = mpsc::channel(pieces.len().max(1));
         pieces.into_iter().try_for_each(|piece| sender.try_send(piece)).map_err(|_| "full")?;
         Ok(receiver)
     }
 
-    fn report(&self, _: &Evidence) -> io::Result<ReportView> {
-        Err(io::Error::other("there is no store here"))
-    }
-
-    fn target_fault(&self, target: &Target) -> Option<(String, String)> {
-        let good = target.url.starts_with("https://") || target.url.starts_with("caldavs://");
-        (!good).then(|| ("callback_url".into(), "expected https://".into()))
-    }
-
-    fn bundle(&self, _: Box<Evidence>) -> Result<mpsc::Receiver<io::Result<Vec<u8>>>, String> {
-        Err("there is no store here".into())
+    fn schedule(&self) -> Option<Backups> {
+        Some(Backups { every_s: 86_400, ..Backups::default() })
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use jiff::Timestamp;
 use serde_json::Value;
 

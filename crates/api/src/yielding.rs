@@ -8,8 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
-use fasti_core::disk::Each;
-use fasti_core::{Disk, DiskError, Table};
+use fasti_base::disk::{Disk, DiskError, Each, Table};
 
 const INTERVAL_MICROS: u64 = 200;
 

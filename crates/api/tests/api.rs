@@ -6,8 +6,8 @@ use crate::common;
 
 use common::{json, send};
 use fasti_api::testing::TestNode;
-use fasti_core::CommandError;
-use fasti_core::ticket::Ticket;
+use fasti_base::error::CommandError;
+use fasti_replication::membership::ticket::Ticket;
 use serde_json::{Value, json};
 
 const START: &str =

@@ -9,8 +9,8 @@ use std::collections::BTreeSet;
 use common::description::check;
 use common::{Got, ask, json};
 use fasti_api::testing::TestNode;
-use fasti_core::entry::Signer;
-use fasti_core::statement::{KeyRequest, Succeed};
+use fasti_replication::log::entry::Signer;
+use fasti_replication::statement::{KeyRequest, Succeed};
 use serde_json::{Value, json};
 
 /// Those that can't be answered here, and where they are.
@@ -52,16 +52,7 @@ impl Tour {
 
 #[test]
 fn every_operation_answers_as_it_is_described() {
-    visit_every_operation(TestNode::start_with(|guard| guard.sign_on.proxy = Some("known".into())));
-}
-
-#[test]
-fn every_operation_works_through_the_released_channel() {
-    let node = TestNode::start_with_core_end(|guard| guard.sign_on.proxy = Some("known".into()));
-    visit_every_operation(node);
-}
-
-fn visit_every_operation(node: TestNode) {
+    let node = TestNode::start_with(|guard| guard.sign_on.proxy = Some("known".into()));
     let mut tour = Tour { node, seen: BTreeSet::new() };
     events(&mut tour);
     policies(&mut tour);

@@ -5,7 +5,7 @@ use automerge::sync::{self, SyncDoc as _};
 use automerge::transaction::{CommitOptions, Transactable as _};
 use automerge::{ActorId, AutoCommit, ChangeHash, ObjId, ObjType, ROOT, ReadDoc as _, ScalarValue};
 use fasti_api::testing::TestNode;
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::EditTerms;
 use serde_json::{Value, json};
 use ureq::http::Request;

@@ -2,7 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_api::testing::TestNode;
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use serde_json::{Value, json};
 
 use crate::common::{Got, send};

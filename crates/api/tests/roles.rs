@@ -4,14 +4,19 @@
 
 use data_encoding::BASE64;
 use fasti_api::testing::TestNode;
-use fasti_core::UserRole;
+use fasti_base::person::PersonRole;
 use serde_json::{Value, json};
 
-const ROLES: [UserRole; 5] =
-    [UserRole::Reader, UserRole::Staff, UserRole::Editor, UserRole::Approver, UserRole::Operator];
+const ROLES: [PersonRole; 5] = [
+    PersonRole::Reader,
+    PersonRole::Staff,
+    PersonRole::Editor,
+    PersonRole::Approver,
+    PersonRole::Operator,
+];
 
 /// Each route's method, path and required role.
-fn routes(description: &Value) -> Vec<(String, &str, Option<UserRole>)> {
+fn routes(description: &Value) -> Vec<(String, &str, Option<PersonRole>)> {
     let mut routes = Vec::new();
     for (path, operations) in description["paths"].as_object().unwrap() {
         for (method, operation) in operations.as_object().unwrap() {
@@ -24,7 +29,7 @@ fn routes(description: &Value) -> Vec<(String, &str, Option<UserRole>)> {
 }
 
 /// Each CalDAV method and its required role, from the last column of the manual's table of roles.
-fn caldav_methods() -> Vec<(&'static str, UserRole)> {
+fn caldav_methods() -> Vec<(&'static str, PersonRole)> {
     let manual = include_str!("../../../docs/security.md");
     let mut methods = Vec::new();
     for role in ROLES {
@@ -117,13 +122,13 @@ fn who_lacks_the_role_that_the_table_names_is_refused_and_nobody_else() {
             let adds_feed =
                 method == "POST" && ["/v1/me/feed", "/v1/automerge/urls"].contains(&path);
             let is_of_note = is_turned_away
-                || needed >= Some(UserRole::Approver)
+                || needed >= Some(PersonRole::Approver)
                 || adds_feed
                 || path == "/v1/export/policies";
             assert_eq!(records.len(), usize::from(is_of_note), "{method} {path}: {records:?}");
             for record in records {
                 assert_eq!(record.refused.is_some(), is_turned_away, "{record:?}");
-                assert_eq!((record.user_role, record.status), (Some(*role), status), "{record:?}");
+                assert_eq!((record.role, record.status), (Some(*role), status), "{record:?}");
             }
         }
     }

@@ -146,8 +146,8 @@ fn nobody_ends_what_another_browser_began() {
 #[test]
 fn a_group_can_map_to_staff_and_app_passwords_gain_nothing() {
     let (node, who) = start(|it| {
-        it.sign_on.roles = [("finance".into(), PersonRole::Editor)].into();
-        it.staff_groups = ["all".into()].into();
+        it.sign_on.roles =
+            [("finance".into(), PersonRole::Editor), ("all".into(), PersonRole::Staff)].into();
     });
     *who.lock().unwrap() = identity("1", "kim", &["all", "finance"]);
     let (_, cookie) = sign_on(&node);

@@ -5,8 +5,9 @@ use fasti_api::testing::TestNode;
 use fasti_core::Command;
 use fasti_core::command::{
     Approve, BookingsQuery, Condition, ConflictCursor, ConflictsQuery, CountConflicts, Person,
-    PersonRole, SelectConflicts, Status,
+    PersonRole, Status,
 };
+use fasti_core::query::{Batch, ListConflicts};
 use serde_json::{Value, json};
 
 use crate::common::{json, send};
@@ -110,8 +111,7 @@ fn every_conflict_is_counted_and_listed_once() {
     let metrics = send(&node, "GET /metrics", &[], "").text;
     assert!(metrics.contains(&format!("\nfasti_conflicts {total}\n")), "{metrics}");
 
-    let whole = node.ask(SelectConflicts { query: ConflictsQuery::default(), limit: usize::MAX });
-    let whole: Vec<String> = whole.unwrap().into_iter().map(|conflict| conflict.id).collect();
+    let whole = conflict_ids(&node, total + 1);
     assert_eq!(whole.len(), total);
     for (user, filter) in [(&editor, "to_decide=true"), (&reader, "to_decide=false")] {
         let mut found = pages(&node, user, "conflicts", &format!("{filter}&limit=310"));
@@ -168,4 +168,22 @@ fn pages_of_bookings_may_end_anywhere_in_a_slice() {
     }
     let rows = node.take_most_rows_read();
     assert!(4 * rows < of_all, "{rows} rows in one command, of {of_all}");
+}
+
+/// The sorted IDs on one page of conflicts, straight from the core.
+fn conflict_ids(node: &TestNode, limit: usize) -> Vec<String> {
+    let mut next = Some(ListConflicts::new(ConflictsQuery::default(), limit));
+    let mut ids = Vec::new();
+    while let Some(list) = next.take() {
+        let conflicts = match node.ask(list).unwrap() {
+            Batch::Partial(conflicts, rest) => {
+                next = Some(rest);
+                conflicts
+            }
+            Batch::Last(page) => page.items,
+        };
+        ids.extend(conflicts.into_iter().map(|conflict| conflict.id));
+    }
+    ids.sort();
+    ids
 }

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use common::{agent, json as send_json, send};
 use fasti_api::testing::TestNode;
 use fasti_core::command::Put;
-use fasti_core::policy::PolicyEvent;
+use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
 
 /// A client of the stream.

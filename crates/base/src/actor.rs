@@ -2,9 +2,7 @@
 
 use crate::account::Account;
 use crate::error::{CommandError, Who, only};
-use crate::person::{
-    PERSON_BYTES_MAX, Person, Requester, SYSTEM_PREFIX, UserRole, is_author, is_person,
-};
+use crate::person::{PERSON_BYTES_MAX, Person, PersonRole, SYSTEM_PREFIX, is_author, is_person};
 
 /// The name in the entries that retention writes.
 pub const RETENTION: &str = "fasti:retention";
@@ -13,7 +11,7 @@ pub const RETENTION: &str = "fasti:retention";
 #[derive(Clone, Debug)]
 pub struct Actor(
     /// The name and role. `None` for the node itself.
-    Option<Requester>,
+    Option<Person>,
     /// The account, which only a user has.
     Option<Account>,
 );
@@ -23,7 +21,7 @@ impl Actor {
     pub const NODE: Self = Self(None, None);
 
     /// The actor for a user's or a token's request. Fails if the name is too long or has control characters.
-    pub fn user(person: Requester) -> Result<Self, CommandError> {
+    pub fn user(person: Person) -> Result<Self, CommandError> {
         if !is_person(&person.name) {
             let problem = format!(
                 "a user name must be at most {PERSON_BYTES_MAX} bytes without control characters"
@@ -56,20 +54,17 @@ impl Actor {
     pub fn system(subscription: &str) -> Self {
         let mut name = format!("{SYSTEM_PREFIX}{subscription}");
         name.truncate(name.floor_char_boundary(PERSON_BYTES_MAX));
-        Self(Some(Requester { name, role: UserRole::Editor }), None)
+        Self(Some(Person { name, role: PersonRole::Editor }), None)
     }
 
     /// The process that erases expired events. It has the operator role.
     pub fn retention() -> Self {
-        Self(Some(Requester { name: RETENTION.into(), role: UserRole::Operator }), None)
+        Self(Some(Person { name: RETENTION.into(), role: PersonRole::Operator }), None)
     }
 
     /// The same permissions without a name.
     pub fn anonymous(&self) -> Self {
-        Self(
-            self.0.as_ref().map(|person| Requester { name: String::new(), role: person.role }),
-            None,
-        )
+        Self(self.0.as_ref().map(|person| Person { name: String::new(), role: person.role }), None)
     }
 
     /// The author name. `None` for [`Self::NODE`], and empty for a request with the node's token.
@@ -93,14 +88,14 @@ impl Actor {
     }
 
     /// Whether the actor has this role or a higher one. The node has every role.
-    pub fn has_role(&self, role: UserRole) -> bool {
+    pub fn has_role(&self, role: PersonRole) -> bool {
         self.0.as_ref().is_none_or(|person| person.role >= role)
     }
 
     /// Fails unless the actor has this role or a higher one. `action` completes the error message, as in "approve
     /// policies".
-    pub fn require(&self, role: UserRole, action: &str) -> Result<(), CommandError> {
-        if self.has_role(role) { Ok(()) } else { Err(only(Who::from(role), action)) }
+    pub fn require(&self, role: PersonRole, action: &str) -> Result<(), CommandError> {
+        if self.has_role(role) { Ok(()) } else { Err(only(Who::People(role), action)) }
     }
 }
 
@@ -115,8 +110,8 @@ mod tests {
 
     #[test]
     fn a_role_includes_only_the_lower_roles() {
-        use UserRole::*;
-        let editor = Actor::user(Requester { name: "dana".into(), role: Editor }).unwrap();
+        use PersonRole::*;
+        let editor = Actor::user(Person { name: "dana".into(), role: Editor }).unwrap();
         let allowed = [Reader, Staff, Editor, Approver, Operator].map(|role| editor.has_role(role));
         assert_eq!(allowed, [true, true, true, false, false]);
     }
@@ -124,7 +119,7 @@ mod tests {
     #[test]
     fn a_renamed_user_keeps_their_entries_but_not_a_namesakes() {
         let account = Account { authors: vec!["dana".into(), "dee".into()], ..Account::default() };
-        let user = Actor::user(Requester { name: "dee".into(), role: UserRole::Staff }).unwrap();
+        let user = Actor::user(Person { name: "dee".into(), role: PersonRole::Staff }).unwrap();
         let user = user.with_account(account);
         assert_eq!(["dee", "dana", "dana (2)"].map(|name| user.wrote(name)), [true, true, false]);
     }

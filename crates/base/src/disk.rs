@@ -185,12 +185,6 @@ pub trait Disk: Send + Sync {
     /// # Errors
     /// [`DiskError`] if a read fails.
     fn range(&self, table: Table, from: &[u8], each: &mut Each<'_>) -> Result<(), DiskError>;
-
-    /// The user for whom the released `fasti_core::Reader` reads, or `None` for the whole office. The core's internal
-    /// `query::Reader` ignores it.
-    fn viewer(&self) -> Option<&Viewer> {
-        None
-    }
 }
 
 /// Temporary storage for verifying a bundle that is larger than memory.

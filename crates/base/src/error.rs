@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use crate::disk::DiskError;
 use crate::ids::EntryHash;
 use crate::level::{Feature, Level};
-use crate::person::{PersonRole, UserRole};
+use crate::person::PersonRole;
 
 /// An event in JSCalendar (RFC 8984): a JSON object.
 pub type Object = Map<String, Value>;
@@ -33,8 +33,6 @@ pub enum Condition {
 
 impl Condition {
     /// Whether it holds for an event with this ETag, or for an absent one.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn holds(&self, etag: Option<&String>) -> bool {
         match self {
             Self::Always => true,
@@ -70,8 +68,6 @@ pub struct Written {
 
 impl Written {
     /// A result without warnings that is neither pending nor replayed.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn new(uid: &str, entry: EntryHash, etag: String, created: bool) -> Self {
         Self {
             uid: uid.into(),
@@ -255,14 +251,6 @@ pub enum Who {
     People(PersonRole),
     /// Other users.
     Others,
-    /// Users with the staff role, or a higher one.
-    Staff,
-}
-
-impl From<UserRole> for Who {
-    fn from(role: UserRole) -> Self {
-        if role == UserRole::Staff { Self::Staff } else { Self::People(role.into()) }
-    }
 }
 
 impl fmt::Display for Who {
@@ -271,7 +259,7 @@ impl fmt::Display for Who {
             Self::Admins => "admins",
             Self::ApprovingOffices => "approvers",
             Self::People(PersonRole::Reader) => "users at this office",
-            Self::Staff => "staff and editors",
+            Self::People(PersonRole::Staff) => "staff and editors",
             Self::People(PersonRole::Editor) => "editors",
             Self::People(PersonRole::Approver) => "approvers",
             Self::People(PersonRole::Operator) => "operators",

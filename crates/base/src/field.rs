@@ -46,15 +46,11 @@ impl Leaf {
     }
 
     /// The string, if this is a [`Self::Text`].
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn as_str(&self) -> Option<&str> {
         if let Self::Text(text) = self { Some(text) } else { None }
     }
 
     /// Whether flattening an event can produce this value.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_sound(&self) -> bool {
         match self {
             Self::Bool(_) | Self::Int(_) | Self::Text(_) => true,
@@ -85,8 +81,6 @@ pub fn canonical(value: &Value) -> Vec<u8> {
 }
 
 /// Like [`canonical`], for an object without some of its members.
-///
-/// Internal: outside the compatibility promise.
 pub fn canonical_without(object: &Object, omitted: &[&str]) -> Vec<u8> {
     let members = object.iter().filter(|(name, _)| !omitted.contains(&name.as_str()));
     let sorted = BTreeMap::from_iter(members.map(|(name, value)| (name, Sorted(value))));

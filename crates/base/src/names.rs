@@ -45,8 +45,6 @@ impl HashedNames {
     }
 
     /// Whether the hashes are strictly ascending, and their number and token counts are nonzero and within the limits.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_sound(&self) -> bool {
         (1..=NAMES_MAX).contains(&self.hashes.len())
             && self.hashes.is_sorted_by(|a, b| a < b)

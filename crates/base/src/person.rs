@@ -21,8 +21,8 @@ use sha2::{Digest as _, Sha256};
     schemars::JsonSchema,
 )]
 #[serde(rename_all = "lowercase")]
-#[schemars(rename = "PersonRole")]
-pub enum UserRole {
+#[non_exhaustive]
+pub enum PersonRole {
     /// Reads everything except drafts.
     Reader,
     /// Books resources, and manages their own events and meetings.
@@ -34,71 +34,6 @@ pub enum UserRole {
     Approver,
     /// Manages users, members and subscriptions.
     Operator,
-}
-
-/// A [`UserRole`] for embedding programs, which can match it exhaustively. Staff appear as readers.
-#[derive(
-    Clone,
-    Copy,
-    Debug,
-    Default,
-    PartialEq,
-    Eq,
-    PartialOrd,
-    Ord,
-    Hash,
-    Serialize,
-    Deserialize,
-    schemars::JsonSchema,
-)]
-#[serde(rename_all = "lowercase")]
-pub enum PersonRole {
-    /// Reads everything except drafts.
-    Reader,
-    /// Edits any event, and publishes and proposes policies.
-    #[default]
-    Editor,
-    /// Approves policies.
-    Approver,
-    /// Manages users, members and subscriptions.
-    Operator,
-}
-
-impl From<PersonRole> for UserRole {
-    fn from(role: PersonRole) -> Self {
-        match role {
-            PersonRole::Reader => Self::Reader,
-            PersonRole::Editor => Self::Editor,
-            PersonRole::Approver => Self::Approver,
-            PersonRole::Operator => Self::Operator,
-        }
-    }
-}
-
-impl From<UserRole> for PersonRole {
-    fn from(role: UserRole) -> Self {
-        match role {
-            UserRole::Reader | UserRole::Staff => Self::Reader,
-            UserRole::Editor => Self::Editor,
-            UserRole::Approver => Self::Approver,
-            UserRole::Operator => Self::Operator,
-        }
-    }
-}
-
-/// A [`Person`] who can have any role.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Requester {
-    /// The name in the entries that the request writes. Empty for the node's token.
-    pub name: String,
-    /// The user's role.
-    pub role: UserRole,
-}
-
-impl From<Person> for Requester {
-    fn from(Person { name, role }: Person) -> Self {
-        Self { name, role: role.into() }
-    }
 }
 
 /// The user or token that makes a request.
@@ -193,21 +128,11 @@ impl User {
 #[derive(Clone, Debug)]
 pub struct Viewer {
     /// The user's addresses and names.
-    ///
-    /// Internal: outside the compatibility promise.
     pub user: User,
     /// Whether other users' private events are hidden.
-    ///
-    /// Internal: outside the compatibility promise.
     pub hides_private: bool,
     /// Whether draft policies are hidden, as they are from readers and staff.
-    ///
-    /// Internal: outside the compatibility promise.
     pub hides_drafts: bool,
-    /// Whether only the user's own events and the office's policies are shown.
-    ///
-    /// Internal: outside the compatibility promise.
-    pub only_mine: bool,
 }
 
 /// Marks an author as an external system. User names cannot contain a colon.

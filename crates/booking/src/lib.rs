@@ -43,7 +43,8 @@
 //!
 //! use fasti_base::disk::{Memory, Pages};
 //! use fasti_base::ids::{EntryHash, Incarnation, LogId, OfficeId, ResourceId};
-//! use fasti_booking::{BookingState::*, Bookings, People, state};
+//! use fasti_booking::BookingState::*;
+//! use fasti_booking::{Bookings, People, state};
 //! use fasti_replication::bodies::resource::*;
 //! use fasti_replication::log::graph::{Graph, Index};
 //! use fasti_replication::log::row::{Header, Verdict};

@@ -1,6 +1,4 @@
 //! Reads the text of a formatted description, and adds or removes a note without touching the rest.
-//!
-//! Internal: outside the compatibility promise.
 
 /// The most brackets that are tried as the start of a note.
 const CANDIDATES_MAX: usize = 200;

@@ -81,8 +81,6 @@ impl Zone {
     }
 
     /// Whether its clocks have shown UTC since 1970, whatever its name.
-    ///
-    /// Internal: outside the compatibility promise.
     #[doc(hidden)]
     pub fn is_utc(&self) -> bool {
         let Kind::Rules(zone) = &self.0.kind else { return false };

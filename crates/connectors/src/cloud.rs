@@ -26,7 +26,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use fasti_calendar::{Object, Zone, ical};
-use fasti_core::domain::Status;
+use fasti_events::status::Status;
 use fasti_outbound::error::{CalendarError, CheckError, DeliveryError, EventError, Retry};
 use fasti_outbound::outcome::Pending;
 use futures::future::join_all;

@@ -3,7 +3,7 @@
 //! [`open`] returns a calendar's [`Mirror`], which writes to it. An [`Importer`] reads the changes that users make
 //! there. For a feed, [`Published`] and [`Follower`] have these roles.
 //!
-//! Internal: programs reach this add-on through `fasti-delivery`. Its paths are outside the compatibility promise.
+//! The node reaches this add-on through `fasti-delivery`.
 //!
 //! | Module | Job |
 //! |---|---|
@@ -25,8 +25,8 @@ mod watermark;
 
 use std::sync::Arc;
 
+use fasti_base::disk::Disk;
 use fasti_calendar::Zone;
-use fasti_core::Disk;
 use fasti_core::outbox::{Target, TargetKind};
 use fasti_outbound::oauth::RefreshTokens;
 use fasti_outbound::reach::Reach;

@@ -30,11 +30,11 @@ mod write;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use fasti_base::disk::Disk;
 use fasti_calendar::{Object, ical};
-use fasti_core::Disk;
 use fasti_core::command::Provenance;
 use fasti_core::outbox::{self, Attempt, Delivery, Direction, SubscriptionId};
-use fasti_core::scheduling::LocalFields;
+use fasti_events::scheduling::LocalFields;
 use fasti_outbound::envelope;
 use fasti_outbound::error::{CalendarError, DeliveryError};
 use fasti_outbound::import::ImportProblem;

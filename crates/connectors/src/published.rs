@@ -11,18 +11,19 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use fasti_base::disk::Disk;
+use fasti_base::ids::EntryHash;
 use fasti_calendar::ical::{self, NO_UID, ReadOptions};
 use fasti_calendar::reader::{self, Summary};
 use fasti_calendar::{Object, Series, Zone, encoding};
-use fasti_core::collection::uid_beside;
 use fasti_core::command::ImportEdit;
-use fasti_core::domain::Status;
 use fasti_core::outbox::{
     Agreed, ERASED, IDENTITY, SplitReceipt, Subscription, Target, TargetKind, all_agreed,
     feed_identity,
 };
 use fasti_core::query::Reader;
-use fasti_core::{Disk, EntryHash};
+use fasti_events::collection::uid_beside;
+use fasti_events::status::Status;
 use fasti_outbound::error::{DeliveryError, FeedError, ImportError};
 use fasti_outbound::http::{self, Answer, Http};
 use fasti_outbound::import::{ImportProblem, Refusal, import};

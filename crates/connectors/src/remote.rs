@@ -40,7 +40,7 @@ pub(crate) const ANSWERS_MAX: usize = 1000;
 /// The limit on a calendar's events: as many as a network is designed for.
 pub(crate) const EVENTS_MAX: usize = 100_000;
 /// The limit on an event's text. No log entry could hold a longer one.
-const TEXT_BYTES_MAX: usize = fasti_core::event::ICALENDAR_BYTES_MAX;
+const TEXT_BYTES_MAX: usize = fasti_events::event::ICALENDAR_BYTES_MAX;
 const LOOK_EVERY_S_MAX: u64 = 3600;
 /// The default time between polls that fetch only changes.
 pub(crate) const INCREMENTAL_INTERVAL: Duration = Duration::from_secs(2);
@@ -465,7 +465,7 @@ impl Client {
 
 /// The only event in a text.
 pub(crate) fn event_in(text: &str) -> Result<Object, EventError> {
-    let text = fasti_core::attachments::shorten_copy(text);
+    let text = fasti_events::attachments::shorten_copy(text);
     if text.len() > TEXT_BYTES_MAX {
         return Err(EventError::TooLarge { bytes: text.len(), max: TEXT_BYTES_MAX });
     }

@@ -17,9 +17,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use data_encoding::HEXLOWER;
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
 use fasti_core::command::CopyField;
-use fasti_core::level::Level;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 

@@ -8,10 +8,12 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use fasti_base::disk::{DiskError, Memory};
+use fasti_base::time::Now;
 use fasti_core::command::{Approve, AsOf, Condition, Patch, Put, ReportQuery, Reported};
-use fasti_core::entry::Signer;
-use fasti_core::policy::PolicyEvent;
-use fasti_core::{Answer, Command, Config, Core, DiskError, Effect, Input, Memory, Now};
+use fasti_core::{Answer, Command, Config, Core, Effect, Input};
+use fasti_policy::PolicyEvent;
+use fasti_replication::log::entry::Signer;
 use serde_json::{Value, json};
 
 const CHANGES: i64 = 100_000;
@@ -36,7 +38,7 @@ impl Node {
         let (network, writes) = fasti_core::found(&signer, "Core", [7; 16], START).unwrap();
         let disk = Arc::new(Memory::default());
         disk.commit(&writes);
-        let now = Now { monotonic: fasti_core::Instant(0), wall: START };
+        let now = Now { monotonic: fasti_base::time::Instant(0), wall: START };
         let config = Config::new(network, signer, [1; 32]);
         Self { core: Core::open(config, disk.clone(), now).unwrap(), disk, now }
     }

@@ -2,7 +2,7 @@
 //!
 //! [`Core`] does no I/O and reads no clock. Its *driver*, the runtime or the simulator, repeats this:
 //!
-//! 1. Pass in one or more *inputs*, such as a request or a peer's frame, with [`Core::handle`] or [`Core::call`].
+//! 1. Pass in one or more *inputs*, such as a request or a peer's frame, with [`Core::handle`].
 //! 2. Take a [`Step`] with [`Core::step`]. It has the rows to write, and the effects: replies, frames and deliveries.
 //! 3. Commit the rows, and only then carry out the effects.
 //! 4. Wait for the next input, or pass in [`Input::Tick`] at [`Core::next_due`].
@@ -20,7 +20,7 @@ mod config;
 mod deadlines;
 mod deliveries;
 mod directory;
-pub(crate) mod dispatch;
+mod dispatch;
 mod disputes;
 mod following;
 pub(crate) mod idempotency;
@@ -64,10 +64,9 @@ use self::revocations::RevocationLog;
 use self::topology::Topology;
 use self::upkeep::Upkeep;
 use self::write_gate::WriteGate;
-use crate::machine::step::{Effect, Output, RequestId, Step};
+use crate::machine::step::{Effect, RequestId, Step};
 use crate::model::Appended;
-use crate::model::command::call::{Call, Response};
-use crate::model::command::{Request as _, compat};
+use crate::model::command::{Command, Reply};
 use crate::model::systems::Tried;
 use crate::outbox::Outbox;
 use crate::outbox::recent::RecentPolicies;
@@ -79,7 +78,7 @@ use crate::write::transaction::Notes;
 #[derive(Clone, Debug)]
 pub enum Input {
     /// A request. Its response is an [`Effect::Reply`] with the same ID.
-    Command(RequestId, compat::Command),
+    Command(RequestId, Command),
     /// A peer connected.
     Connected(OfficeId),
     /// A peer disconnected.
@@ -149,9 +148,9 @@ pub struct Core {
     loops: Loops,
 
     /// The requests to write that wait for `gate` to open, in order of arrival.
-    parked: Vec<(RequestId, Call)>,
+    parked: Vec<(RequestId, Command)>,
     /// The responses that the next step releases.
-    responses: Vec<(RequestId, Response)>,
+    responses: Vec<(RequestId, Reply)>,
     /// The alarms and audit records that the next step releases.
     notes: Notes,
     /// Whether any input since the last step was more than evidence. See [`Self::may_delay_step`].
@@ -172,7 +171,7 @@ impl Core {
 
         let Self { log, gossip, .. } = self;
         match input {
-            Input::Command(request, command) => self.accept(now, request, command.into_call()),
+            Input::Command(request, command) => self.accept(now, request, command),
             Input::Connected(peer) => {
                 self.topology.introductions.connected();
                 gossip.connected(log, now, peer);
@@ -187,16 +186,6 @@ impl Core {
 
         self.run_due_work(now);
         self.note_urgency(first_new, urgency);
-    }
-
-    /// Takes a request as an input. Its response is an [`Output::Response`] with the same ID.
-    ///
-    /// Internal: outside the compatibility promise.
-    pub fn call(&mut self, now: Now, request: RequestId, call: Call) {
-        let first_new = self.begin_input(now);
-        self.accept(now, request, call);
-        self.run_due_work(now);
-        self.note_urgency(first_new, Urgency::Urgent);
     }
 
     /// Whether the next step can wait briefly for further inputs. That is so if the inputs since the last step were only
@@ -241,19 +230,18 @@ impl Core {
 
         // Audit records come first, so that each is on disk before its response is sent.
         let responses = self.responses.drain(..);
-        let mut outputs = Vec::new();
-        outputs.extend(audit_records.into_iter().map(Effect::Audit).map(Output::Effect));
-        outputs.extend(frames.into_iter().map(Effect::send).map(Output::Effect));
-        outputs.extend(responses.map(|(id, response)| Output::Response(id, response)));
-        outputs.extend(effects.into_iter().map(Output::Effect));
-        Step { writes: self.take_writes(), outputs }
+        let mut ordered: Vec<Effect> = audit_records.into_iter().map(Effect::Audit).collect();
+        ordered.extend(frames.into_iter().map(Effect::send));
+        ordered.extend(responses.map(|(id, reply)| Effect::Reply(id, reply)));
+        ordered.extend(effects);
+        Step { writes: self.take_writes(), effects: ordered }
     }
 
-    /// Like [`Self::query`], for a [`Call`].
+    /// Answers a [query](Command::is_query) without a step, for a node that cannot commit. `None` for other commands.
     ///
-    /// Internal: outside the compatibility promise.
-    pub fn call_read_only(&mut self, now: Now, call: Call) -> Option<Response> {
-        call.is_query().then(|| self.answer(now, call))
+    /// Call this only between a step and the next input. Otherwise the answer may show data that is not durable.
+    pub fn query(&mut self, now: Now, command: Command) -> Option<Reply> {
+        command.is_query().then(|| self.answer(now, command))
     }
 
     /// Advances the components' clocks. Returns the position of the next entry.
@@ -266,11 +254,11 @@ impl Core {
     }
 
     /// Runs a request, or parks a write for [`Self::run_due_work`].
-    fn accept(&mut self, now: Now, request: RequestId, call: Call) {
-        if call.writes() {
-            self.parked.push((request, call));
+    fn accept(&mut self, now: Now, request: RequestId, command: Command) {
+        if command.writes() {
+            self.parked.push((request, command));
         } else {
-            self.execute(now, request, call);
+            self.execute(now, request, command);
         }
     }
 
@@ -298,8 +286,8 @@ impl Core {
         self.collect_alarms();
 
         if !self.parked.is_empty() && self.gate.try_open(&mut self.log, &self.gossip, now) {
-            for (request, call) in std::mem::take(&mut self.parked) {
-                self.execute(now, request, call);
+            for (request, command) in std::mem::take(&mut self.parked) {
+                self.execute(now, request, command);
             }
         }
 
@@ -351,13 +339,13 @@ impl Core {
     }
 
     /// Runs a request as the node itself. A user's request is wrapped in a command that changes the actor.
-    fn answer(&mut self, now: Now, Call(command): Call) -> Response {
-        Response(self.dispatcher(now).execute(&Actor::NODE, command))
+    fn answer(&mut self, now: Now, command: Command) -> Reply {
+        self.dispatcher(now).execute(&Actor::NODE, command)
     }
 
     /// Runs a request, and keeps its response for the next step.
-    fn execute(&mut self, now: Now, request: RequestId, call: Call) {
-        let response = self.answer(now, call);
+    fn execute(&mut self, now: Now, request: RequestId, command: Command) {
+        let response = self.answer(now, command);
         self.responses.push((request, response));
     }
 

@@ -10,7 +10,10 @@ pub(crate) mod report;
 pub(crate) mod viewer;
 pub(crate) mod views;
 
-pub use self::reader::{DocumentReference, Reader, Snapshot, Subject};
+pub use self::reader::{
+    Commitments, DocumentReference, Item, ItemHead, News, PersonMatches, RECORDS_MAX, Reader,
+    RecordsIndex, SearchIndex, SearchQuery, Snapshot, Subject, present,
+};
 pub use self::viewer::Viewer;
 pub use crate::model::lists::{
     Batch, Keyed, List, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page, PageRange,

@@ -1,7 +1,7 @@
 //! The state that accepted entries produce, and the rules that read it.
 
 pub(crate) mod approvals;
-pub(crate) mod caching;
+pub mod caching;
 pub(crate) mod calendars;
 pub(crate) mod derive;
 pub(crate) mod present;

@@ -5,8 +5,8 @@ use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 
+use fasti_base::disk::Disk;
 use fasti_calendar::Zone;
-use fasti_core::Disk;
 use fasti_core::command::SyncPreview;
 use fasti_core::outbox::{
     Attempt, AttemptRecord, Delivery, Outcome, Subscription, SubscriptionId, Target, Tried,
@@ -85,7 +85,7 @@ impl Deliverer {
     ///
     /// # Panics
     /// If called outside a Tokio runtime.
-    pub fn with_observations(
+    pub fn new(
         reach: Reach,
         proxy: Proxy,
         disk: Arc<dyn Disk>,
@@ -93,7 +93,7 @@ impl Deliverer {
         Self::in_zone(Zone::utc(), reach, proxy, disk)
     }
 
-    /// Like [`Self::with_observations`], for an office that is not on UTC. Synced calendars get events without a time
+    /// Like [`Self::new`], for an office that is not on UTC. Synced calendars get events without a time
     /// zone in this one, unless their `zone` option names another.
     ///
     /// # Panics

@@ -14,7 +14,6 @@
 //! | `system` | Selects a target's connector |
 //! | `webhook`, `brokers`, `folder` | Connectors that turn an attempt into a confirmation or an error |
 //! | `add_ons` | Mail, synced calendars and feeds, which need the default feature `add-ons` |
-//! | `compat` | Wrappers for released items |
 //!
 //! Mail is in `fasti-mail`, and synced calendars and feeds are in `fasti-connectors`. All connectors share the HTTP
 //! client and the errors of `fasti-outbound`.
@@ -23,7 +22,6 @@
 
 mod add_ons;
 mod brokers;
-mod compat;
 mod deliverer;
 mod folder;
 mod system;

@@ -8,7 +8,7 @@ use std::fs;
 use std::path::Path;
 
 use common::{Subscriber, delivery, refused};
-use fasti_core::ids::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_core::outbox::{DeliveryState, Outcome};
 use fasti_delivery::Reach;
 use serde_json::json;

@@ -4,9 +4,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fasti_core::disk::Each;
+use fasti_base::disk::{Disk, DiskError, Each, Table};
 use fasti_core::outbox::{Attempt, Outcome};
-use fasti_core::{Disk, DiskError, Table};
 use fasti_delivery::{Deliverer, Reach, Report};
 use serde_json::json;
 
@@ -27,7 +26,8 @@ impl Disk for PanickingDisk {
 
 #[tokio::test]
 async fn every_panicking_attempt_reports_a_failure() {
-    let (deliverer, mut reports) = Deliverer::new(Reach::Any, Arc::new(PanickingDisk));
+    let (deliverer, mut reports) =
+        Deliverer::new(Reach::Any, Default::default(), Arc::new(PanickingDisk));
     let server = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let url = format!("smtp://{}", server.local_addr().unwrap());
     let subscription = subscription(&url, &json!({"from": "calendar@example.org"}));

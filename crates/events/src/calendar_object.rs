@@ -83,15 +83,11 @@ impl CalendarObject {
     }
 
     /// The object as a JSCalendar event.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn event(&self) -> &Object {
         &self.event
     }
 
     /// The VCALENDAR, and the event that it maps to.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn into_parts(self) -> (Component, Object) {
         (self.calendar, self.event)
     }

@@ -36,12 +36,8 @@ pub struct EditNote {
     /// Whether the edit was dropped, in whole or in part.
     pub is_undone: bool,
     /// Whether the edit awaits approval. The note ends with the decision.
-    ///
-    /// Internal: outside the compatibility promise.
     pub is_pending: bool,
     /// Unused. Stored notes have this field.
-    ///
-    /// Internal: outside the compatibility promise.
     pub cut: Option<String>,
     /// Unless the edit is pending, the note disappears with this version of the event.
     version: String,
@@ -49,8 +45,6 @@ pub struct EditNote {
 
 impl EditNote {
     /// The note on an undone edit. `event` is the version that calendars show afterward.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn new(uid: &str, event: &Object, text: String, time: i64) -> Self {
         Self {
             uid: uid.to_owned(),
@@ -64,8 +58,6 @@ impl EditNote {
     }
 
     /// The note on an applied edit. It outlasts all changes that keep the event's starts and rules.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn until_moved(uid: &str, event: &Object, text: String, time: i64) -> Self {
         Self {
             is_undone: false,
@@ -75,15 +67,11 @@ impl EditNote {
     }
 
     /// Whether the note comes from [`Self::until_moved`].
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn lasts_until_moved(&self) -> bool {
         self.version.starts_with(TIMES)
     }
 
     /// Puts the note before the description, unless the edit is settled and the event has changed since.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn add_to(&self, event: &mut Object) {
         let current =
             if self.lasts_until_moved() { version_of_times(event) } else { version(event) };

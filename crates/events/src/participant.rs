@@ -59,8 +59,6 @@ impl Participant {
     }
 
     /// The participants of each occurrence that changes them, by recurrence ID.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn of_overrides(event: &Object) -> BTreeMap<&str, Vec<Self>> {
         let overrides = event.get(OVERRIDES).and_then(Value::as_object).into_iter().flatten();
         let patched = overrides
@@ -99,8 +97,6 @@ impl Participant {
     }
 
     /// The ID of the participant who acted for this one: iCalendar's `SENT-BY`.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn sent_by(&self) -> Option<&str> {
         self.sent_by.as_deref()
     }

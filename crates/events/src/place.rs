@@ -91,8 +91,6 @@ impl Place {
     }
 
     /// Validates the calendar's ID and the resource name.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn check(&self) -> Result<(), CommandError> {
         for name in [&self.calendar, &self.name] {
             if !is_name(name) {
@@ -107,8 +105,6 @@ impl Place {
     }
 
     /// The merge patch that puts an event in this place.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn members(&self, uid: &str) -> Object {
         // A default is stored as an absent member, which a merge patch writes as null.
         let calendar = (self.calendar != DEFAULT_CALENDAR).then_some(&self.calendar);

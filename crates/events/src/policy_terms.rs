@@ -20,8 +20,6 @@ pub enum PolicyKind {
 
 impl PolicyKind {
     /// All types.
-    ///
-    /// Internal: outside the compatibility promise.
     pub const ALL: [Self; 4] = [Self::Start, Self::Update, Self::End, Self::Cancel];
 
     /// The name in a publication, such as `policy_start`.
@@ -61,20 +59,12 @@ pub struct Policy {
 
 impl Policy {
     /// The member of an event that holds the terms.
-    ///
-    /// Internal: outside the compatibility promise.
     pub const FIELD: &str = "fasti:policy";
     /// The field path of the policy ID.
-    ///
-    /// Internal: outside the compatibility promise.
     pub const ID_PATH: &str = "fasti:policy/id";
     /// The field path of the last publication's type.
-    ///
-    /// Internal: outside the compatibility promise.
     pub const KIND_PATH: &str = "fasti:policy/type";
     /// The field path of the last day.
-    ///
-    /// Internal: outside the compatibility promise.
     pub const END_PATH: &str = "fasti:policy/end";
 
     /// Reads the terms of a JSCalendar object. `None` for an ordinary event.

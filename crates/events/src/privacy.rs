@@ -35,8 +35,6 @@ pub enum Privacy {
 
 impl Privacy {
     /// The member that holds the setting.
-    ///
-    /// Internal: outside the compatibility promise.
     pub const FIELD: &str = "privacy";
 
     /// Reads the setting of an event or a calendar.
@@ -54,29 +52,21 @@ impl Privacy {
     }
 
     /// Like [`Self::of`], for flattened fields.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn of_fields(fields: &Flat) -> Self {
         Self::parse(fields.get(Self::FIELD).and_then(Leaf::as_str))
     }
 
     /// Whether a value of [`Self::FIELD`] is anything but public, including one from a later release.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_restricted(value: Option<&Leaf>) -> bool {
         value.and_then(Leaf::as_str).is_some_and(|text| text != Self::Public.as_str())
     }
 
     /// The strictest mark on any single occurrence.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn of_occurrences(fields: &Flat) -> Self {
         fields.iter().map(|(path, leaf)| Self::of_mark(path, leaf)).max().unwrap_or(Self::Public)
     }
 
     /// The privacy that one field gives an occurrence. `Public` if the field is not such a mark.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn of_mark(path: &str, leaf: &Leaf) -> Self {
         if overrides::field_of(path) == Some(Self::FIELD) {
             return Self::parse(leaf.as_str());
@@ -97,8 +87,6 @@ impl Privacy {
     }
 
     /// The value of [`Self::FIELD`] for this setting.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn leaf(self) -> Leaf {
         Leaf::Text(self.as_str().into())
     }

@@ -17,12 +17,8 @@ pub enum Status {
 
 impl Status {
     /// The fields of events and of tasks.
-    ///
-    /// Internal: outside the compatibility promise.
     pub const FIELDS: [&str; 2] = ["status", "progress"];
     /// The value of either field that cancels.
-    ///
-    /// Internal: outside the compatibility promise.
     pub const CANCELED: &str = "cancelled";
 
     /// Reads the field that applies to the object's type.
@@ -54,22 +50,16 @@ impl Status {
     }
 
     /// The field that holds the status for this type of object.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn field(kind: Kind) -> &'static str {
         Self::FIELDS[usize::from(kind == Kind::Task)]
     }
 
     /// The value of [`Self::field`] that reverses a cancellation.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn reinstated(kind: Kind) -> &'static str {
         if kind == Kind::Task { "needs-action" } else { "confirmed" }
     }
 
     /// A merge patch that cancels.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn cancellation(kind: Kind) -> Object {
         Object::from_iter([(Self::field(kind).to_owned(), json!(Self::CANCELED))])
     }

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use fasti_core::DiskError;
+use fasti_base::disk::DiskError;
 use fasti_core::command::{AsOf, EvidenceQuery};
 use fasti_core::proof::{Check, Record};
 use fasti_store::check_bundle;

@@ -3,11 +3,11 @@
 use std::fmt::Debug;
 
 use data_encoding::BASE64URL_NOPAD;
-use fasti_core::join::{JoinAnswer, JoinRequest, JoinRequestV2};
-use fasti_core::message::Message;
-use fasti_core::notice::SignedNotice;
-use fasti_core::statement::Statement;
-use fasti_core::ticket::Ticket;
+use fasti_replication::gossip::message::Message;
+use fasti_replication::membership::join::{JoinAnswer, JoinRequest, JoinRequestV2};
+use fasti_replication::membership::ticket::Ticket;
+use fasti_replication::notice::SignedNotice;
+use fasti_replication::statement::Statement;
 use sha2::{Digest as _, Sha256};
 
 /// The format of `node.json`, without the rest of the runtime.

@@ -3,9 +3,10 @@
 //! The core stores an event *flat*: as a map from paths such as `locations/1/name` to values.
 
 use fasti_core::command::Object;
-use fasti_core::event::{FieldEdits, Flat, etag, flatten, local_span, merge_patch, replace};
-use fasti_core::event::{unflatten, validate};
-use fasti_core::policy::PolicyEvent;
+use fasti_events::event::{
+    FieldEdits, Flat, etag, flatten, local_span, merge_patch, replace, unflatten, validate,
+};
+use fasti_policy::PolicyEvent;
 use serde_json::Value;
 
 /// The input is two lines of JSON: an event, and a patch for it. Each is also tried as a publication.

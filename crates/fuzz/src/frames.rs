@@ -5,7 +5,7 @@
 #[allow(dead_code, clippy::unwrap_used)]
 mod wire;
 
-use fasti_core::message::Message;
+use fasti_replication::gossip::message::Message;
 
 use wire::Decoder;
 

@@ -8,11 +8,13 @@
 //! reordering those changes the meaning of the inputs in `corpus/`.
 
 use arbitrary::{Arbitrary, Unstructured};
-use fasti_core::entry::{Body, Bundle, Run};
-use fasti_core::event::Leaf;
-use fasti_core::message::Message;
-use fasti_core::statement::{Admit, EventEdit, Found, Invite, Remove, Role, Statement, Succeed};
-use fasti_core::{EntryHash, TicketId};
+use fasti_base::ids::{EntryHash, TicketId};
+use fasti_events::event::Leaf;
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::{Body, Bundle, Run};
+use fasti_replication::statement::{
+    Admit, EventEdit, Found, Invite, Remove, Role, Statement, Succeed,
+};
 
 use crate::history::{History, sign};
 use crate::network::{MEMBERS, Network, office, signer};

@@ -5,10 +5,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::entry::{About, Body, Link, RULES, Run};
-use fasti_core::row::Row;
-use fasti_core::statement::Statement;
-use fasti_core::{EntryHash, Incarnation, LogId, NetworkId};
+use fasti_base::ids::{EntryHash, Incarnation, LogId, NetworkId};
+use fasti_replication::log::entry::{About, Body, Link, RULES, Run};
+use fasti_replication::log::row::Row;
+use fasti_replication::statement::Statement;
 
 use crate::network::{office, signer};
 

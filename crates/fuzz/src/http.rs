@@ -1,17 +1,12 @@
 //! Fuzzes the HTTP API, with a real core behind it.
 
-use std::collections::BTreeSet;
-use std::io;
 use std::sync::Arc;
 
 use axum::body::{Body, to_bytes};
 use axum::http::{HeaderName, HeaderValue, Method, Request, Uri};
-use fasti_api::{CoreEnd, Guard, Handle, Metric, SignOn};
-use fasti_core::command::ReportView;
-use fasti_core::proof::Evidence;
-use fasti_core::{Disk, Memory, OfficeId};
+use fasti_api::internal::EngineEnd;
+use fasti_api::{Guard, Handle, SignOn, testing};
 use serde_json::Value;
-use tokio::sync::mpsc;
 
 use crate::network::{Network, office, signer};
 use crate::node::{Node, assert_same};
@@ -70,9 +65,9 @@ fn request(bytes: &[u8]) -> Option<Request<Body>> {
 fn answer(node: &mut Node, request: Request<Body>) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let asked = format!("{request:?}");
-    let outside = Outside(Arc::clone(&node.disk));
+    let services = testing::services(office(1), Arc::clone(&node.disk));
     let (head, body) = runtime.expect("a runtime").block_on(async {
-        let (handle, CoreEnd { mut requests, appended }) = Handle::new(Arc::new(outside));
+        let (handle, EngineEnd { mut commands, appended }) = Handle::new(services);
         let answer = async {
             let guard = Guard {
                 token: TOKEN.into(),
@@ -80,7 +75,6 @@ fn answer(node: &mut Node, request: Request<Body>) {
                 names: Vec::new(),
                 behind_proxy: false,
                 sign_on: SignOn::default(),
-                staff_groups: [].into(),
                 zone: "UTC".into(),
             };
             let answer = fasti_api::respond(handle, guard, request).await;
@@ -90,7 +84,7 @@ fn answer(node: &mut Node, request: Request<Body>) {
             (head, body)
         };
         let core = async {
-            while let Some(request) = requests.recv().await {
+            while let Some(request) = commands.recv().await {
                 let _ = request.reply.send(node.ask(request.command));
             }
             std::future::pending().await
@@ -106,63 +100,5 @@ fn answer(node: &mut Node, request: Request<Body>) {
     let content_type = head.headers.get("content-type").map(HeaderValue::as_bytes);
     if content_type.is_some_and(|media_type| media_type.ends_with(b"json")) {
         serde_json::from_slice::<Value>(&body).expect("JSON, as it says");
-    }
-}
-
-/// The services that the API needs from a node, apart from its core.
-struct Outside(Arc<Memory>);
-
-impl fasti_api::Node for Outside {
-    fn office(&self) -> OfficeId {
-        office(1)
-    }
-
-    fn addresses(&self) -> Vec<String> {
-        vec!["/ip4/127.0.0.1/udp/8378/quic-v1".into()]
-    }
-
-    fn unready(&self) -> Option<String> {
-        None
-    }
-
-    fn metrics(&self) -> Vec<Metric> {
-        Vec::new()
-    }
-
-    fn log_end(&self) -> u64 {
-        0
-    }
-
-    fn cut(&self, _: BTreeSet<OfficeId>) -> bool {
-        false
-    }
-
-    fn panic_once(&self) -> bool {
-        false
-    }
-
-    fn users(&self) -> io::Result<Option<Vec<u8>>> {
-        Ok(None)
-    }
-
-    fn keep_users(&self, _: &[u8]) -> io::Result<()> {
-        Ok(())
-    }
-
-    fn back_up(&self) -> Result<mpsc::Receiver<io::Result<Vec<u8>>>, String> {
-        let (_, empty) = mpsc::channel(1);
-        Ok(empty)
-    }
-
-    fn report(&self, _: &Evidence) -> io::Result<ReportView> {
-        Err(io::Error::other("there are no entries here"))
-    }
-
-    fn bundle(&self, _: Box<Evidence>) -> Result<mpsc::Receiver<io::Result<Vec<u8>>>, String> {
-        Err("there are no entries here".into())
-    }
-
-    fn disk(&self) -> io::Result<Arc<dyn Disk>> {
-        Ok(Arc::clone(&self.0) as Arc<dyn Disk>)
     }
 }

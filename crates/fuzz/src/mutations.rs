@@ -7,11 +7,13 @@
 use std::fmt;
 use std::ops::AddAssign;
 
-use fasti_core::entry::{About, Bundle, Erased, Link, Run};
-use fasti_core::event::Leaf;
-use fasti_core::row::{Rejection, Verdict};
-use fasti_core::statement::{Admit, EDIT, EventEdit, Invite, Remove, Role, Statement, Succeed};
-use fasti_core::{EntryHash, TicketId};
+use fasti_base::ids::{EntryHash, TicketId};
+use fasti_events::event::Leaf;
+use fasti_replication::log::entry::{About, Bundle, Erased, Link, Run};
+use fasti_replication::log::row::{Rejection, Verdict};
+use fasti_replication::statement::{
+    Admit, EDIT, EventEdit, Invite, Remove, Role, Statement, Succeed,
+};
 
 use crate::guard::{assert_reloads, assert_serves, settle};
 use crate::history::{History, sign};

@@ -3,12 +3,13 @@
 
 use std::sync::LazyLock;
 
+use fasti_base::disk::Memory;
+use fasti_base::ids::{NetworkId, OfficeId, TicketId};
 use fasti_core::backup::begin_anew;
-use fasti_core::entry::Signer;
-use fasti_core::policy::PolicyEvent;
-use fasti_core::row::Row;
-use fasti_core::statement::{Admit, Invite, Role};
-use fasti_core::{Memory, NetworkId, OfficeId, TicketId};
+use fasti_policy::PolicyEvent;
+use fasti_replication::log::entry::Signer;
+use fasti_replication::log::row::Row;
+use fasti_replication::statement::{Admit, Invite, Role};
 use serde_json::json;
 
 use crate::node::{Node, START};

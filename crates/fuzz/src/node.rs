@@ -3,15 +3,16 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use fasti_base::disk::{DiskError, Memory};
+use fasti_base::error::CommandError;
+use fasti_base::ids::{NetworkId, OfficeId};
+use fasti_base::time::{Instant, Now};
 use fasti_core::command::{ConflictsQuery, EventsQuery, FormerMembers, Request, Status};
-use fasti_core::entry::{Bundle, Signer};
-use fasti_core::log::{self, Chunks};
-use fasti_core::message::Message;
-use fasti_core::row::Row;
-use fasti_core::{
-    CommandError, Config, Core, DiskError, Effect, Input, Instant, Memory, NetworkId, Now,
-    OfficeId, OpenError, Reply,
-};
+use fasti_core::{Config, Core, Effect, Input, OpenError, Reply};
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::{Bundle, Signer};
+use fasti_replication::log::row::Row;
+use fasti_replication::log::{self, Chunks};
 use serde_json::{Value, json};
 
 /// The wall clock at the start: January 1, 2024, in Unix milliseconds.

@@ -2,8 +2,8 @@
 
 use std::sync::LazyLock;
 
+use fasti_base::disk::{Disk as _, Memory, Table, Write};
 use fasti_core::command::Status;
-use fasti_core::{Disk as _, Memory, Table, Write};
 
 use crate::network::{Network, office, signer};
 use crate::node::Node;

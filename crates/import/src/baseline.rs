@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use fasti_calendar::Object;
 use fasti_calendar::ical::fingerprint;
-use fasti_core::policy::cell_digests;
+use fasti_policy::cell_digests;
 use serde_json::{Value, json};
 
 use crate::item::FROM;

@@ -11,8 +11,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_calendar::Object;
 use fasti_calendar::ical::fingerprint;
 use fasti_calendar::reader::Finding;
-use fasti_core::import::RowStatus;
-use fasti_core::policy::TERMS;
+use fasti_core::command::RowStatus;
+use fasti_policy::TERMS;
 use serde_json::{Value, json};
 
 use self::former_fields::former_fields;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use fasti_calendar::reader::{FINDINGS_MAX, Finding};
-use fasti_core::policy::Effects;
+use fasti_policy::Effects;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

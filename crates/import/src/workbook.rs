@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use fasti_calendar::Object;
-use fasti_core::policy::TERMS;
+use fasti_policy::TERMS;
 use jiff::civil::{Date, date};
 use rust_xlsxwriter::{Format, FormatAlign, Workbook, Worksheet, XlsxError};
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! A file does not put a policy in force that has ended or was never adopted.
 
-use fasti_core::import::RowStatus::{self, Current, Draft, Ended};
+use fasti_core::command::RowStatus::{self, Current, Draft, Ended};
 use fasti_import::{Options, Subject};
 
 use crate::read;

@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_calendar::encoding::is_other_line_break;
 use fasti_calendar::ical::{self, Line};
 use fasti_calendar::{Object, apply_patch};
-use fasti_core::address;
-use fasti_core::domain::Privacy;
+use fasti_events::address;
+use fasti_events::privacy::Privacy;
 use lettre::message::Mailbox;
 use serde_json::{Value, json};
 

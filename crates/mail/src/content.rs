@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use fasti_calendar::{ADDED, Object, apply_patch};
-use fasti_core::event::canonical;
+use fasti_events::event::canonical;
 use fasti_outbound::envelope;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};

@@ -30,7 +30,7 @@ mod unsent_notices;
 use std::sync::Arc;
 use std::time::Duration;
 
-use fasti_core::Disk;
+use fasti_base::disk::Disk;
 use fasti_core::outbox::{self, Attempt, Delivery, Mailing, SubscriptionId, Target};
 use fasti_outbound::address::Address;
 use fasti_outbound::error::DeliveryError;

@@ -13,9 +13,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::{Kind, Object};
-use fasti_core::domain::{Policy, Privacy, Status, is_invited_elsewhere};
 use fasti_core::internal::mailed;
 use fasti_core::outbox::{Delivery, DeliveryState};
+use fasti_events::origin::is_invited_elsewhere;
+use fasti_events::policy_terms::Policy;
+use fasti_events::privacy::Privacy;
+use fasti_events::status::Status;
 use jiff::Timestamp;
 use lettre::message::Mailbox;
 use serde_json::Value;

@@ -15,9 +15,9 @@ use std::time::Duration;
 
 use fasti_calendar::Object;
 use fasti_core::command::ImportEdit;
-use fasti_core::domain::Policy;
 use fasti_core::outbox::{self, Subscription, Target};
 use fasti_core::query::Reader;
+use fasti_events::policy_terms::Policy;
 use fasti_outbound::address::Address;
 use fasti_outbound::error::{DeliveryError, MailError};
 use fasti_outbound::file_access::FileAccess;

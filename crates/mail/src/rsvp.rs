@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use fasti_calendar::ical::{self, Component, Line};
 use fasti_calendar::{Object, Series, Zone};
-use fasti_core::domain::Privacy;
+use fasti_events::privacy::Privacy;
 use jiff::SignedDuration;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;

@@ -10,7 +10,7 @@ use std::sync::{Mutex, PoisonError};
 
 use fasti_calendar::Object;
 use fasti_core::outbox::{Attempt, DeliveryState};
-use fasti_core::scheduling::UNMAILED;
+use fasti_events::scheduling::UNMAILED;
 use jiff::Timestamp;
 
 use super::plan::{MailPlan, is_over};

@@ -27,10 +27,10 @@ use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
 use clap_complete::Shell;
+use fasti_base::level::Level;
 use fasti_core::command::Object;
-use fasti_core::level::Level;
-use fasti_core::policy::PolicyKind;
-use fasti_core::statement::Role;
+use fasti_policy::PolicyKind;
+use fasti_replication::statement::Role;
 use jiff::civil::Date;
 use serde_json::Value;
 
@@ -745,7 +745,7 @@ fn object(text: &str) -> Result<Object, String> {
 /// Keys are escaped as in JSON Pointers (RFC 6901): `~1` is a slash, `~0` a tilde.
 fn assignment(text: &str) -> Result<Assignment, String> {
     let (path, text) = text.split_once('=').ok_or("expected PATH=VALUE, such as title=Retreat")?;
-    let path: Vec<String> = fasti_core::event::keys(path).collect();
+    let path: Vec<String> = fasti_events::event::keys(path).collect();
     if path.iter().any(String::is_empty) {
         return Err("the path has an empty key; expected one such as locations/1/name".into());
     }

@@ -26,8 +26,8 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use etcetera::BaseStrategy as _;
-use fasti_core::level::Level;
-use fasti_core::ticket::Ticket;
+use fasti_base::level::Level;
+use fasti_replication::membership::ticket::Ticket;
 use fasti_runtime::program;
 
 pub use fasti_runtime::{NodeFile, embed};

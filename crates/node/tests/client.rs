@@ -5,9 +5,9 @@ use std::io::Write as _;
 use std::process::{Command, Stdio};
 
 use fasti_api::testing::TestNode;
-use fasti_core::CommandError;
-use fasti_core::ticket::Ticket;
+use fasti_base::error::CommandError;
 use fasti_node::NodeFile;
+use fasti_replication::membership::ticket::Ticket;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 

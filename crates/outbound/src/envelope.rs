@@ -3,10 +3,9 @@
 //! Webhooks and brokers send these bodies, which `docs/reference/deliveries.md` specifies. Calendars and directories
 //! get the event itself, from [`for_calendars`].
 
-use fasti_core::OfficeId;
-use fasti_core::domain::Status;
+use fasti_base::ids::OfficeId;
 use fasti_core::outbox::{Delivery, DeliveryState, Format};
-use fasti_core::policy;
+use fasti_events::status::Status;
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 
@@ -123,7 +122,7 @@ fn plain(delivery: &Delivery) -> Value {
         "approval": delivery.approval,
         "event": delivery.event,
     });
-    let amendments = policy::published_amendments(&delivery.event);
+    let amendments = fasti_policy::published_amendments(&delivery.event);
     if !amendments.is_empty() {
         body["amendments"] = Value::Object(amendments);
     }

@@ -11,7 +11,7 @@ use std::fmt;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use fasti_core::DiskError;
+use fasti_base::disk::DiskError;
 use hyper::{StatusCode, Uri};
 
 pub use self::calendar::{CalendarError, CheckError, EventError, FeedError, ImportError};

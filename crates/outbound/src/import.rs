@@ -5,8 +5,9 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use fasti_base::error::CommandError;
+use fasti_core::Reply;
 use fasti_core::command::{ImportEdit, Request};
-use fasti_core::{CommandError, Reply};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::error::{DeliveryError, ImportError};

@@ -1,8 +1,6 @@
 //! The parts that all connections to external systems share. `fasti-delivery`, `fasti-mail` and `fasti-connectors`
 //! build on it.
 //!
-//! Internal: programs use the items that `fasti-delivery` re-exports. Other paths are outside the compatibility promise.
-//!
 //! | Module | Job |
 //! |---|---|
 //! | [`target`], [`address`], [`reach`] | Parse and validate targets and their addresses |
@@ -12,13 +10,11 @@
 //! | [`error`], [`outcome`] | Typed errors, their retry policy, and their conversion for the core |
 //! | [`attempt_log`] | Each subscription's recent attempts |
 //! | [`import`], [`report`] | Pass imported changes and outcomes to the core |
-//! | `compat` | Wrappers for released items |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod address;
 pub mod attempt_log;
-mod compat;
 pub mod dial;
 pub mod digest;
 pub mod envelope;

@@ -32,8 +32,6 @@ pub enum Reach {
 
 impl Reach {
     /// Why deliveries may not connect to an address. `None` if they may.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn refuses(self, ip: IpAddr) -> Option<AddressError> {
         let ip = ip.to_canonical();
         if is_reserved(ip) {
@@ -46,8 +44,6 @@ impl Reach {
     }
 
     /// Resolves a name, and fails if any of its addresses is refused. Callers must dial these addresses, and not the name.
-    ///
-    /// Internal: outside the compatibility promise.
     pub async fn resolve(self, host: &str, port: u16) -> io::Result<Vec<SocketAddr>> {
         let found: Vec<SocketAddr> = tokio::net::lookup_host((host, port)).await?.collect();
         match found.iter().find_map(|address| self.refuses(address.ip())) {

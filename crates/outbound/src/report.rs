@@ -16,11 +16,9 @@ pub enum Report {
     Tried(Tried),
     /// An external system's version of an event, for [`Command::ImportEdit`](fasti_core::Command::ImportEdit).
     Read(ImportEdit, oneshot::Sender<Reply>),
-    /// A change in a synced calendar. Sent only by a deliverer from
-    /// `Deliverer::with_observations`.
+    /// A change in a synced calendar.
     Observed(Box<ImportCopy>, oneshot::Sender<Reply>),
-    /// A synced calendar's sync token to store. Sent only by a deliverer from
-    /// `Deliverer::with_observations`.
+    /// A synced calendar's sync token to store.
     Synced(SaveSyncToken, oneshot::Sender<Reply>),
     /// A new OAuth refresh token to store.
     Rotated(SaveRefreshToken, oneshot::Sender<Reply>),

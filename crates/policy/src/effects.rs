@@ -112,8 +112,6 @@ impl Effects {
     }
 
     /// Marks the effects as awaiting approval.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn into_pending(mut self) -> Self {
         for effect in &mut self.effects {
             effect.pending = true;

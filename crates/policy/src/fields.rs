@@ -28,16 +28,10 @@ pub struct Term {
     /// Its column names in a spreadsheet: best first, in lowercase, without punctuation and separated by spaces.
     pub columns: &'static str,
     /// The type of its value.
-    ///
-    /// Internal: outside the compatibility promise.
     pub kind: Kind,
     /// Whether amendments can change it.
-    ///
-    /// Internal: outside the compatibility promise.
     pub scope: Scope,
     /// The feature level that introduces it.
-    ///
-    /// Internal: outside the compatibility promise.
     pub level: Level,
     /// Its description in the schema.
     pub(crate) about: &'static str,
@@ -164,15 +158,11 @@ terms! {
 
 impl Term {
     /// The term with this name in a payload. `None` for a custom field.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn named(name: &str) -> Option<&'static Self> {
         TERMS.iter().find(|term| term.name == name)
     }
 
     /// The term that a field path belongs to, in any period.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn at(path: &str) -> Option<&'static Self> {
         match path.strip_prefix(event::AMENDMENTS) {
             Some(rest) => Self::named(rest.split('/').nth(1)?),
@@ -186,15 +176,11 @@ impl Term {
     }
 
     /// Its field path in the original terms.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn path(&self) -> String {
         format!("{}/{}", Policy::FIELD, self.member)
     }
 
     /// The part of a field path that follows this term's path.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn rest_of<'a>(&self, path: &'a str) -> Option<&'a str> {
         let rest = match self.member {
             "" => path.strip_prefix(self.name)?,
@@ -204,8 +190,6 @@ impl Term {
     }
 
     /// Its stored value, without amendments.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn value<'a>(&self, event: &'a Object) -> Option<&'a Value> {
         match self.member {
             "" => event.get(self.name),
@@ -223,15 +207,11 @@ impl Term {
     }
 
     /// Converts a stored value to its form in a payload.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn in_payload<'a>(&self, stored: &'a Value) -> &'a Value {
         if self.kind == Kind::Meeting { &stored[0] } else { stored }
     }
 
     /// Whether delivered payloads have it.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_delivered(&self) -> bool {
         self.scope != Scope::Directive && self.kind != Kind::Internal
     }

@@ -331,8 +331,6 @@ impl PolicyEvent {
     }
 
     /// The payload that it was parsed from, without the ID and the nulls that have no effect.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn fields(&self) -> Object {
         let end = self.end.map(|day| day.to_string()).or(self.open_ended.then(String::new));
         let start = self.start.map(|day| day.to_string());
@@ -347,8 +345,6 @@ impl PolicyEvent {
     }
 
     /// A publication of other fields of the same policy. They need not include the day that its type requires.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn with_fields(&self, kind: PolicyKind, fields: &Flat) -> Result<Self, CommandError> {
         let mut payload = paths::nest(fields);
         payload.insert(fields::ID.name.into(), json!(self.policy));
@@ -357,8 +353,6 @@ impl PolicyEvent {
     }
 
     /// The base of a write-back.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn base(&self) -> Option<&str> {
         self.data.get(BASE)?.as_str()
     }

@@ -38,8 +38,6 @@ pub enum OutcomeKind {
 
 impl OutcomeKind {
     /// This outcome for a field, with an optional reason.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn of(self, field: &str, reason: Option<&str>) -> FieldOutcome {
         FieldOutcome { field: field.into(), outcome: self, reason: reason.map(Into::into) }
     }

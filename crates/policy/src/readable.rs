@@ -46,8 +46,6 @@ pub fn description(event: &Object, notes: &[String]) -> Option<String> {
 }
 
 /// Stores the result of [`description`]. An ordinary event's formatted description gets the notes too, as one paragraph.
-///
-/// Internal: outside the compatibility promise.
 pub fn set_description(event: &mut Object, description: &str, notes: &[String]) {
     if notes.is_empty() || event.contains_key(Policy::FIELD) {
         event.insert("description".into(), json!(description));
@@ -58,8 +56,6 @@ pub fn set_description(event: &mut Object, description: &str, notes: &[String]) 
 }
 
 /// An edited event without the notes of [`set_description`], in either form of its description.
-///
-/// Internal: outside the compatibility promise.
 pub fn without_notes(edited: &Object, shown: &Object, working_copy: &Object) -> Object {
     let edited_text = member(edited, "description");
     let shown_text = member(shown, "description");

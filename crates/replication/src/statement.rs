@@ -97,8 +97,6 @@ pub struct EventEdit {
 
 impl EventEdit {
     /// Whether the UID and the fields are valid, within the limits and sorted.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_sound(&self) -> bool {
         field::is_uid(&self.uid)
             && (1..=Capacity::LARGE.fields as usize).contains(&self.fields.len())
@@ -198,8 +196,6 @@ pub enum Statement {
 
 impl Statement {
     /// The key that it admits if it is accepted.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn admits(&self) -> Option<OfficeId> {
         match self {
             Self::Admit(admit) => Some(admit.office),
@@ -250,8 +246,6 @@ impl Statement {
     }
 
     /// A stored entry's statement, unless it is erased, malformed or of an unknown kind.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn read(graph: &Graph, at: Index) -> Option<Self> {
         Self::decode(graph.node(at).kind, &graph.body(at)?.statement).ok()
     }
@@ -280,8 +274,6 @@ impl Statement {
 
     /// Whether its content is canonical and within the limits. The roster checks statements about membership, and
     /// `fasti-booking` checks reservations.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_well_formed(&self) -> bool {
         match self {
             Self::Edit(edit) => edit.is_sound(),
@@ -341,8 +333,6 @@ impl Statement {
     }
 
     /// Whether it is a membership statement.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_of_roster(&self) -> bool {
         match self {
             Self::Edit(_)

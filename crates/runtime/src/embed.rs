@@ -42,14 +42,14 @@ pub(crate) mod setup;
 pub use fasti_api::{
     DraftOutcome, DraftOutcomeKind, SavedDocument, SignOn, SubmitError, Submitted,
 };
+pub use fasti_base::ids::{EntryHash, NetworkId, OfficeId};
+pub use fasti_base::level::Level;
 pub use fasti_core::command::{self, CommandError, EventView, Written};
-pub use fasti_core::level::Level;
-pub use fasti_core::policy::PolicyEvent;
-pub use fasti_core::statement::Role;
-pub use fasti_core::ticket::Ticket;
-pub use fasti_core::{EntryHash, NetworkId, OfficeId};
 pub use fasti_net::Multiaddr;
+pub use fasti_policy::PolicyEvent;
 pub use fasti_proxy::{Bypass, Proxy};
+pub use fasti_replication::membership::ticket::Ticket;
+pub use fasti_replication::statement::Role;
 
 pub use self::changes::{Change, Changes, ChangesError, Cursor, Since};
 pub use self::node::{InviteError, Node};

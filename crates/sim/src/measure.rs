@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::message::Message;
-use fasti_core::notice::Topic;
-use fasti_core::{EntryHash, OfficeId};
+use fasti_base::ids::{EntryHash, OfficeId};
+use fasti_replication::gossip::message::Message;
+use fasti_replication::notice::Topic;
 use serde::Serialize;
 
 /// Collects the measurements during a run.

@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-use fasti_core::OfficeId;
-use fasti_core::entry::{Ed25519, Signature, Verifier};
+use fasti_base::ids::OfficeId;
+use fasti_replication::log::entry::{Ed25519, Signature, Verifier};
 
 /// The signed hash, the office's key and the signature.
 type Question = ([u8; 32], [u8; 32], [u8; 64]);

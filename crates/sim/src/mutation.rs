@@ -5,8 +5,10 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use fasti_core::message::{Message, Part};
-use fasti_core::{EntryHash, Input, Table, Write};
+use fasti_base::disk::{Table, Write};
+use fasti_base::ids::EntryHash;
+use fasti_core::Input;
+use fasti_replication::gossip::message::{Message, Part};
 
 /// A bug to run with.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, clap::ValueEnum)]
@@ -91,8 +93,8 @@ pub enum Mutation {
 impl Mutation {
     /// The core's own switch for this bug. `None` if the simulator injects it.
     #[cfg(feature = "mutations")]
-    pub(crate) fn in_core(self) -> Option<fasti_core::mutation::Mutation> {
-        use fasti_core::mutation::Mutation as Mistake;
+    pub(crate) fn in_core(self) -> Option<fasti_base::mutation::Mutation> {
+        use fasti_base::mutation::Mutation as Mistake;
         Some(match self {
             Self::KeepRemoved => Mistake::KeepRemoved,
             Self::KeepDemoted => Mistake::KeepDemoted,

@@ -29,7 +29,7 @@ pub(crate) mod witness;
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::Digest;
+use fasti_base::ids::Digest;
 
 use crate::oracles::delivered::Calendar;
 use crate::oracles::deliveries::Deliveries;

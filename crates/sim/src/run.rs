@@ -74,7 +74,7 @@ pub struct Outcome {
 /// Runs a scenario under a seed.
 pub fn run(scenario: &Scenario, seed: u64, options: Options) -> Outcome {
     #[cfg(feature = "mutations")]
-    fasti_core::mutation::make(options.mutation.in_core());
+    fasti_base::mutation::make(options.mutation.in_core());
     let mut world = World::new(scenario, seed, options.mutation);
     world.trace.print = options.print;
     world.meter = options.measure.then(Meter::default);

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use fasti_core::level::Level;
+use fasti_base::level::Level;
 use serde::Deserialize;
 
 /// The settings of a run.

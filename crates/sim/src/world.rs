@@ -17,8 +17,8 @@ use std::collections::{BTreeMap, BinaryHeap};
 use std::rc::Rc;
 use std::sync::Arc;
 
+use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_core::outbox::Tried;
-use fasti_core::{NetworkId, OfficeId};
 use serde::Serialize;
 
 use crate::measure::Meter;

@@ -10,16 +10,19 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
+use fasti_base::disk::Disk;
+use fasti_base::time::Now;
 use fasti_core::command::{Condition, Put};
-use fasti_core::entry::Signer;
-use fasti_core::{Command, Config, Core, Disk, Input, Now, Reader};
+use fasti_core::query::Reader;
+use fasti_core::{Command, Config, Core, Input};
+use fasti_replication::log::entry::Signer;
 use fasti_store::{CACHE_BYTES, CommitError, Meta, Store};
 use serde_json::json;
 
 /// Events that share a step, as when a calendar is imported.
 const BATCH: u64 = 1000;
 
-const NOW: Now = Now { monotonic: fasti_core::Instant(0), wall: 1_711_929_600_000 };
+const NOW: Now = Now { monotonic: fasti_base::time::Instant(0), wall: 1_711_929_600_000 };
 
 type Failed = Box<dyn std::error::Error>;
 
@@ -70,7 +73,7 @@ fn main() -> Result<(), Failed> {
     });
 
     let start = Instant::now();
-    let backup = store.snapshot()?.back_up(std::io::sink(), 0, "", &[])?;
+    let backup = store.snapshot()?.back_up(std::io::sink(), 0, "", &[], &[])?;
     println!("backup of {} kB in {:.1?}", backup.bytes / 1000, start.elapsed());
     drop((core, store));
 
@@ -133,7 +136,8 @@ fn step(core: &mut Core, store: &Store, numbers: std::ops::Range<u64>) -> Result
     let step = core.step(NOW);
     cost.core = start.elapsed();
     step.persist(|writes| {
-        let size = |it: &fasti_core::Write| it.key.len() + it.value.as_ref().map_or(0, Vec::len);
+        let size =
+            |it: &fasti_base::disk::Write| it.key.len() + it.value.as_ref().map_or(0, Vec::len);
         (cost.rows, cost.bytes) = (writes.len(), writes.iter().map(size).sum());
         let start = Instant::now();
         store.commit(writes)?;
@@ -168,7 +172,7 @@ fn read_until(done: &AtomicBool, store: &Store, events: u64) -> f64 {
     let (start, mut read) = (Instant::now(), 0_u64);
     while !done.load(Relaxed) {
         let number = read.wrapping_mul(0x9e37_79b9) % events;
-        assert!(matches!(Reader(store).event(&uid(number)), Ok(Some(_))), "{number}");
+        assert!(matches!(Reader::office(store).event(&uid(number)), Ok(Some(_))), "{number}");
         read += 1;
     }
     read as f64 / start.elapsed().as_secs_f64()

@@ -21,7 +21,8 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::PathBuf;
 
-use fasti_core::{DiskError, NetworkId, OfficeId};
+use fasti_base::disk::DiskError;
+use fasti_base::ids::{NetworkId, OfficeId};
 use serde::{Deserialize, Serialize};
 
 use crate::blocks::{BlockError, OPENING_BYTES, Opening};

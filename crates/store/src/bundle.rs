@@ -8,8 +8,8 @@
 use std::io::{Read, Write};
 use std::sync::Arc;
 
+use fasti_base::disk::{Disk, DiskError};
 use fasti_core::proof::{Check, Evidence, ProofError, Record, Verified, VerifiedLog};
-use fasti_core::{Disk, DiskError};
 
 use crate::blocks::{
     BLOCK_BYTES_MAX, BlockError, BlockReader, BlockWriter, OPENING_BYTES, Opening, unpack,

@@ -1,6 +1,6 @@
 //! The changes that a transaction makes.
 
-use fasti_core::{Table, Write};
+use fasti_base::disk::{Table, Write};
 use redb::WriteTransaction;
 
 use crate::checksum::add_checksum;

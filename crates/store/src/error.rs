@@ -4,7 +4,7 @@ use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use fasti_core::DiskError;
+use fasti_base::disk::DiskError;
 
 /// Why a store could not be created.
 #[derive(Debug, thiserror::Error)]

@@ -9,7 +9,7 @@
 use std::io;
 use std::thread::{self, JoinHandle};
 
-use fasti_core::Write;
+use fasti_base::disk::Write;
 
 use crate::error::CommitError;
 

@@ -25,7 +25,7 @@ mod rows;
 use std::io;
 use std::sync::Arc;
 
-use fasti_core::Write;
+use fasti_base::disk::Write;
 use redb::StorageBackend;
 
 pub(crate) use self::location::Location;

@@ -1,14 +1,14 @@
 //! Durable storage for a Fasti node, and the file formats of backups and report bundles.
 //!
 //! A [`Store`] keeps the core's rows, which are opaque keys and values in tables, and the node's named settings. The
-//! core decides which rows to write, and reads them through [`fasti_core::Disk`]. [`Store::commit`] makes the writes of
+//! core decides which rows to write, and reads them through [`fasti_base::disk::Disk`]. [`Store::commit`] makes the writes of
 //! one or more core steps durable in one atomic transaction. A [`Snapshot`] is a consistent view that later commits do
 //! not change. The office's secret key is not in the store.
 //!
 //! The database is one redb file in the data directory, `fasti.redb`. While it is open, small commits go to a
 //! write-ahead log, `fasti.journal`, and `fasti.position` records where the last acknowledged commit ends.
 //!
-//! A *backup* is one file from which an office can be restored: see [`Snapshot::back_up_with`] and [`Store::restore`].
+//! A *backup* is one file from which an office can be restored: see [`Snapshot::back_up`] and [`Store::restore`].
 //! A report bundle is one file with a report's signed evidence, which nonmembers can verify with [`check_bundle`].
 //!
 //! | Module | Job |
@@ -23,14 +23,14 @@
 //! | `pages`, `salvage` | Read a damaged file without redb, and copy its readable rows |
 //! | `scratch` | Temporary rows for verifying a bundle |
 //! | `error` | Errors and their remedies |
-//! | `compat` | Released items that Fasti no longer uses |
 //!
 //! # Example
 //!
 //! A snapshot does not see a later commit:
 //!
 //! ```
-//! use fasti_core::{Disk as _, NetworkId, OfficeId, Table, Write};
+//! use fasti_base::disk::{Disk as _, Table, Write};
+//! use fasti_base::ids::{NetworkId, OfficeId};
 //! use fasti_store::{Meta, Store};
 //!
 //! # fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -77,7 +77,6 @@ mod blocks;
 mod bundle;
 mod change;
 mod checksum;
-mod compat;
 mod condition;
 mod error;
 mod flush;

@@ -6,7 +6,7 @@
 
 use std::cell::RefCell;
 
-use fasti_core::disk::Each;
+use fasti_base::disk::Each;
 use redb::{ReadableTable, StorageError, Table};
 use zstd::bulk::{Compressor, Decompressor};
 

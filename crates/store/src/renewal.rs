@@ -10,7 +10,7 @@ use std::fs::File;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use fasti_core::{DiskError, Table};
+use fasti_base::disk::{DiskError, Table};
 use redb::{CompactionMode, Database, Durability, ReadableTable as _};
 
 use crate::change::{Change, put_settings};

@@ -12,7 +12,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock};
 
-use fasti_core::{DiskError, Write};
+use fasti_base::disk::{DiskError, Write};
 use redb::{Database, StorageBackend, WriteTransaction};
 
 use self::open::Open;

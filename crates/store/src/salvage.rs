@@ -8,7 +8,8 @@ use std::collections::BTreeSet;
 use std::io;
 use std::path::Path;
 
-use fasti_core::{NetworkId, OfficeId, Table};
+use fasti_base::disk::Table;
+use fasti_base::ids::{NetworkId, OfficeId};
 
 use crate::checksum::{ChecksummedRow, strip_checksum};
 use crate::error::{CommitError, CreateError, OpenError};

@@ -3,8 +3,8 @@
 use std::io;
 use std::sync::{Arc, PoisonError, RwLock};
 
-use fasti_core::disk::{Each, Scratch};
-use fasti_core::{Disk, DiskError, Memory, NetworkId, OfficeId, Table, Write};
+use fasti_base::disk::{Disk, DiskError, Each, Memory, Scratch, Table, Write};
+use fasti_base::ids::{NetworkId, OfficeId};
 use redb::backends::FileBackend;
 
 use crate::store::Store;

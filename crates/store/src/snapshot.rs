@@ -6,8 +6,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use fasti_core::disk::Each;
-use fasti_core::{Disk, DiskError, Table};
+use fasti_base::disk::{Disk, DiskError, Each, Table};
 use redb::{
     Database, ReadOnlyTable, ReadTransaction, ReadableDatabase as _, ReadableTable as _,
     ReadableTableMetadata as _,

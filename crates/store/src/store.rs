@@ -9,8 +9,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use fasti_core::disk::Each;
-use fasti_core::{Disk, DiskError, OfficeId, Table, Write};
+use fasti_base::disk::{Disk, DiskError, Each, Table, Write};
+use fasti_base::ids::OfficeId;
 use redb::backends::FileBackend;
 use redb::{Database, ReadableTable as _, StorageBackend};
 

@@ -5,7 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::{NetworkId, OfficeId, Table};
+use fasti_base::disk::Table;
+use fasti_base::ids::{NetworkId, OfficeId};
 use redb::{ReadTransaction, ReadableTable as _, TableDefinition, TableError, WriteTransaction};
 
 use crate::checksum::{add_checksum, strip_checksum};

@@ -1,4 +1,4 @@
-//! Compresses the large rows of [`Table::Young`](fasti_core::Table::Young), where the bodies of long texts stay for good.
+//! Compresses the large rows of [`Table::Young`](fasti_base::disk::Table::Young), where the bodies of long texts stay for good.
 //!
 //! A small row is stored as in any other table, and so is every row that store format 10 or earlier wrote. A large one is
 //! stored in the pieces of `packed`, which sort where the row would:
@@ -8,7 +8,7 @@
 //! key | PACKED | number u16     a piece of the compressed row
 //! ```
 
-use fasti_core::disk::Each;
+use fasti_base::disk::Each;
 use redb::{ReadableTable, StorageError};
 
 use crate::checksum::{add_checksum, strip_checksum};

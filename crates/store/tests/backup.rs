@@ -9,9 +9,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 
 use common::model::{Act, Model};
 use common::{event, events, meta, row};
-use fasti_core::entry::Signer;
+use fasti_base::disk::{Table, Write};
+use fasti_base::ids::OfficeId;
 use fasti_core::outbox::{Backlog, Filter, Secret, Subscription, SubscriptionId, Target};
-use fasti_core::{OfficeId, Table, Write};
+use fasti_replication::log::entry::Signer;
 use fasti_store::{BackupError, CACHE_BYTES, Contents, Meta, RestoreError, Store, check, seal};
 
 const KEY: [u8; 32] = [3; 32];
@@ -72,7 +73,7 @@ fn furnished(folder: &Path) -> (Store, Model) {
 /// With the key, as `fasti backup` makes it.
 fn backed_up(store: &Store) -> (Vec<u8>, Contents) {
     let mut open = Vec::new();
-    let taken = store.snapshot().unwrap().back_up(&mut open, 17, "0.1.0", &["file"]).unwrap();
+    let taken = store.snapshot().unwrap().back_up(&mut open, 17, "0.1.0", &["file"], &[]).unwrap();
     assert_eq!(check(&open[..]).unwrap(), taken);
     assert!(taken.key.is_none());
     let mut sealed = Vec::new();
@@ -117,7 +118,7 @@ fn a_backup_is_of_one_moment_and_blocks_no_writer() {
         added += 1;
         Ok::<_, fasti_store::CommitError>(())
     });
-    store.snapshot().unwrap().back_up(sink, 0, "", &["file"]).unwrap();
+    store.snapshot().unwrap().back_up(sink, 0, "", &["file"], &[]).unwrap();
     assert!(added > 2502, "{added}");
     let (restored, _) = Store::restore(&folder.path().join("new"), &written[..]).unwrap();
     assert!(Model::of(&restored).unwrap() == model);
@@ -195,7 +196,7 @@ fn the_key_of_another_office_is_not_put_into_a_backup() {
     let folder = tempfile::tempdir().unwrap();
     let (store, _) = furnished(folder.path());
     let mut open = Vec::new();
-    store.snapshot().unwrap().back_up(&mut open, 0, "", &[]).unwrap();
+    store.snapshot().unwrap().back_up(&mut open, 0, "", &[], &[]).unwrap();
     let mut sealed = Vec::new();
     let error = seal(&open[..], [4; 32], &mut sealed).unwrap_err();
     assert!(matches!(error, BackupError::Unsound { .. }) && sealed.is_empty(), "{error:?}");
@@ -206,7 +207,7 @@ fn ends_that_fail_are_told() {
     let folder = tempfile::tempdir().unwrap();
     let (store, _) = furnished(folder.path());
     let full = Meddling(|_: &[u8]| Err(io::Error::from(io::ErrorKind::StorageFull)));
-    let error = store.snapshot().unwrap().back_up(full, 0, "", &[]).unwrap_err();
+    let error = store.snapshot().unwrap().back_up(full, 0, "", &[], &[]).unwrap_err();
     assert!(matches!(error, BackupError::Write(_)), "{error:?}");
     let (bytes, _) = backed_up(&store);
     let error = check(bytes[..100].chain(Broken)).unwrap_err();
@@ -218,7 +219,7 @@ fn ends_that_fail_are_told() {
         store.take();
         io::sink().write_all(&[])
     });
-    let error = snapshot.back_up(closing, 0, "", &[]).unwrap_err();
+    let error = snapshot.back_up(closing, 0, "", &[], &[]).unwrap_err();
     assert!(matches!(error, BackupError::Store(_) | BackupError::Row(_)), "{error:?}");
 }
 
@@ -270,7 +271,7 @@ fn a_file_copied_during_writes_is_refused_or_whole() {
                     let held = Model::of(&copy).unwrap().count(Table::Entries) as u64;
                     // The transaction before the last one may be what can be read.
                     assert!(held + 1 >= before, "{held} of {before}");
-                    copy.snapshot().unwrap().back_up(io::sink(), 0, "", &[]).unwrap();
+                    copy.snapshot().unwrap().back_up(io::sink(), 0, "", &[], &[]).unwrap();
                 }
                 Err(error) => {
                     refused += 1;

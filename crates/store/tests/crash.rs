@@ -9,7 +9,7 @@ use std::error::Error;
 use common::disk::{Disk, Fault};
 use common::model::{Act, Model};
 use common::{event, events, gone, meta, row};
-use fasti_core::Table;
+use fasti_base::disk::Table;
 use fasti_store::{OpenError, Store};
 
 /// What the unsynced writes may come to, for each moment.

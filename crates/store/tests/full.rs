@@ -7,7 +7,7 @@ use crate::common;
 use common::disk::{Disk, Fault};
 use common::model::{Act, Model};
 use common::{event, events, gone, row};
-use fasti_core::{Disk as _, Table};
+use fasti_base::disk::{Disk as _, Table};
 use fasti_store::{CommitError, OpenError, ReadError};
 
 fn acts() -> Vec<Act> {

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
-use fasti_core::{Disk as _, Table, Write};
+use fasti_base::disk::{Disk as _, Table, Write};
 use fasti_store::{CACHE_BYTES, CommitError, FORMAT, OpenError, Store};
 use redb::{Database, ReadableDatabase as _, ReadableTable as _, TableDefinition};
 

@@ -6,7 +6,7 @@ use std::fs;
 use std::ops::Range;
 use std::path::Path;
 
-use fasti_core::{Disk as _, Table};
+use fasti_base::disk::{Disk as _, Table};
 use fasti_store::{CACHE_BYTES, CommitError, OpenError, Salvaged, Store};
 use tempfile::{TempDir, tempdir};
 

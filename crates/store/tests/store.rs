@@ -11,7 +11,8 @@ use std::time::Duration;
 
 use common::model::{Act, Model};
 use common::{event, events, gone, meta, row};
-use fasti_core::{Disk as _, OfficeId, Table, Write};
+use fasti_base::disk::{Disk as _, Table, Write};
+use fasti_base::ids::OfficeId;
 use fasti_store::{CACHE_BYTES, CreateError, FORMAT, OpenError, ReadError, Store};
 use redb::{Database, ReadableDatabase as _, ReadableTable as _, TableDefinition};
 
@@ -88,7 +89,8 @@ fn a_snapshot_stays_as_it_was_while_denver_writes() {
     let store = denver(folder.path());
     store.commit(&[row(Table::Views, "monday", 10)]).unwrap();
     let snapshot = store.snapshot().unwrap();
-    let read = |disk: &dyn fasti_core::Disk| disk.get(Table::Views, b"monday").unwrap().unwrap();
+    let read =
+        |disk: &dyn fasti_base::disk::Disk| disk.get(Table::Views, b"monday").unwrap().unwrap();
     std::thread::scope(|scope| {
         let reading = scope.spawn(|| {
             // What a thread reads is never older than what it read before.

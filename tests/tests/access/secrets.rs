@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 
 use data_encoding::{BASE64, BASE64_NOPAD, BASE64URL_NOPAD};
-use fasti_core::ticket::Ticket;
 use fasti_node::NodeFile;
+use fasti_replication::membership::ticket::Ticket;
 use fasti_tests::{Cluster, Node, fasti, refuses, wait_for};
 use serde_json::{Value, json};
 

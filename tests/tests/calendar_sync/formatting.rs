@@ -1,7 +1,7 @@
 //! A description and its formatted twin change together.
 
 use fasti_calendar::ical;
-use fasti_core::scheduling::{remove_edit_notes, set_edit_note};
+use fasti_events::scheduling::{remove_edit_notes, set_edit_note};
 use fasti_tests::mocks::CalendarServer;
 use fasti_tests::{Cluster, fasti};
 use serde_json::json;

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use fasti_core::level::Level;
+use fasti_base::level::Level;
 use fasti_tests::{Cluster, Fasti, Node, fasti, refuses, says, wait_for};
 use serde_json::{Value, json};
 

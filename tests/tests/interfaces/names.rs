@@ -67,7 +67,7 @@ fn new_filters_are_resolved_and_doctor_lists_stored_names_without_a_match() {
         "{warnings}"
     );
     api.send("PATCH", "/v1/calendars/bids", &json!({ "title": "Procurement" })).unwrap();
-    let stranger = fasti_core::entry::Signer::from_seed(&[7; 32]).office();
+    let stranger = fasti_replication::log::entry::Signer::from_seed(&[7; 32]).office();
     let repeated = json!({ "calendars": ["Procurement"], "offices": [stranger] });
     let edited = api.send("PATCH", "/v1/subscriptions/Typo", &repeated).unwrap();
     assert_eq!(edited["calendars"], json!(["Procurement"]));

@@ -9,13 +9,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use fasti_core::entry::{About, Body, Link, RULES, Run, Signer};
-use fasti_core::event::Leaf;
-use fasti_core::message::{Line, Message, Part};
-use fasti_core::notice::{Presence, SignedNotice, Topic};
-use fasti_core::statement::{EventEdit, Statement};
-use fasti_core::{EntryHash, Incarnation, LogId, NetworkId, OfficeId};
+use fasti_base::ids::{EntryHash, Incarnation, LogId, NetworkId, OfficeId};
+use fasti_events::event::Leaf;
 use fasti_net as net;
+use fasti_replication::gossip::message::{Line, Message, Part};
+use fasti_replication::log::entry::{About, Body, Link, RULES, Run, Signer};
+use fasti_replication::notice::{Presence, SignedNotice, Topic};
+use fasti_replication::statement::{EventEdit, Statement};
 use fasti_tests::{Cluster, Node, fasti, wait_for};
 
 /// What a node may take at most while it is flooded: the core's allowance for the entries of one office, several

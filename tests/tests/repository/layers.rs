@@ -122,7 +122,6 @@ const LAYERS: &[(&str, &[&str])] = &[
             "store",
             "backup scratch salvage",
             "bundle",
-            "compat",
         ],
     ),
     (
@@ -133,11 +132,11 @@ const LAYERS: &[(&str, &[&str])] = &[
             "dial file_access reach outcome",
             "address tls import proxy attempt_log",
             "http",
-            "oauth compat",
+            "oauth",
         ],
     ),
     ("connectors", &["resumed watermark", "remote", "caldav cloud mirror published"]),
-    ("delivery", &["add_ons webhook brokers folder", "system", "deliverer", "compat"]),
+    ("delivery", &["add_ons webhook brokers folder", "system", "deliverer"]),
     (
         "api",
         &[

@@ -23,8 +23,8 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use fasti_core::CommandError;
-use fasti_core::UserRole;
+use fasti_base::error::CommandError;
+use fasti_base::person::PersonRole;
 use fasti_core::command::{Account, SetAccounts, UnusedTickets};
 use fasti_core::query::{Reader, Viewer};
 use tokio::sync::watch;
@@ -104,7 +104,7 @@ impl People {
         let mut accounts = Accounts::default();
         for user in self.users().all() {
             let mut account = user.account.clone();
-            account.is_approver = !user.is_disabled() && user.role >= UserRole::Approver;
+            account.is_approver = !user.is_disabled() && user.role >= PersonRole::Approver;
             match user.removed {
                 None => accounts.current.push(account),
                 Some(_) => accounts.removed.push(account),
@@ -194,7 +194,7 @@ impl People {
     pub(crate) fn add(&self, edit: &UserEdit) -> Result<(User, Zeroizing<String>), PeopleError> {
         let office = self.office()?;
         let (password, stored_password) = new_password(String::new())?;
-        let new_user = User::new(UserRole::default(), vec![stored_password], None);
+        let new_user = User::new(PersonRole::default(), vec![stored_password], None);
 
         let mut users = self.users();
         let mut changed = users.clone();
@@ -325,7 +325,7 @@ fn apply(
     }
 
     user.role = edit.role.unwrap_or(user.role);
-    let may_sign_off = user.role >= UserRole::Editor;
+    let may_sign_off = user.role >= PersonRole::Editor;
     user.responsible = may_sign_off && edit.responsible.unwrap_or(user.responsible);
 
     match edit.disabled {

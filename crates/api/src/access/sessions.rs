@@ -11,7 +11,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use data_encoding::{BASE32_NOPAD, BASE64URL_NOPAD};
-use fasti_core::UserRole;
+use fasti_base::person::PersonRole;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 use tokio::sync::watch;
@@ -70,9 +70,9 @@ pub(crate) enum Whose {
     Person { name: String, proof: Proof },
 }
 
-fn limits_of(whose: &Whose, role: UserRole) -> Limits {
+fn limits_of(whose: &Whose, role: PersonRole) -> Limits {
     match whose {
-        _ if role == UserRole::Operator => OPERATOR,
+        _ if role == PersonRole::Operator => OPERATOR,
         Whose::Person { proof: Proof::Subject(_), .. } => SIGNED_ON,
         _ => PERSON,
     }
@@ -125,7 +125,7 @@ impl Sessions {
     pub(crate) fn begin(
         &self,
         whose: Whose,
-        role: UserRole,
+        role: PersonRole,
         now: Instant,
     ) -> io::Result<(Zeroizing<String>, Duration)> {
         let mut secret = Zeroizing::new([0; COOKIE_BYTES]);
@@ -241,7 +241,7 @@ mod tests {
     #[test]
     fn a_session_ends_when_it_is_left_alone_and_when_it_is_old() {
         for (whose, role) in
-            [(Whose::Operator, UserRole::Operator), (person("ann"), UserRole::Approver)]
+            [(Whose::Operator, PersonRole::Operator), (person("ann"), PersonRole::Approver)]
         {
             let (sessions, begun) = (Sessions::new(), Instant::now());
             let Limits { idle, whole } = limits_of(&whose, role);
@@ -262,11 +262,11 @@ mod tests {
     #[test]
     fn nobody_fills_the_memory_or_ends_what_others_have() {
         let (sessions, now) = (Sessions::new(), Instant::now());
-        let (anns, _) = sessions.begin(person("ann"), UserRole::Editor, now).unwrap();
+        let (anns, _) = sessions.begin(person("ann"), PersonRole::Editor, now).unwrap();
         let bobs: Vec<_> = (0..=SESSIONS_EACH_MAX as u64)
             .map(|n| {
                 sessions
-                    .begin(person("bob"), UserRole::Editor, now + Duration::from_millis(n))
+                    .begin(person("bob"), PersonRole::Editor, now + Duration::from_millis(n))
                     .unwrap()
                     .0
             })
@@ -296,7 +296,7 @@ mod tests {
     async fn whoever_waits_for_the_end_hears_of_it() {
         let sessions = Sessions::new();
         let (cookie, _) =
-            sessions.begin(Whose::Operator, UserRole::Operator, Instant::now()).unwrap();
+            sessions.begin(Whose::Operator, PersonRole::Operator, Instant::now()).unwrap();
         let (id, _) = sessions.find(&cookie, Instant::now()).unwrap();
         let end = async {
             tokio::task::yield_now().await;

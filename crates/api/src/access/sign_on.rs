@@ -1,13 +1,12 @@
 //! Single sign-on through an OpenID Connect provider or an authenticating proxy. A user's groups determine their role.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use fasti_core::command::PersonRole;
-use fasti_core::{Requester, UserRole};
+use fasti_base::person::{Person, PersonRole};
 
 use crate::access::identity::{Identity, is_group_id};
 use crate::access::people::People;
@@ -80,22 +79,13 @@ impl Default for SignOn {
 }
 
 impl SignOn {
-    /// Lists staff groups as readers, so that every check and provider knows that they have access.
-    pub(crate) fn with_staff_groups(mut self, staff_groups: &BTreeSet<String>) -> Self {
-        for group in staff_groups {
-            self.roles.entry(group.clone()).or_insert(PersonRole::Reader);
-        }
-        self
-    }
-
     /// Admits an authenticated user with the role of their groups. Also returns whether this sign-on was stored, which
     /// happens for their first in a while.
     pub(crate) async fn admit(
         &self,
         people: &Arc<People>,
-        staff_groups: &BTreeSet<String>,
         who: Identity,
-    ) -> Result<(Requester, bool), Problem> {
+    ) -> Result<(Person, bool), Problem> {
         let groups_decide = !self.roles.is_empty();
         if groups_decide && who.groups_unknown {
             tracing::warn!(
@@ -107,7 +97,7 @@ impl SignOn {
             return Ok((people.last_verified(&who).ok_or_else(refusal)?, false));
         }
 
-        let role = self.role_of(&who, staff_groups);
+        let role = self.role_of(&who);
         if groups_decide && role.is_none() {
             let received = describe_groups(&who.groups);
             let refusal = self.no_group(&who, &received);
@@ -144,11 +134,9 @@ impl SignOn {
     }
 
     /// The highest role of a user's groups.
-    fn role_of(&self, who: &Identity, staff_groups: &BTreeSet<String>) -> Option<UserRole> {
+    fn role_of(&self, who: &Identity) -> Option<PersonRole> {
         let is_member = |listed: &str| who.groups.iter().any(|group| is_same_group(group, listed));
-        let roles = self.roles.iter().map(|(group, role)| (group, UserRole::from(*role)));
-        let staff = staff_groups.iter().map(|group| (group, UserRole::Staff));
-        roles.chain(staff).filter(|(group, _)| is_member(group)).map(|(_, role)| role).max()
+        self.roles.iter().filter(|(group, _)| is_member(group)).map(|(_, role)| *role).max()
     }
 }
 

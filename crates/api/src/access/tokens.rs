@@ -10,8 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use fasti_core::Requester;
-use fasti_core::command::{Person, PersonRole};
+use fasti_base::person::{Person, PersonRole};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use subtle::ConstantTimeEq as _;
@@ -52,12 +51,12 @@ impl Token {
     }
 
     /// The author that the token with this name acts as.
-    fn person(&self, name: &str) -> Requester {
+    fn person(&self, name: &str) -> Person {
         let role = match self.scope {
             TokenScope::Read | TokenScope::Metrics => PersonRole::Reader,
             TokenScope::Integration | TokenScope::Publisher => PersonRole::Editor,
         };
-        Person::token(name, role, self.scope == TokenScope::Publisher).into()
+        Person::token(name, role, self.scope == TokenScope::Publisher)
     }
 
     fn milliseconds_left(&self) -> i64 {
@@ -147,7 +146,7 @@ impl Tokens {
     }
 
     /// The token with this secret, even if it has expired, and the author that it acts as.
-    pub(crate) fn find(&self, secret: &str) -> Option<(Requester, Token)> {
+    pub(crate) fn find(&self, secret: &str) -> Option<(Person, Token)> {
         let hash = hash(secret);
         let stored = self.current.borrow();
         let (name, token) = stored

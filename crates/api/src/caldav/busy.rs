@@ -7,7 +7,8 @@ use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use fasti_calendar::ical::{Component, Line};
 use fasti_calendar::{Kind, Object, Occurrence, Zone};
-use fasti_core::domain::{Schedule, Status};
+use fasti_events::schedule::Schedule;
+use fasti_events::status::Status;
 use jiff::Timestamp;
 
 use super::event::Event;

@@ -8,14 +8,13 @@ use std::collections::BTreeMap;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
+use fasti_base::error::CommandError;
+use fasti_base::person::PersonRole;
 use fasti_calendar::Kind;
-use fasti_core::collection::COMPONENTS;
-use fasti_core::collection::{DEFAULT_CALENDAR, is_name};
 use fasti_core::command::{CheckCalendarHold, Condition, Discard, DryRun, EditCalendar, Object};
-use fasti_core::policy::POLICIES;
-use fasti_core::query::Reader;
-use fasti_core::reader::ItemHead;
-use fasti_core::{CommandError, UserRole};
+use fasti_core::query::{ItemHead, Reader};
+use fasti_events::collection::{COMPONENTS, DEFAULT_CALENDAR, is_name};
+use fasti_policy::POLICIES;
 use serde_json::{Value, json};
 
 use super::multistatus::{Found, Multistatus, PREFERENCE_APPLIED};
@@ -398,7 +397,7 @@ pub(crate) async fn remove_calendar(
     let calendar = id.to_owned();
     let is_own = context.read(move |view| Ok(view.reader.owns_calendar(&calendar)?)).await?;
     let is_shared = !events.is_empty() && !is_own;
-    let user_may_delete = !is_permanent && !is_shared && context.role >= UserRole::Editor;
+    let user_may_delete = !is_permanent && !is_shared && context.role >= PersonRole::Editor;
     // The operator role is not enough, because operators use calendar apps too. No app has the node's token.
     let has_node_token = caller.name.is_empty();
     if !user_may_delete && !has_node_token {

@@ -4,10 +4,10 @@ use std::cell::OnceCell;
 use std::sync::Arc;
 
 use fasti_calendar::{Kind, Series};
-use fasti_core::collection::Place;
 use fasti_core::command::{Object, Rsvp};
-use fasti_core::reader::Item;
-use fasti_core::scheduling;
+use fasti_core::query::Item;
+use fasti_events::collection::Place;
+use fasti_events::scheduling;
 
 use super::path::DavPath;
 use super::rsvp;

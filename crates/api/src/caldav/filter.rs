@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use fasti_calendar::ical::{self, Component, Line, components_of};
 use fasti_calendar::{Kind, Occurrence, Zone};
-use fasti_core::domain::Schedule;
+use fasti_events::schedule::Schedule;
 use jiff::civil::DateTime;
 use jiff::{SignedDuration, Span, SpanRelativeTo, Timestamp};
 

@@ -2,8 +2,8 @@
 
 use axum::http::{HeaderMap, StatusCode};
 use axum::{Extension, Json};
-use fasti_core::address;
-use fasti_core::resource::SPAN_MAX;
+use fasti_events::address;
+use fasti_replication::bodies::resource::SPAN_MAX;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

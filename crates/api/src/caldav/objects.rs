@@ -5,16 +5,15 @@
 use axum::body::Bytes;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use fasti_base::error::CommandError;
 use fasti_calendar::Zone;
 use fasti_calendar::ical::components_of;
-use fasti_core::CommandError;
-use fasti_core::collection::{CalendarObject, ObjectError, Place, is_name};
 use fasti_core::command::{
     CollectionError, Condition, DeleteObject, MoveObject, PutObject, SchedulingContext,
     WithEffects, Written,
 };
-use fasti_core::query::Reader;
-use fasti_core::reader::Item;
+use fasti_core::query::{Item, Reader};
+use fasti_events::collection::{CalendarObject, ObjectError, Place, is_name};
 
 use super::event::Event;
 use super::multistatus::{PREFERENCE_APPLIED, error, forbidden_change};

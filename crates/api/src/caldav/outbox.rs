@@ -10,15 +10,17 @@ use std::collections::BTreeMap;
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use fasti_base::error::CommandError;
 use fasti_calendar::ical::{self, Component};
 use fasti_calendar::{Object, Series, Zone};
-use fasti_core::command::{Free, FreeView, Person, PersonRole, UserAddresses};
-use fasti_core::domain::{self, Participant};
-use fasti_core::internal::{MeetingTime, OfficeSchedule, OfficeSchedules};
-use fasti_core::query::{Snapshot, Viewer};
-use fasti_core::reader::Commitments;
-use fasti_core::resource::SPAN_MAX;
-use fasti_core::{CommandError, address};
+use fasti_core::command::{
+    Free, FreeView, MeetingTime, OfficeSchedule, OfficeSchedules, Person, PersonRole, UserAddresses,
+};
+use fasti_core::domain;
+use fasti_core::query::{Commitments, Snapshot, Viewer};
+use fasti_events::address;
+use fasti_events::participant::Participant;
+use fasti_replication::bodies::resource::SPAN_MAX;
 use jiff::Timestamp;
 
 use super::busy::{self, Busy};

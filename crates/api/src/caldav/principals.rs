@@ -3,7 +3,7 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
-use fasti_core::DiskError;
+use fasti_base::disk::DiskError;
 
 use super::multistatus::{Found, Multistatus, xml};
 use super::path::DavPath;

@@ -9,11 +9,10 @@
 //! kind of resource, so `?` here means "this resource lacks the property". In XML, `d:` is WebDAV and `c:` is CalDAV.
 
 use axum::http::StatusCode;
+use fasti_base::person::PersonRole;
 use fasti_calendar::Kind;
-use fasti_core::UserRole;
-use fasti_core::collection::COMPONENTS;
-use fasti_core::collection::DEFAULT_CALENDAR;
-use fasti_core::policy::POLICIES;
+use fasti_events::collection::{COMPONENTS, DEFAULT_CALENDAR};
+use fasti_policy::POLICIES;
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -306,7 +305,7 @@ impl View<'_> {
         // Staff create no calendars, and have no events among the policies.
         let is_open_to_staff =
             matches!(target, DavPath::Calendar(id) | DavPath::Object(id, _) if id != POLICIES);
-        let role_may_write = is_open_to_staff || self.context.role >= UserRole::Editor;
+        let role_may_write = is_open_to_staff || self.context.role >= PersonRole::Editor;
         let may_write = self.may_write && role_may_write;
 
         match target {

@@ -4,11 +4,10 @@ use std::collections::{BTreeSet, VecDeque};
 
 use axum::http::StatusCode;
 use axum::response::Response;
+use fasti_base::disk::DiskError;
 use fasti_calendar::Zone;
 use fasti_calendar::ical::{self, components_of};
-use fasti_core::DiskError;
-use fasti_core::query::Reader;
-use fasti_core::reader::ItemHead;
+use fasti_core::query::{ItemHead, Reader};
 
 use super::event::Event;
 use super::filter::{BadFilter, CompFilter, with_edges};

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::{IntoResponse, Response};
+use fasti_base::disk::DiskError;
+use fasti_base::error::CommandError;
+use fasti_base::person::PersonRole;
 use fasti_calendar::Zone;
-use fasti_core::UserRole;
 use fasti_core::command::ResourceView;
-use fasti_core::{CommandError, DiskError};
 
 use super::data::DataRequest;
 use super::multistatus;
@@ -101,7 +102,7 @@ pub(crate) struct Context {
     pub(crate) handle: Client,
     /// The name of the caller's principal.
     pub(crate) person: String,
-    pub(crate) role: UserRole,
+    pub(crate) role: PersonRole,
     /// The IDs of the calendars that the caller has hidden.
     pub(crate) hidden: Arc<BTreeSet<String>>,
     /// The IDs of the inbox messages that the caller has deleted.

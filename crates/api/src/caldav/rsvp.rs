@@ -3,10 +3,10 @@
 
 use fasti_calendar::Object;
 use fasti_calendar::ical::{self, Line};
-use fasti_core::address;
 use fasti_core::command::{Attendance, Rsvp};
-use fasti_core::resource::ResourceKind;
-use fasti_core::scheduling::{RESOURCE_PARAMS, attendees};
+use fasti_events::address;
+use fasti_events::scheduling::{RESOURCE_PARAMS, attendees};
+use fasti_replication::bodies::resource::ResourceKind;
 
 /// Writes an event in iCalendar, with the responses of its invited resources.
 pub(crate) fn written(event: &Object, rsvps: &[Rsvp]) -> String {

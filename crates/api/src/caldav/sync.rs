@@ -7,8 +7,8 @@ use std::collections::VecDeque;
 
 use axum::http::StatusCode;
 use axum::response::Response;
-use fasti_core::DiskError;
-use fasti_core::reader::News;
+use fasti_base::disk::DiskError;
+use fasti_core::query::News;
 
 use super::multistatus::Multistatus;
 use super::path::DavPath;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use fasti_core::DiskError;
+use fasti_base::disk::DiskError;
 use fasti_core::query::Reader;
 
 /// A client's position in the node's numbered changes. Its text is `data:,NUMBERING-NUMBER`, optionally with `-AFTER`.

@@ -9,13 +9,13 @@
 use std::time::Instant;
 
 use axum::response::Response;
+use fasti_base::disk::DiskError;
+use fasti_base::person::PersonRole;
 use fasti_calendar::Kind;
-use fasti_core::UserRole;
 use fasti_core::command::{Object, ResourceView};
-use fasti_core::policy::POLICIES;
-use fasti_core::query::Reader;
-use fasti_core::reader::ItemHead;
-use fasti_core::{DiskError, address};
+use fasti_core::query::{ItemHead, Reader};
+use fasti_events::address;
+use fasti_policy::POLICIES;
 
 use crate::client::{PIECE_BYTES, PIECE_TIME, Rest};
 
@@ -116,7 +116,7 @@ impl Context {
 impl<'a> View<'a> {
     pub(crate) fn new(reader: Reader<'a>, context: &'a Context) -> Result<Self, DiskError> {
         let may_respond = reader.may_write()?;
-        let may_write = may_respond && context.role >= UserRole::Staff;
+        let may_write = may_respond && context.role >= PersonRole::Staff;
         Ok(Self { reader, context, may_write, may_respond, office: reader.office_name()? })
     }
 

@@ -10,9 +10,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::body::Body;
+use fasti_base::disk::{Disk, DiskError};
+use fasti_base::error::CommandError;
 use fasti_core::command::{ReadPlan, ReadScope};
 use fasti_core::query::{Page, Reader};
-use fasti_core::{CommandError, Disk, DiskError};
 use futures::stream::{self, StreamExt as _};
 use serde::Serialize;
 

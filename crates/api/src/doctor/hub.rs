@@ -4,8 +4,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::OfficeId;
-use fasti_core::command::{NodeSummary, OfficeLinks};
+use fasti_base::ids::OfficeId;
+use fasti_core::command::{OfficeLinks, StatusView};
 
 use super::{Check, list};
 
@@ -19,7 +19,7 @@ const DEPENDENTS_MIN: usize = 3;
 /// The peers of this office, and of each peer that has reported its own.
 type Links<'a> = BTreeMap<OfficeId, &'a [OfficeId]>;
 
-pub(super) fn single_hub(status: &NodeSummary, links: &[OfficeLinks]) -> Check {
+pub(super) fn single_hub(status: &StatusView, links: &[OfficeLinks]) -> Check {
     let links: Links<'_> = links.iter().map(|links| (links.office, &links.peers[..])).collect();
     let names = |offices: &BTreeSet<OfficeId>| {
         let members = status.members.iter().filter(|member| offices.contains(&member.office));

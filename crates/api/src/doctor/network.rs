@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::command::{DisputeView, MemberStatus, MemberView, NodeSummary};
-use fasti_core::level::Level;
-use fasti_core::statement::Role;
+use fasti_base::level::Level;
+use fasti_core::command::{DisputeView, MemberView, StatusView};
+use fasti_replication::statement::Role;
 
 use super::{Check, Facts, list};
 
@@ -17,7 +17,7 @@ pub fn duplicate_names(members: &[MemberView]) -> Vec<&str> {
 }
 
 /// Like [`duplicate_names`], without new keys that are not in use yet.
-pub fn duplicate_names_in_use(members: &[MemberStatus]) -> Vec<&str> {
+pub fn duplicate_names_in_use(members: &[MemberView]) -> Vec<&str> {
     repeated(members.iter().filter(|member| !member.unused_key).map(|member| member.name.as_str()))
 }
 
@@ -29,10 +29,10 @@ fn repeated<'a>(names: impl Iterator<Item = &'a str>) -> Vec<&'a str> {
     by_name.into_values().filter_map(|names| names.get(1).copied()).collect()
 }
 
-pub(super) fn membership(status: &NodeSummary, facts: &Facts) -> Check {
+pub(super) fn membership(status: &StatusView, facts: &Facts) -> Check {
     const ID: &str = "membership";
     let is_other_own_key =
-        |member: &MemberStatus| !member.this && facts.own_keys.contains(&member.office);
+        |member: &MemberView| !member.this && facts.own_keys.contains(&member.office);
 
     if let Some(reason) = &facts.not_admitted {
         Check::error(
@@ -72,7 +72,7 @@ pub(super) fn membership(status: &NodeSummary, facts: &Facts) -> Check {
     }
 }
 
-pub(super) fn duplicate_nodes(status: &NodeSummary) -> Check {
+pub(super) fn duplicate_nodes(status: &StatusView) -> Check {
     const ID: &str = "duplicate_nodes";
     let duplicates = status.members.iter().filter(|member| member.duplicate);
     let names = list(duplicates.map(|member| &member.name));
@@ -87,7 +87,7 @@ pub(super) fn duplicate_nodes(status: &NodeSummary) -> Check {
     )
 }
 
-pub(super) fn revoked_keys(status: &NodeSummary) -> Check {
+pub(super) fn revoked_keys(status: &StatusView) -> Check {
     const ID: &str = "revoked_keys";
     let Some(first) = status.disputes.first() else {
         return Check::ok(ID, "No office is known to follow a revoked key.");
@@ -105,7 +105,7 @@ pub(super) fn revoked_keys(status: &NodeSummary) -> Check {
     )
 }
 
-pub(super) fn admins(status: &NodeSummary) -> Check {
+pub(super) fn admins(status: &StatusView) -> Check {
     const ID: &str = "single_admin";
     // By name, because an office has two keys during a rotation.
     let admins = status.members.iter().filter(|member| member.roles.contains(&Role::Admin));
@@ -132,7 +132,7 @@ pub(super) fn admins(status: &NodeSummary) -> Check {
     )
 }
 
-pub(super) fn peers(status: &NodeSummary, facts: &Facts) -> Check {
+pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
     let check = with_stalls(status, reachability(status, facts));
     if facts.address_errors.is_empty() {
         return check;
@@ -145,7 +145,7 @@ pub(super) fn peers(status: &NodeSummary, facts: &Facts) -> Check {
 }
 
 /// Puts the links that keep breaking before any other finding. Their offices are reachable half of the time.
-fn with_stalls(status: &NodeSummary, other: Check) -> Check {
+fn with_stalls(status: &StatusView, other: Check) -> Check {
     const REMEDY: &str = "Connections open, and then break. The likely cause is a VPN, tunnel or firewall that drops large \
                           packets (an MTU problem). On both machines, run `sysctl -w net.ipv4.tcp_mtu_probing=1`, or clamp \
                           the TCP MSS on the router. Otherwise look for packet loss: the node's log has each \"link down\".";
@@ -168,12 +168,12 @@ fn with_stalls(status: &NodeSummary, other: Check) -> Check {
     }
 }
 
-fn reachability(status: &NodeSummary, facts: &Facts) -> Check {
+fn reachability(status: &StatusView, facts: &Facts) -> Check {
     const ID: &str = "peers";
     const REMEDY: &str = "Check that their nodes are running and that firewalls allow the peer port. If an address \
                           changed or there is a new hub, run `fasti member address ADDRESS`. Behind an HTTPS proxy, \
                           the address is /dns/HOST/tcp/443/tls/ws, and not HOST:443.";
-    let is_other_office = |member: &&MemberStatus| {
+    let is_other_office = |member: &&MemberView| {
         !member.this && !member.unused_key && !facts.own_keys.contains(&member.office)
     };
     let others: Vec<_> = status.members.iter().filter(is_other_office).collect();
@@ -220,7 +220,7 @@ fn reachability(status: &NodeSummary, facts: &Facts) -> Check {
 
 /// A note on the offices that this node fails to dial, and reaches through others. Entries still move, and a firewall between
 /// regions may be intended, so it is no warning.
-fn detours(status: &NodeSummary, facts: &Facts) -> String {
+fn detours(status: &StatusView, facts: &Facts) -> String {
     let unlinked = status.members.iter().filter(|member| !status.peers.contains(&member.office));
     let names = list(unlinked.filter_map(|member| {
         let error = facts.host.dial_errors.get(&member.office)?;
@@ -232,7 +232,7 @@ fn detours(status: &NodeSummary, facts: &Facts) -> String {
     format!(" Note: these have no direct link with this node, so changes take a detour: {names}.")
 }
 
-pub(super) fn clock(status: &NodeSummary) -> Check {
+pub(super) fn clock(status: &StatusView) -> Check {
     const ID: &str = "clock";
     let differences = status.clock_differences();
     match status.clock {
@@ -261,7 +261,7 @@ pub(super) fn clock(status: &NodeSummary) -> Check {
     }
 }
 
-pub(super) fn versions(status: &NodeSummary) -> Check {
+pub(super) fn versions(status: &StatusView) -> Check {
     const ID: &str = "versions";
     const UPGRADE: &str = "Upgrade every office to the newest release in use.";
     let level = &status.level;
@@ -292,7 +292,7 @@ pub(super) fn versions(status: &NodeSummary) -> Check {
     Check::ok(ID, "No office reports a different version.")
 }
 
-pub(super) fn time_zones(status: &NodeSummary) -> Check {
+pub(super) fn time_zones(status: &StatusView) -> Check {
     const ID: &str = "time_zones";
     match differing(status, |member| member.tzdb.as_deref()) {
         Some((own, others)) => Check::warning(
@@ -306,7 +306,7 @@ pub(super) fn time_zones(status: &NodeSummary) -> Check {
     }
 }
 
-pub(super) fn names(status: &NodeSummary) -> Check {
+pub(super) fn names(status: &StatusView) -> Check {
     const ID: &str = "duplicate_names";
     let duplicates = duplicate_names_in_use(&status.members);
     if duplicates.is_empty() {
@@ -321,11 +321,11 @@ pub(super) fn names(status: &NodeSummary) -> Check {
 
 /// This node's value, and a list of the members that report another one.
 fn differing(
-    status: &NodeSummary,
-    value: fn(&MemberStatus) -> Option<&str>,
+    status: &StatusView,
+    value: fn(&MemberView) -> Option<&str>,
 ) -> Option<(&str, String)> {
     let own = status.members.iter().find(|member| member.this).and_then(value)?;
-    let describe = |member: &MemberStatus| {
+    let describe = |member: &MemberView| {
         let other = value(member).filter(|other| *other != own)?;
         Some(format!("{} ({other:.32})", member.name))
     };
@@ -341,7 +341,7 @@ mod tests {
     use super::*;
 
     /// This office, and others with these program and time zone database versions.
-    fn status(others: &[(&str, Option<&str>)]) -> NodeSummary {
+    fn status(others: &[(&str, Option<&str>)]) -> StatusView {
         let key = "00".repeat(32);
         let all = std::iter::once(&("0.2.0", Some("2026b"))).chain(others).enumerate();
         let members = all.map(|(number, (version, tzdb))| {

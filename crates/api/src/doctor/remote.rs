@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::command::{NodeSummary, SystemView};
+use fasti_core::command::{StatusView, SystemView};
 use fasti_core::outbox::SystemState;
-use fasti_core::statement::Role;
+use fasti_replication::statement::Role;
 
 use super::{Check, list};
 use crate::services::Metric;
@@ -15,7 +15,7 @@ const UNCONFIRMED_MAX_MS: i64 = 15 * 60_000;
 /// The problem of each system, by the office's name and its own. An office with two keys can report a system twice.
 type Problems<'a> = BTreeMap<(&'a str, &'a str), Option<&'static str>>;
 
-pub(super) fn integrations(status: &NodeSummary, now: i64) -> Check {
+pub(super) fn integrations(status: &StatusView, now: i64) -> Check {
     const ID: &str = "remote_integrations";
     let Some(problems) = problems(status, now) else {
         return Check::ok(ID, "Not checked: only admin offices monitor other offices' systems.");
@@ -33,7 +33,7 @@ pub(super) fn integrations(status: &NodeSummary, now: i64) -> Check {
     )
 }
 
-pub(crate) fn metrics(status: &NodeSummary, now: i64) -> Vec<Metric> {
+pub(crate) fn metrics(status: &StatusView, now: i64) -> Vec<Metric> {
     const HELP: &str = "1 if another office's system needs attention. Only admin offices have it.";
     let problems = problems(status, now).unwrap_or_default().into_iter();
     let gauges = problems.map(|((office, system), problem)| Metric {
@@ -44,7 +44,7 @@ pub(crate) fn metrics(status: &NodeSummary, now: i64) -> Vec<Metric> {
 }
 
 /// `None` unless this office is an admin.
-fn problems(status: &NodeSummary, now: i64) -> Option<Problems<'_>> {
+fn problems(status: &StatusView, now: i64) -> Option<Problems<'_>> {
     let is_admin =
         status.members.iter().any(|member| member.this && member.roles.contains(&Role::Admin));
     if !is_admin {
@@ -75,7 +75,7 @@ fn problem(system: &SystemView, now: i64) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use fasti_core::OfficeId;
+    use fasti_base::ids::OfficeId;
 
     use super::*;
 

@@ -1,7 +1,7 @@
 //! The response to a submitted draft of the network's Automerge document: what became of each changed value.
 
-use fasti_core::EntryHash;
-use fasti_core::policy::{FieldOutcome, OutcomeKind};
+use fasti_base::ids::EntryHash;
+use fasti_policy::{FieldOutcome, OutcomeKind};
 use schemars::JsonSchema;
 use serde::Serialize;
 

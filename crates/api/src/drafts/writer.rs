@@ -1,12 +1,13 @@
 //! Sends one policy's edit from a draft to the core, and collects its outcomes.
 
-use fasti_core::command::{EditTerms, Outcome, Reason, WithEffects, Written};
-use fasti_core::internal::{
-    DraftEdit, DraftEntries, DraftSearch, DraftVersion, FindDraftEntries, KeptValue,
+use fasti_base::error::CommandError;
+use fasti_base::ids::EntryHash;
+use fasti_core::command::{
+    DraftEdit, DraftEntries, DraftSearch, DraftVersion, EditTerms, FindDraftEntries, KeptValue,
+    Outcome, Reason, WithEffects, Written,
 };
-use fasti_core::policy::documents::Document;
-use fasti_core::{CommandError, EntryHash};
 use fasti_document::draft::{CheckedDraft, PolicyEdit, Secret, Status};
+use fasti_policy::documents::Document;
 use serde_json::Value;
 
 use super::outcome::{DraftOutcome, Submitted, path_in_payload};

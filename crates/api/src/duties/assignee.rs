@@ -7,9 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use fasti_core::command::{OverruledValue, Overruling, PersonRole, SignatureView};
+use fasti_base::ids::OfficeId;
+use fasti_base::person::PersonRole;
+use fasti_core::command::{OverruledValue, Overruling, SignatureView};
 use fasti_core::query::Viewer;
-use fasti_core::{OfficeId, UserRole};
 
 /// The user or office whose duties are listed.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -18,7 +19,7 @@ pub struct Assignee {
     /// The user's current and former author names. Empty for the whole office.
     pub(crate) authors: Vec<String>,
     /// The role of each enabled user, by their author names.
-    pub(crate) roles: Arc<BTreeMap<String, UserRole>>,
+    pub(crate) roles: Arc<BTreeMap<String, PersonRole>>,
     /// Whether the list has the office's sign-offs.
     pub(crate) signs_off: bool,
     /// The IDs of dismissed rejections.
@@ -56,7 +57,7 @@ impl Assignee {
     ) -> bool {
         let local = authors.iter().filter(|by| own_keys.contains(&by.office));
         let names = Vec::from_iter(local.map(|by| by.person.clone()));
-        !names.is_empty() && self.answers_for(&names, UserRole::Editor)
+        !names.is_empty() && self.answers_for(&names, PersonRole::Editor)
     }
 
     /// The values that `edit` overruled and the assignee answers for. An operator who overruled a program needs no notice of that.
@@ -72,7 +73,7 @@ impl Assignee {
         let mut values = edit.values.clone();
         values.retain(|OverruledValue { by, .. }| {
             own_keys.contains(&by.office)
-                && self.answers_for(std::slice::from_ref(&by.person), UserRole::Editor)
+                && self.answers_for(std::slice::from_ref(&by.person), PersonRole::Editor)
         });
         values
     }
@@ -80,7 +81,7 @@ impl Assignee {
     /// Whether the assignee answers for edits by these local authors. Operators answer for programs, for departed users,
     /// and for users who lack the role that the duty needs.
     /// An author of `None` has no user name, like the node's token.
-    pub(super) fn answers_for(&self, authors: &[Option<String>], needed: UserRole) -> bool {
+    pub(super) fn answers_for(&self, authors: &[Option<String>], needed: PersonRole) -> bool {
         let is_whole_office = self.authors.is_empty();
         let names = || authors.iter().flatten();
         if is_whole_office || names().any(|name| self.authors.contains(name)) {
@@ -88,6 +89,6 @@ impl Assignee {
         }
 
         let can_act = |name: &String| self.roles.get(name).is_some_and(|role| *role >= needed);
-        self.viewer.user_role() == UserRole::Operator && !names().any(can_act)
+        self.viewer.role() == PersonRole::Operator && !names().any(can_act)
     }
 }

@@ -6,13 +6,14 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_base::person::{Person, PersonRole};
 use fasti_core::command::{
     CONFLICTS_AT_ONCE, ConflictCard, ConflictCards, ConflictKind, ConflictView, ConflictsQuery,
-    ReadScope,
+    IsDeadlocked, ReadScope, RetractedBy,
 };
-use fasti_core::internal::{IsDeadlocked, RetractedBy};
 use fasti_core::query::{ListConflicts, Viewer};
-use fasti_core::{CommandError, OfficeId, UserRole};
 
 use super::collector::{CONFLICTS, Collector};
 use super::item::POLICY_PREFIX;
@@ -123,7 +124,7 @@ async fn is_assigned(
     let mut authors: Vec<_> = local.map(|value| value.person.clone()).collect();
 
     // For a moved event, this office's first editor of it answers too.
-    if conflict.kind == ConflictKind::Moved && !assignee.answers_for(&authors, UserRole::Staff) {
+    if conflict.kind == ConflictKind::Moved && !assignee.answers_for(&authors, PersonRole::Staff) {
         let history = client.read_planned(ReadScope::One(conflict.uid.clone()), |plan, disk| {
             plan.history_page(disk, None, usize::MAX)
         });
@@ -143,14 +144,15 @@ async fn role_to_resolve(
     assignee: &Assignee,
     conflict: &ConflictView,
     authors: &[Option<String>],
-) -> Result<UserRole, CommandError> {
-    let mut needed = UserRole::Editor;
-    let is_staff = |name: &&String| assignee.roles.get(*name) == Some(&UserRole::Staff);
+) -> Result<PersonRole, CommandError> {
+    let mut needed = PersonRole::Editor;
+    let is_staff = |name: &&String| assignee.roles.get(*name) == Some(&PersonRole::Staff);
     for name in authors.iter().flatten().filter(is_staff) {
-        let author = Client::new(client, Viewer::Staff(name.clone()));
+        let person = Person { name: name.clone(), role: PersonRole::Staff };
+        let author = Client::new(client, Viewer::Person(person));
         let uid = conflict.uid.clone();
         if author.read(move |reader| reader.owns_event(&uid).map_err(CommandError::from)).await? {
-            needed = UserRole::Staff;
+            needed = PersonRole::Staff;
         }
     }
     Ok(needed)

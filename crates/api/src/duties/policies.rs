@@ -10,12 +10,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::{
     Decision, DutyView, EndedWork, Overruling, PLANNED_POLICIES_MAX, PolicyOutline, PolicySettings,
     ReadScope, SeparateRejection, SignatureView, WrittenView,
 };
-use fasti_core::policy::DutyState;
+use fasti_policy::DutyState;
 use tokio::sync::OnceCell;
 
 use super::item::{Duty, POLICY_PREFIX};

@@ -4,7 +4,7 @@
 //! middleware adds the caller, the time and the status.
 
 use axum::Extension;
-use fasti_core::UserRole;
+use fasti_base::person::PersonRole;
 
 /// A request's action, as words that follow the caller's name, such as "logged in through the proxy".
 #[derive(Clone, Debug)]
@@ -21,7 +21,7 @@ pub(crate) fn attempted(action: &str, reason: &str) -> Extension<Did> {
 
 /// The role that the request required. It is present only if the caller passed the role check.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct RequiredRole(pub(crate) UserRole);
+pub(crate) struct RequiredRole(pub(crate) PersonRole);
 
 /// The account that a login attempt names.
 #[derive(Clone, Debug)]

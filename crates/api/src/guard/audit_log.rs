@@ -16,7 +16,7 @@ use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderValue, StatusCode, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
-use fasti_core::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_core::command::Person;
 use jiff::Timestamp;
 use tracing::Instrument as _;
@@ -55,7 +55,6 @@ pub(crate) async fn write_internal(app: ServerState, did: String) {
         time: now(),
         person: None,
         role: None,
-        user_role: None,
         from: "local".into(),
         request: Record::INTERNAL.into(),
         did,
@@ -167,7 +166,8 @@ fn record_for(
 
     let is_notable_token =
         caller.as_ref().is_some_and(|caller| is_notable_token_use(app, caller, &request, status));
-    let is_privileged = required_role.is_some_and(|RequiredRole(role)| role >= UserRole::Approver);
+    let is_privileged =
+        required_role.is_some_and(|RequiredRole(role)| role >= PersonRole::Approver);
 
     // Refusals are rate-limited, so one may get no record. A record counts those that were skipped before it.
     let unrecorded = if refused.is_some() {
@@ -187,8 +187,7 @@ fn record_for(
     Some(Record {
         time: now(),
         person: caller_name.or(claimed.map(|Claimed(account)| account)),
-        role: caller.as_ref().map(|caller| caller.role.into()),
-        user_role: caller.as_ref().map(|caller| caller.role),
+        role: caller.as_ref().map(|caller| caller.role),
         from: request.source.to_string(),
         request: request.method_and_path,
         did: action.map(|Did(text)| text).unwrap_or_default(),

@@ -19,8 +19,8 @@ use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use data_encoding::BASE64;
-use fasti_core::{CommandError, Who};
-use fasti_core::{Requester, UserRole};
+use fasti_base::error::{CommandError, Who};
+use fasti_base::person::{Person, PersonRole};
 use serde::Serialize;
 use subtle::ConstantTimeEq;
 use zeroize::Zeroizing;
@@ -43,7 +43,7 @@ use crate::state::ServerState;
 pub(crate) struct Peer(pub(crate) IpAddr);
 
 /// The authenticated caller. An empty name stands for the node's token.
-pub(crate) type Caller = Arc<Requester>;
+pub(crate) type Caller = Arc<Person>;
 
 /// How a caller was authenticated.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -87,7 +87,7 @@ impl Known {
     }
 
     /// A named token needs one of the scopes. Any other caller needs the role.
-    fn may(&self, role: UserRole, scopes: &[TokenScope]) -> bool {
+    fn may(&self, role: PersonRole, scopes: &[TokenScope]) -> bool {
         match &self.token {
             Some(token) => scopes.contains(&token.scope),
             None => self.caller.role >= role,
@@ -104,12 +104,12 @@ impl Known {
 
 /// The caller for the node's token.
 pub(crate) fn operator() -> Caller {
-    Arc::new(Requester { name: String::new(), role: UserRole::Operator })
+    Arc::new(Person { name: String::new(), role: PersonRole::Operator })
 }
 
 /// Middleware that admits callers with at least this role, and named tokens with one of these scopes.
 pub(crate) async fn require(
-    State((app, role, scopes)): State<(ServerState, UserRole, &'static [TokenScope])>,
+    State((app, role, scopes)): State<(ServerState, PersonRole, &'static [TokenScope])>,
     request: Request,
     next: Next,
 ) -> Response {
@@ -119,7 +119,7 @@ pub(crate) async fn require(
 /// Like [`require`], for routes whose required role depends on the request.
 pub(crate) async fn pass(
     app: &ServerState,
-    role: UserRole,
+    role: PersonRole,
     scopes: &[TokenScope],
     mut request: Request,
     next: Next,
@@ -148,8 +148,10 @@ pub(crate) async fn pass(
             );
             Problem::new(StatusCode::FORBIDDEN, "out-of-scope", detail).into_response()
         }
-        Ok(_) => Problem::from(CommandError::Only { who: Who::from(role), what: "do this".into() })
-            .into_response(),
+        Ok(_) => {
+            Problem::from(CommandError::Only { who: Who::People(role), what: "do this".into() })
+                .into_response()
+        }
         Err(problem) => problem.clone().into_response(),
     };
 
@@ -164,7 +166,7 @@ pub(crate) async fn pass(
 async fn run_admitted(
     app: &ServerState,
     known: &Known,
-    role: UserRole,
+    role: PersonRole,
     mut request: Request,
     next: Next,
 ) -> Response {
@@ -311,7 +313,7 @@ pub(crate) async fn check_sign_in(
     name: &str,
     password: Zeroizing<String>,
     source: ClientNetwork,
-) -> Result<(Requester, Proof), Problem> {
+) -> Result<(Person, Proof), Problem> {
     let Some(chosen) = app.people.chosen_password(name) else {
         let hash = Hash::of(&password);
         return Ok((check_password(app, name, &hash, source)?, Proof::Password(hash)));
@@ -329,7 +331,7 @@ fn check_password(
     name: &str,
     password: &Hash,
     source: ClientNetwork,
-) -> Result<Requester, Problem> {
+) -> Result<Person, Problem> {
     app.people.find(name, &Proof::Password(password.clone())).map_err(|why| match why {
         CredentialError::Wrong => {
             wrong(app, source, || refused("invalid user name or password"))

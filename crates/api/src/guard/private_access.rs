@@ -6,7 +6,7 @@
 use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::ErasurePlan;
 use fasti_core::query::Reader;
 

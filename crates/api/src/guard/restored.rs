@@ -7,8 +7,8 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use axum::http::Method;
-use fasti_core::CommandError;
-use fasti_core::access::CheckAccess;
+use fasti_base::error::CommandError;
+use fasti_core::command::CheckAccess;
 use tokio::time::{Instant, sleep};
 
 use crate::state::{AppState, ServerState};

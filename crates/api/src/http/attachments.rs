@@ -9,7 +9,7 @@ use axum::http::{HeaderMap, header};
 use axum::middleware::Next;
 use axum::response::Response;
 use fasti_core::command::EventText;
-use fasti_core::domain::Policy;
+use fasti_events::policy_terms::Policy;
 use futures::TryStreamExt as _;
 use serde_json::{Value, json};
 

@@ -3,8 +3,9 @@
 use axum::Json;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use fasti_base::disk::DiskError;
+use fasti_base::error::{CommandError, Who};
 use fasti_core::command::PersonRole;
-use fasti_core::{CommandError, DiskError, Who};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -224,8 +225,8 @@ fn name_of(who: Who) -> &'static str {
     match who {
         Who::Admins => "admin-only",
         Who::ApprovingOffices | Who::People(PersonRole::Approver) => "approver-only",
-        Who::Staff | Who::People(PersonRole::Reader | PersonRole::Editor) => "editor-only",
         Who::People(PersonRole::Operator) => "operator-only",
+        Who::People(_) => "editor-only",
         Who::Others => "four-eyes",
     }
 }
@@ -255,7 +256,7 @@ fn hint(error: &CommandError) -> Option<&'static str> {
         CommandError::Only { who: Who::Admins | Who::ApprovingOffices, .. } => {
             "GET /v1/members lists the offices and their roles"
         }
-        CommandError::Only { who: Who::People(_) | Who::Staff, .. } => {
+        CommandError::Only { who: Who::People(_), .. } => {
             "an operator can change your role with PATCH /v1/users/{name}"
         }
         CommandError::Only { who: Who::Others, .. } => {

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::{Duration, Instant};
 
-use fasti_core::{Digest, OfficeId};
+use fasti_base::ids::{Digest, OfficeId};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 

@@ -13,9 +13,10 @@ use std::collections::BTreeSet;
 use std::io;
 use std::sync::Arc;
 
-use fasti_core::internal::{JoinEntries, NetworkPlan, PlanNetworkDocument};
+use fasti_base::disk::Disk;
+use fasti_base::error::CommandError;
+use fasti_core::command::{JoinEntries, NetworkPlan, PlanNetworkDocument};
 use fasti_core::query::Reader;
-use fasti_core::{CommandError, Disk};
 use fasti_document::Error;
 use fasti_document::network::{FORMAT, MissingMerges, Position, Release, RowBatch};
 
@@ -106,7 +107,7 @@ impl Derivation {
 
     /// The number of entries in the log. This does not involve the engine.
     pub(super) fn log_length(&self) -> Result<Position, CommandError> {
-        Ok(fasti_core::internal::entry_count(&*self.snapshot()?)?)
+        Ok(fasti_replication::log::count(&*self.snapshot()?)?)
     }
 
     /// Whether the log has gained an erasure since the last round.

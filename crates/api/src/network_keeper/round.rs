@@ -13,9 +13,9 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::EntryHash;
-use fasti_core::command::PLANNED_POLICIES_MAX;
-use fasti_core::internal::{Generation, NetworkPlan};
+use fasti_base::ids::EntryHash;
+use fasti_core::command::{NetworkPlan, PLANNED_POLICIES_MAX};
+use fasti_core::internal::Generation;
 use fasti_document::Error;
 use fasti_document::network::{Deriver, FORMAT, MissingMerges, Position, Progress, RowBatch};
 use serde::{Deserialize, Serialize};

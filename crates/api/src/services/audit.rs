@@ -2,9 +2,8 @@
 
 use std::io;
 
-use fasti_core::UserRole;
-use fasti_core::command::PersonRole;
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use fasti_base::person::PersonRole;
+use serde::{Deserialize, Serialize};
 
 /// Stores audit records.
 pub trait AuditSink: Send + Sync + 'static {
@@ -32,18 +31,13 @@ pub struct AuditFailures {
 
 /// One line of the audit log: an action that was performed or attempted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(remote = "Self")]
 pub struct Record {
     /// The time of the response (RFC 3339, UTC).
     pub time: String,
     /// The user; none for anonymous requests and the node token. Without a role, the account that failed to authenticate.
     pub person: Option<String>,
-    /// Like `user_role`, but staff are recorded as readers.
-    #[serde(skip)]
-    pub role: Option<PersonRole>,
     /// The caller's role. `None` if the caller is not authenticated.
-    #[serde(rename = "role")]
-    pub user_role: Option<UserRole>,
+    pub role: Option<PersonRole>,
     /// The client's address.
     pub from: String,
     /// Method and path.
@@ -66,21 +60,6 @@ impl Record {
     pub const INTERNAL: &'static str = "internal";
 }
 
-// With `remote = "Self"`, the derives generate inherent functions, which these impls call. So neither is recursive, and
-// deserializing can fill in `role`.
-impl Serialize for Record {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        Self::serialize(self, to)
-    }
-}
-
-impl<'de> Deserialize<'de> for Record {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        let record = Self::deserialize(from)?;
-        Ok(Self { role: record.user_role.map(Into::into), ..record })
-    }
-}
-
 fn is_zero(count: &u64) -> bool {
     *count == 0
 }
@@ -90,13 +69,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_keeps_the_staff_role_and_older_programs_see_a_reader() {
+    fn a_line_keeps_the_staff_role() {
         let line = r#"{"time":"2027-01-04T09:00:00Z","person":"kim","role":"staff","from":"local","request":"GET /","status":403}"#;
         let record: Record = serde_json::from_str(line).unwrap();
-        assert_eq!(
-            (record.user_role, record.role),
-            (Some(UserRole::Staff), Some(PersonRole::Reader))
-        );
+        assert_eq!(record.role, Some(PersonRole::Staff));
         assert_eq!(serde_json::to_string(&record).unwrap(), line);
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 
 /// Reports the node's condition to operators.
 pub trait Health: Send + Sync + 'static {

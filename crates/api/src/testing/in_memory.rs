@@ -42,7 +42,6 @@ impl InMemoryServer {
             names: Vec::new(),
             behind_proxy: false,
             sign_on: SignOn::default(),
-            staff_groups: [].into(),
             zone: zone.into(),
         };
         let (stop, stopping) = watch::channel(false);

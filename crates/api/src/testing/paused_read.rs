@@ -4,15 +4,12 @@ use std::sync::mpsc::{self, Receiver, Sender};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use fasti_core::disk::Each;
-use fasti_core::{Disk, DiskError, Memory, Table};
+use fasti_base::disk::{Disk, DiskError, Each, Memory, Table};
 
 /// Only a failing test waits this long.
 const PATIENCE: Duration = Duration::from_secs(120);
 
 /// The result of [`TestNode::pause_read_of`](super::TestNode::pause_read_of). Dropping it lets the read continue.
-///
-/// Internal: outside the compatibility promise.
 pub struct PausedRead {
     reached: Receiver<()>,
     _release: Sender<()>,

@@ -12,7 +12,8 @@ mod upgrade;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::{Extension, Json};
-use fasti_core::{CommandError, UserRole, Who};
+use fasti_base::error::{CommandError, Who};
+use fasti_base::person::PersonRole;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -80,10 +81,10 @@ pub(crate) struct UrlQuery {
 
 impl UrlQuery {
     /// Refuses an invalid name, a text URL, and editing by a user whose `role` is too low.
-    fn check(&self, role: UserRole) -> Result<(), Problem> {
-        if self.edit && role < UserRole::Editor {
+    fn check(&self, role: PersonRole) -> Result<(), Problem> {
+        if self.edit && role < PersonRole::Editor {
             let what = "create a URL for editing".into();
-            return Err(CommandError::Only { who: Who::from(UserRole::Editor), what }.into());
+            return Err(CommandError::Only { who: Who::People(PersonRole::Editor), what }.into());
         }
         if self.text {
             return Err(gone("text URLs are gone; leave out text, and edit with drafts"));
@@ -164,7 +165,7 @@ pub(crate) async fn remove_url(
     let done = audit::did(format!("removed Automerge URL {id}"));
     let account = app.people.account(&caller.name);
     let may_remove = move |feed: &Feed| {
-        let is_allowed = caller.role == UserRole::Operator || feed.belongs_to(&account);
+        let is_allowed = caller.role == PersonRole::Operator || feed.belongs_to(&account);
         feed.is_automerge() && is_allowed
     };
 

@@ -2,7 +2,7 @@
 
 use axum::Json;
 use axum::http::StatusCode;
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::{ClaimKey, IdempotencyKey, Once, Outcome, Request, Written};
 use schemars::JsonSchema;
 use serde::Serialize;

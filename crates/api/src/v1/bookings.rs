@@ -4,15 +4,16 @@
 //! reserves it for an event. These routes parse requests and page the answers; the rules are in the core.
 
 use axum::Json;
+use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_core::command::{
     BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking, EditResource, EventText,
     Free, FreeView, NewResource, Object, Once, Outcome, OwnKeys, ResourceEdit, ResourceView,
-    WithEffects,
+    ResourceZones, WithEffects,
 };
-use fasti_core::internal::ResourceZones;
 use fasti_core::query::{ListBookings, Page};
-use fasti_core::resource::{BUFFER_MAX, CAPACITY_MAX, Description, ResourceKind, Terms};
-use fasti_core::{OfficeId, ResourceId};
+use fasti_replication::bodies::resource::{
+    BUFFER_MAX, CAPACITY_MAX, Description, ResourceKind, Terms,
+};
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,9 +1,9 @@
 //! Lists changes without their content. `stream` follows them live.
 
 use axum::Json;
+use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_core::query::Reader;
 use fasti_core::step::Appended;
-use fasti_core::{EntryHash, OfficeId};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::http::StatusCode;
 use fasti_core::command::{ChangeName, InvalidVersionName, ReadScope, VersionState};
-use fasti_core::policy::Effects;
+use fasti_policy::Effects;
 use schemars::JsonSchema;
 use serde::Deserialize;
 

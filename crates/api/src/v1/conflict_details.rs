@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::{AuthorTimes, ConflictCard, ConflictCards, ConflictKind, ConflictView};
 use serde_json::{Value, json};
 

@@ -6,11 +6,11 @@
 use axum::extract::{FromRequest, Request};
 use axum::{Extension, Json};
 use fasti_core::command::{
-    CONFLICTS_AT_ONCE, Condition, ConflictsQuery, Outcome, ReasonOutcome, Resolve,
+    ApproveSide, ApprovedSide, CONFLICTS_AT_ONCE, Condition, ConflictsQuery, Outcome,
+    ReasonOutcome, Resolve,
 };
-use fasti_core::internal::{ApproveSide, ApprovedSide};
-use fasti_core::policy::Effects;
 use fasti_core::query::{ListConflicts, Page};
+use fasti_policy::Effects;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::Json;
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::{
     self, DeliveriesQuery, DeliveryStatus, DeliveryView, Subscriptions, Unconfirmed,
     UnconfirmedView,

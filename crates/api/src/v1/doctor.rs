@@ -6,13 +6,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use axum::Json;
+use fasti_base::error::CommandError;
 use fasti_calendar::Zone;
-use fasti_core::CommandError;
 use fasti_core::command::{
-    DescribeNode, ErasureBacklog, KeptView, Links, OwnKeys, Policy, PolicySettings, Resources,
-    SubscriptionView, Subscriptions, SyncLoops,
+    ErasureBacklog, KeptView, Links, OwnKeys, Policy, PolicySettings, Resources, ShiftedBookings,
+    StatusWithoutConflicts, SubscriptionView, Subscriptions, SyncLoops,
 };
-use fasti_core::internal::ShiftedBookings;
 use fasti_core::outbox::{AttemptStatus, Target};
 use fasti_core::query::Viewer;
 use jiff::Timestamp;
@@ -103,7 +102,7 @@ async fn gather_facts(app: &AppState) -> Option<Facts> {
     };
     let client_certificates = subscriptions.iter().filter_map(expiry).collect();
 
-    let status = app.handle.ask(DescribeNode).await.map_err(|error| error.to_string());
+    let status = app.handle.ask(StatusWithoutConflicts).await.map_err(|error| error.to_string());
     let settings = app.handle.ask(PolicySettings {}).await.ok();
     let retention_rules = status.as_ref().map_or(&[][..], |status| &status.kept);
     let unmatched = unmatched_names(app, &subscriptions, retention_rules).await.unwrap_or_default();

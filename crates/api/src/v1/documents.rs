@@ -14,12 +14,12 @@ use axum::Json;
 use axum::body::{Body, BodyDataStream};
 use axum::extract::{FromRequest, Request};
 use axum::http::{HeaderValue, StatusCode};
-use fasti_core::CommandError;
-use fasti_core::UserRole;
-use fasti_core::command::{CheckAdmission, DescribeNode, ReadPlan, ReadScope};
-use fasti_core::level::{Feature, Level};
-use fasti_core::policy::documents::{DOCUMENT_BYTES_MAX, Document, DocumentHash};
+use fasti_base::error::CommandError;
+use fasti_base::level::{Feature, Level};
+use fasti_base::person::PersonRole;
+use fasti_core::command::{CheckAdmission, ReadPlan, ReadScope, StatusWithoutConflicts};
 use fasti_core::query::Reader;
+use fasti_policy::documents::{DOCUMENT_BYTES_MAX, Document, DocumentHash};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -99,7 +99,7 @@ async fn receive(
     if body::declared_length(content) > DOCUMENT_BYTES_MAX {
         return Err(too_large(&name));
     }
-    let active = app.handle.ask(DescribeNode).await?.level.active;
+    let active = app.handle.ask(StatusWithoutConflicts).await?.level.active;
     if active < FEATURE.level {
         app.handle.ask(CheckAdmission).await?;
         return Err(CommandError::FeatureInactive { feature: FEATURE, active }.into());
@@ -161,7 +161,7 @@ pub(crate) async fn download(
     let hash: DocumentHash = hash.parse().map_err(|_| unknown_document())?;
     let name = name.as_deref().map(Document::file_name).transpose()?;
     let inventory = app.handle.inventory()?;
-    let is_editor = app.handle.viewer.user_role() >= UserRole::Editor;
+    let is_editor = app.handle.viewer.role() >= PersonRole::Editor;
 
     let Download { stored_name, size, file } =
         app.handle.read(move |reader| open(reader, inventory.files(), hash, is_editor)).await?;

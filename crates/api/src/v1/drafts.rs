@@ -10,7 +10,9 @@ use axum::body::Body;
 use axum::extract::{FromRequest, Request};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use fasti_core::{CommandError, UserRole, Who};
+use fasti_base::error::{CommandError, Who};
+use fasti_base::person::PersonRole;
+use fasti_core::query::Viewer;
 use fasti_document::MESSAGE_BYTES_MAX;
 use schemars::{JsonSchema, json_schema};
 use serde::Deserialize;
@@ -143,9 +145,9 @@ impl Url {
             let detail = "this URL accepts no drafts; create one with fasti feed automerge --edit";
             return Err(Problem::new(StatusCode::FORBIDDEN, "not-allowed", detail));
         }
-        if url.user.role < UserRole::Editor {
+        if url.user.role < PersonRole::Editor {
             let what = "submit a draft".into();
-            return Err(CommandError::Only { who: Who::from(UserRole::Editor), what }.into());
+            return Err(CommandError::Only { who: Who::People(PersonRole::Editor), what }.into());
         }
         Ok(url.user)
     }
@@ -177,7 +179,7 @@ async fn write(
     // The user can have lost access meanwhile.
     let user = Url::editor(app, secret)?;
 
-    let client = Client::new(&app.node, user.as_ref().clone().into());
+    let client = Client::new(&app.node, Viewer::Person(user.as_ref().clone()));
     let submission = Submission { document, draft, changes: &changes, sent_elsewhere };
     drafts::submit(&client, &submission, written).await.map_err(problem)
 }

@@ -3,9 +3,9 @@
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::{Extension, Json};
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::{DryRun, Outcome, Reason, Request, WithEffects, Written};
-use fasti_core::policy::{Effects, FieldOutcome};
+use fasti_policy::{Effects, FieldOutcome};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

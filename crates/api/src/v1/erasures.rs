@@ -6,14 +6,14 @@
 use std::collections::BTreeSet;
 
 use axum::{Extension, Json};
-use fasti_core::EntryHash;
+use fasti_base::ids::EntryHash;
 use fasti_core::command::{
-    DescribeErasures, DescribeNode, Erase, ErasurePlan, ErasureView, HistoryErasureWarnings, Once,
-    Outcome, PersonErasureView, PersonErasures, PlanErasure, Subscriptions,
+    DescribeErasures, Erase, ErasurePlan, ErasureView, HistoryErasureWarnings, Once, Outcome,
+    PersonErasureView, PersonErasures, PlanErasure, StatusWithoutConflicts, Subscriptions,
 };
 use fasti_core::outbox::{Target, TargetKind};
-use fasti_core::policy::Effects;
 use fasti_core::query::ListErasures;
+use fasti_policy::Effects;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -204,7 +204,7 @@ pub(super) async fn subscription_warnings(app: &AppState) -> Result<Vec<String>,
         }
     }
 
-    let status = app.handle.ask(DescribeNode).await?;
+    let status = app.handle.ask(StatusWithoutConflicts).await?;
     for system in status.systems.iter().filter(|system| system.office != status.office) {
         let name = format!("{:?} at {}", system.name, system.office_name);
         // Other offices report only the scheme, which feeds share with webhooks.

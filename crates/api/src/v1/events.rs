@@ -7,14 +7,13 @@ mod bodies;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::{Extension, Json};
-use fasti_core::CommandError;
-use fasti_core::UserRole;
+use fasti_base::error::CommandError;
+use fasti_base::person::PersonRole;
 use fasti_core::command::{
     AgendaQuery, AgendaView, Cancel, Collision, Condition, EventText, EventView, EventsQuery,
     HistoryEntry, Once, Patch, Put, ReadScope, Restore, Version,
 };
-use fasti_core::query::{Page, Reader};
-use fasti_core::reader;
+use fasti_core::query::{self, Page, Reader};
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime, Time};
 use schemars::JsonSchema;
@@ -200,7 +199,7 @@ async fn expanded(
     let version = params.version.unwrap_or_default();
 
     let is_audited = app.has_node_token();
-    let is_staff = app.handle.viewer.user_role() == UserRole::Staff;
+    let is_staff = app.handle.viewer.role() == PersonRole::Staff;
     // Long ranges have their own threads, so that they do not delay the usual short ones.
     let pool = if exceeds_a_week(&query) { &app.node.long_reads } else { &app.node.short_reads };
     let read = move |reader: Reader<'_>| {
@@ -298,7 +297,7 @@ pub(crate) async fn search(
     let mut index = app.handle.search_index().await;
     let read = move |reader: Reader<'_>| {
         let version = version.unwrap_or_default();
-        let query = reader::SearchQuery { words: &words, now: &now, skip, limit, version };
+        let query = query::SearchQuery { words: &words, now: &now, skip, limit, version };
         let page = reader.search(&mut index, query)?;
         let action = private_read(&reader, &page.items, is_audited)?;
         Ok::<_, Problem>((action, page))

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::Extension;
 use axum::http::StatusCode;
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::{Object, Offices, PLANNED_POLICIES_MAX};
 use fasti_core::query::Reader;
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use axum::http::StatusCode;
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use schemars::JsonSchema;
 use serde::Deserialize;
 

@@ -4,12 +4,12 @@
 //! result can reveal private events to the operator, so the audit log names those.
 
 use axum::{Extension, Json};
-use fasti_core::UserRole;
-use fasti_core::address;
+use fasti_base::person::PersonRole;
 use fasti_core::command::{
     Account, HandOver, HandOverOutcome, HandedEvent, PrivateHandOver, Subscriptions, UserAddresses,
 };
 use fasti_core::outbox::TargetKind;
+use fasti_events::address;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -171,7 +171,7 @@ async fn successor(app: &AppState, from: &User, text: &str) -> Result<NewOrganiz
         Some(user) if user.is_disabled() => {
             return Err(invalid("to", format!("{} is disabled", user.label())));
         }
-        Some(user) if user.role < UserRole::Staff => {
+        Some(user) if user.role < PersonRole::Staff => {
             return Err(invalid(
                 "to",
                 format!("{} is a reader, and cannot edit meetings", user.label()),

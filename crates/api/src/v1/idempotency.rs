@@ -5,7 +5,7 @@ use axum::extract::{FromRequest, FromRequestParts, Request};
 use axum::http::request::Parts;
 use axum::middleware::Next;
 use axum::response::Response;
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::{ClaimKey, IdempotencyKey, ReleaseKey};
 use schemars::{JsonSchema, json_schema};
 use serde::de::DeserializeOwned;

@@ -19,9 +19,10 @@ mod write;
 use std::collections::BTreeMap;
 
 use axum::Json;
-use fasti_core::CommandError;
-use fasti_core::command::{Outcome, Predictions, ReasonOutcome, SourceItem, SourceOutcome};
-use fasti_core::import::{ItemImport, ItemImported};
+use fasti_base::error::CommandError;
+use fasti_core::command::{
+    ItemImport, ItemImported, Outcome, Predictions, ReasonOutcome, SourceItem, SourceOutcome,
+};
 use fasti_import::{Item, Mapping, Message, Report, Subject};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -1,8 +1,8 @@
 //! Activating a feature level. The current level is part of the status.
 
 use axum::Extension;
+use fasti_base::level::Level;
 use fasti_core::command::ActivateLevel;
-use fasti_core::level::Level;
 use schemars::JsonSchema;
 use serde::Deserialize;
 

@@ -15,8 +15,8 @@ use axum::extract::{FromRequest, FromRequestParts, Request};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::{Extension, Json};
-use fasti_core::OfficeId;
-use fasti_core::UserRole;
+use fasti_base::ids::OfficeId;
+use fasti_base::person::PersonRole;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -110,7 +110,7 @@ impl Input for Credentials {
 #[derive(Default, Serialize, JsonSchema)]
 pub(crate) struct Session {
     /// Null for an anonymous caller.
-    role: Option<UserRole>,
+    role: Option<PersonRole>,
     /// The user's name. Null for the node's token.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Option<String>")]
@@ -236,7 +236,7 @@ pub(crate) fn begin_session(
     app: &AppState,
     headers: &HeaderMap,
     whose: Whose,
-    role: UserRole,
+    role: PersonRole,
 ) -> Result<HeaderValue, Problem> {
     if let Whose::Person { name, proof } = &whose {
         app.people.note_use(name, proof);

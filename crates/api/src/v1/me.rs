@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use fasti_core::address;
+use fasti_events::address;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -4,15 +4,15 @@
 //! key by naming a successor.
 
 use axum::{Extension, Json};
-use fasti_core::UserRole;
+use fasti_base::error::CommandError;
+use fasti_base::ids::{NetworkId, OfficeId};
+use fasti_base::person::PersonRole;
 use fasti_core::command::{
-    DescribeMembers, EditMember, FormerMemberView, FormerMembers, MemberStatus, NodeSummary,
-    Offices,
+    EditMember, FormerMemberView, FormerMembers, MemberView, Members, Offices, StatusView,
 };
-use fasti_core::entry::Signature;
-use fasti_core::statement::{Invite, Remove, Role, Succeed};
-use fasti_core::ticket::Ticket;
-use fasti_core::{CommandError, NetworkId, OfficeId};
+use fasti_replication::log::entry::Signature;
+use fasti_replication::membership::ticket::Ticket;
+use fasti_replication::statement::{Invite, Remove, Role, Succeed};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -39,7 +39,7 @@ const TTL_S_MAX: u64 = 365 * 24 * 60 * 60;
 
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct MemberList {
-    members: Vec<MemberStatus>,
+    members: Vec<MemberView>,
     #[serde(flatten)]
     next: Next,
 }
@@ -47,7 +47,7 @@ pub(crate) struct MemberList {
 pub(crate) const LIST: Doc = Doc::new("listMembers", "List member offices");
 
 pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<MemberList>, Problem> {
-    let page = app.handle.list(DescribeMembers, paging.range()?).await?;
+    let page = app.handle.list(Members, paging.range()?).await?;
     Ok(Json(MemberList { members: page.items, next: Next::after_key(page.next) }))
 }
 
@@ -85,7 +85,7 @@ pub(crate) struct MemberChange {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct EditedMember {
     #[serde(flatten)]
-    member: MemberStatus,
+    member: MemberView,
     /// Messages to show to the user.
     warnings: Vec<String>,
 }
@@ -104,7 +104,7 @@ pub(crate) async fn edit(
     let is_renamed = name.is_some();
     app.handle.ask(EditMember { office, name, role, approver }).await?;
 
-    let mut members = app.handle.ask(DescribeMembers).await?;
+    let mut members = app.handle.ask(Members).await?;
     let position = members.iter().position(|member| member.office == office).ok_or_else(unknown)?;
     let member = members.remove(position);
     // During a key rotation, an office has two entries in the list. It is not its own namesake.
@@ -126,14 +126,14 @@ pub(crate) async fn edit(
 /// The warnings about a name that another office has or had.
 async fn name_warnings(
     app: &AppState,
-    others: &[MemberStatus],
+    others: &[MemberView],
     name: &str,
 ) -> Result<Vec<String>, CommandError> {
     let reused = reused_name_warning(app, name).await?;
     Ok(duplicate_warning(others, name).into_iter().chain(reused).collect())
 }
 
-fn duplicate_warning(others: &[MemberStatus], name: &str) -> Option<String> {
+fn duplicate_warning(others: &[MemberView], name: &str) -> Option<String> {
     let other = others.iter().find(|other| other.name.to_lowercase() == name.to_lowercase())?;
     Some(format!(
         "another office ({:?}) is already named {:?}; offices with the same name share no users, rooms or private events",
@@ -147,7 +147,7 @@ pub(crate) const REMOVE: Doc = Doc::new("removeMember", "Permanently remove an o
 
 pub(crate) async fn remove(app: AppState, id: Id) -> Result<(Extension<Did>, NoContent), Problem> {
     let office = id.0.parse().map_err(|_| CommandError::UnknownMember(id.0))?;
-    let members = app.handle.ask(DescribeMembers).await?;
+    let members = app.handle.ask(Members).await?;
     let name = members.into_iter().find(|member| member.office == office).map(|member| member.name);
 
     app.handle.ask(Remove { office }).await?;
@@ -201,7 +201,7 @@ pub(crate) struct StatusQuery {
 #[schemars(rename = "Status")]
 pub(crate) struct NodeStatus {
     #[serde(flatten)]
-    core: NodeSummary,
+    core: StatusView,
     /// Why the members no longer admit this office, in which case writes are refused. Null while it is a member.
     not_admitted: Option<String>,
     /// Why `/readyz` fails. Null if the node is ready.
@@ -262,7 +262,7 @@ pub(crate) async fn status(
         None => None,
         Some(policy) => Some(reach::read(&app, policy, &core).await?),
     };
-    if app.handle.viewer.user_role() < UserRole::Operator {
+    if app.handle.viewer.role() < PersonRole::Operator {
         // The reason of a legal hold can name the subject of an investigation.
         for rule in &mut core.kept {
             rule.holds.fill("(operators can see the reason)".into());
@@ -346,7 +346,7 @@ pub(crate) async fn invite(
 
     let done =
         audit::did(format!("invited office {name:?} with the roles {}", serde_json::json!(roles)));
-    let members = app.handle.ask(DescribeMembers).await?;
+    let members = app.handle.ask(Members).await?;
     let warnings = name_warnings(&app, &members, &name).await?;
     let network = app.handle.ask(Invite { ticket: id, name: name.clone(), roles, expires }).await?;
 

@@ -4,13 +4,13 @@
 //! An [`OfficeView`] joins all keys of one office, so these routes accept any of them.
 
 use axum::{Extension, Json};
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::{
-    AsOf, Compliance, DescribeMembers, OfficeView, Offices, PolicyRange, PolicyView, ReadScope,
-    ReplaceKey, ReportDetail, Resources, Subscriptions,
+    AsOf, Compliance, Members, OfficeView, Offices, PolicyRange, PolicyView, ReadScope, ReplaceKey,
+    ReportDetail, Resources, Subscriptions,
 };
-use fasti_core::policy::{Standing, lists_office};
-use fasti_core::statement::KeyRequest;
+use fasti_policy::{Standing, lists_office};
+use fasti_replication::statement::KeyRequest;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -107,7 +107,7 @@ pub(crate) async fn preview_removal(
     id: Id,
 ) -> Result<Json<RemovalPreview>, Problem> {
     let office = find(&app, id).await?;
-    let members = app.handle.ask(DescribeMembers).await?;
+    let members = app.handle.ask(Members).await?;
     let mut resources = app.handle.ask(Resources).await?;
     resources.retain(|resource| office.has_key(&resource.owner.office));
     let mut subscriptions = app.handle.ask(Subscriptions).await?;

@@ -1,8 +1,9 @@
 //! The addresses at which an operator tells this node to dial another office.
 
 use axum::{Extension, Json};
-use fasti_core::command::DescribeMembers;
-use fasti_core::{CommandError, OfficeId};
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_core::command::Members;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -97,7 +98,7 @@ async fn target(app: &AppState, id: Id) -> Result<NamedOffice, Problem> {
     }
 
     let office = super::offices::find(app, id).await?;
-    let members = app.handle.ask(DescribeMembers).await?.into_iter();
+    let members = app.handle.ask(Members).await?.into_iter();
     // An office can have several current keys. This node's own takes precedence.
     let member =
         members.filter(|member| office.has_key(&member.office)).max_by_key(|member| member.this);

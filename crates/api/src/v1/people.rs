@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use axum::Json;
-use fasti_core::address;
-use fasti_core::command::{AddressNames, DescribeMembers, RemoteUsers};
+use fasti_core::command::{AddressNames, Members, RemoteUsers};
+use fasti_events::address;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -70,7 +70,7 @@ pub(crate) async fn list(
 
 /// This office's enabled users, and then the users of other offices.
 async fn all_colleagues(app: &AppState) -> Result<Vec<Colleague>, Problem> {
-    let members = app.handle.ask(DescribeMembers).await?;
+    let members = app.handle.ask(Members).await?;
     let here = app.handle.read(|reader| Ok::<_, Problem>(reader.office_name()?)).await?;
 
     // An address's domain keeps the office's first name, even after a rename.

@@ -18,17 +18,17 @@ use std::collections::BTreeSet;
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};
+use fasti_base::error::CommandError;
+use fasti_base::ids::EntryHash;
+use fasti_base::level::Level;
 use fasti_core::command::{
-    Account, ClaimKey, DescribeNode, ErasePerson, EraseUser, ErasureView, IdempotencyKey,
-    KeepReason, Once, PERSON_EVENTS_AT_ONCE, PersonErasureView, RequestPersonErasure,
+    Account, ClaimKey, ErasePerson, EraseUser, ErasureView, IdempotencyKey, KeepReason, Once,
+    PERSON_EVENTS_AT_ONCE, PersonErasureView, RequestPersonErasure, StatusWithoutConflicts,
     UserErasurePlan, WithEffects,
 };
-use fasti_core::level::Level;
-use fasti_core::policy::Effects;
-use fasti_core::query::{ListErasures, PageRange};
-use fasti_core::reader::PersonMatches;
-use fasti_core::retention::cleanup::PERSON_ERASURE;
-use fasti_core::{CommandError, EntryHash};
+use fasti_core::query::{ListErasures, PageRange, PersonMatches};
+use fasti_policy::Effects;
+use fasti_replication::bodies::retention::cleanup::PERSON_ERASURE;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -188,7 +188,7 @@ async fn erase(
     erase_from_events(&app, &empty_batch, uids, dry_run, &mut outcome).await?;
 
     outcome.other_offices = other_offices(&app).await?;
-    let active = app.handle.ask(DescribeNode).await?.level.active;
+    let active = app.handle.ask(StatusWithoutConflicts).await?.level.active;
     let coverage = coverage_warnings(&selector, &outcome, active);
     outcome.warnings.extend(coverage);
 

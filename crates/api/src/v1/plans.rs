@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::ops::Bound::{Excluded, Unbounded};
 
 use axum::{Extension, Json};
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::{
     ErasePerson, EraseUser, ErasureAction, ListErasurePlan, ListRetentionPlan,
     PERSON_EVENTS_AT_ONCE, PlanErasure, PlannedEvent, PreviewRetention,

@@ -21,8 +21,8 @@ use fasti_core::command::{
     RejectChanges, Request, RetractProposal, Revoke, Withdraw,
 };
 use fasti_core::internal::{ListedPolicy, Rendering};
-use fasti_core::policy::Effects;
 use fasti_core::query::Page;
+use fasti_policy::Effects;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;

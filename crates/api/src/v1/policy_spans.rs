@@ -4,9 +4,9 @@
 use std::ops::RangeInclusive;
 
 use axum::Json;
-use fasti_core::command::{DescribeMembers, DutyView};
-use fasti_core::policy::DutyState;
-use fasti_core::statement::Role;
+use fasti_core::command::{DutyView, Members};
+use fasti_policy::DutyState;
+use fasti_replication::statement::Role;
 use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -87,7 +87,7 @@ pub(crate) async fn list(
         return Err(Problem::malformed("to must not be before from"));
     }
 
-    let members = app.handle.ask(DescribeMembers).await?;
+    let members = app.handle.ask(Members).await?;
     let signs_off = members.iter().any(|member| member.this && member.roles != [Role::Auditor]);
     let is_due = |duty: &&DutyView| {
         let is_in_range = query.from <= duty.due && duty.due <= query.to;

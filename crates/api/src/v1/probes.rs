@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use axum::http::StatusCode;
 use fasti_core::command::{
-    DescribeNode, ErasureBacklog, MemberStatus, NodeSummary, OfficeView, Offices, SubscriptionView,
-    Subscriptions,
+    ErasureBacklog, MemberView, OfficeView, Offices, StatusView, StatusWithoutConflicts,
+    SubscriptionView, Subscriptions,
 };
 use fasti_core::outbox::SystemState;
 use jiff::Timestamp;
@@ -36,13 +36,13 @@ pub(crate) const READY: Doc = Doc::new("isReady", "Check that the node can serve
 
 pub(crate) async fn ready(app: AppState) -> Result<PlainText, Problem> {
     // A busy core is ready as well. The request also makes the engine notice a failed disk.
-    let status = tokio::time::timeout(STATUS_TIMEOUT, app.handle.ask(DescribeNode)).await;
+    let status = tokio::time::timeout(STATUS_TIMEOUT, app.handle.ask(StatusWithoutConflicts)).await;
     if let Some(why) = app.handle.services().health.unready() {
         return Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", why));
     }
 
     let mut text = match status {
-        Ok(Ok(NodeSummary { entries, awaited, unverified, .. })) if awaited + unverified > 0 => {
+        Ok(Ok(StatusView { entries, awaited, unverified, .. })) if awaited + unverified > 0 => {
             format!(
                 "ready\n{entries} entries stored, {awaited} still to fetch; {unverified} events are unverified previews from \
                  another office\n"
@@ -146,7 +146,7 @@ fn of_background(facts: &BackgroundFacts) -> [Metric; 6] {
     ]
 }
 
-fn of_network(status: &NodeSummary) -> Vec<Metric> {
+fn of_network(status: &StatusView) -> Vec<Metric> {
     let mut metrics = vec![
         Metric::gauge("fasti_events", "Events in the calendar.", status.events as f64),
         Metric::gauge(
@@ -169,7 +169,7 @@ fn of_network(status: &NodeSummary) -> Vec<Metric> {
 }
 
 /// One series for each other office, even if it has two keys or a namesake.
-fn of_members(members: &[MemberStatus], offices: &[OfficeView]) -> Vec<Metric> {
+fn of_members(members: &[MemberView], offices: &[OfficeView]) -> Vec<Metric> {
     let mut groups: [Vec<Metric>; MEMBER_METRICS] = Default::default();
     let mut names = Vec::new();
     for office in offices {
@@ -193,7 +193,7 @@ fn of_members(members: &[MemberStatus], offices: &[OfficeView]) -> Vec<Metric> {
 
 const MEMBER_METRICS: usize = 4;
 
-fn of_member(member: &MemberStatus) -> [Metric; MEMBER_METRICS] {
+fn of_member(member: &MemberView) -> [Metric; MEMBER_METRICS] {
     [
         Metric::gauge(
             "fasti_member_behind_entries",

@@ -15,8 +15,8 @@ use axum::body::Body;
 use axum::extract::{FromRequest, Request};
 use axum::http::HeaderMap;
 use fasti_core::command::{Condition, IdempotencyKey, Once, WithReason};
-use fasti_core::policy::PolicyEvent;
-use fasti_core::policy::documents::Document;
+use fasti_policy::PolicyEvent;
+use fasti_policy::documents::Document;
 use serde_json::Value;
 
 pub(crate) use self::handshake::{HANDSHAKE, handshake};

@@ -1,11 +1,10 @@
 //! A policy's *reach*: the offices and external systems that have its current version, and the systems that lack it.
 
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{
-    AwaitsApproval, DeadSystems, NodeSummary, Reach, ReachView, SkippedSystem, SkippedSystems,
-    SystemStatus,
+    AwaitsApproval, DeadSystems, MissingSystem, MissingSystems, Reach, ReachView, SkippedSystem,
+    SkippedSystems, StatusView, SystemStatus,
 };
-use fasti_core::internal::{MissingSystem, MissingSystems};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -55,7 +54,7 @@ struct DeadSystem {
 pub(super) async fn read(
     app: &AppState,
     policy: String,
-    status: &NodeSummary,
+    status: &StatusView,
 ) -> Result<PolicyReach, Problem> {
     // In the other order, an approval in between would seem to be confirmed.
     let awaits_approval = app.handle.ask(AwaitsApproval { policy: policy.clone() }).await?;
@@ -76,7 +75,7 @@ pub(super) async fn read(
 /// The unconfirmed systems that have, or may have, a dead delivery of the policy.
 fn dead_systems(
     view: &ReachView,
-    status: &NodeSummary,
+    status: &StatusView,
     is_dead_here: impl Fn(&String) -> bool,
 ) -> Vec<DeadSystem> {
     let mut dead = Vec::new();

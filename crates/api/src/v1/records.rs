@@ -1,11 +1,10 @@
 //! Lists the records about a person, for legal access requests.
 
 use axum::{Extension, Json};
-use fasti_core::CommandError;
-use fasti_core::command::{DescribeMembers, RecordView};
-use fasti_core::query::Page;
-use fasti_core::reader::RECORDS_MAX;
-use fasti_core::statement::Role;
+use fasti_base::error::CommandError;
+use fasti_core::command::{Members, RecordView};
+use fasti_core::query::{Page, RECORDS_MAX};
+use fasti_replication::statement::Role;
 use jiff::ToSpan as _;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
@@ -75,7 +74,7 @@ pub(super) fn check_person(person: &str) -> Result<(), CommandError> {
 
 /// The names of the offices whose private events this node cannot search.
 pub(super) async fn other_offices(app: &AppState) -> Result<Vec<String>, CommandError> {
-    let members = app.handle.ask(DescribeMembers).await?.into_iter();
+    let members = app.handle.ask(Members).await?.into_iter();
     let others = members.filter(|member| !member.this && member.roles != [Role::Auditor]);
     let mut names: Vec<String> = others.map(|member| member.name).collect();
     names.sort();

@@ -33,8 +33,8 @@ mod wording;
 
 use axum::http::header;
 use axum::{Extension, Json};
+use fasti_base::ids::EntryHash;
 use fasti_calendar::Zone;
-use fasti_core::EntryHash;
 use fasti_core::command::{
     AsOf, DatedReport, EvidenceQuery, PolicySettings, ReceiptProofQuery, ReportQuery, ReportView,
     Viewpoint,

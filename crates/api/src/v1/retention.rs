@@ -5,7 +5,7 @@
 
 use axum::{Extension, Json};
 use fasti_core::command::{KeepEdit, PreviewRetention, ReleaseHold, RetentionPreview};
-use fasti_core::retention::Kept;
+use fasti_replication::bodies::retention::Kept;
 use schemars::JsonSchema;
 use serde::Deserialize;
 

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use fasti_core::access::{AccessId, CheckAccess, SetAccess, Suspension};
+use fasti_core::command::{AccessId, CheckAccess, SetAccess, Suspension};
 use fasti_core::step::Appended;
 use tokio::sync::broadcast::{Receiver, error::RecvError};
 

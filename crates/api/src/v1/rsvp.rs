@@ -1,7 +1,7 @@
 //! Responding to an invitation.
 
 use fasti_core::command::Respond;
-use fasti_core::domain::Response;
+use fasti_events::participant::Response;
 use schemars::JsonSchema;
 use serde::Deserialize;
 

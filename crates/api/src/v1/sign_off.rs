@@ -3,7 +3,7 @@
 //! Such a sign-off answers one or more requests: the policy's `original` one, or that of an amendment, which is named by its day.
 
 use axum::{Extension, Json};
-use fasti_core::EntryHash;
+use fasti_base::ids::EntryHash;
 use fasti_core::command::{
     AnswerRequests, AnsweredRequests, Outcome, RetractSignOff, SignOff, SignOffView,
 };

@@ -1,9 +1,9 @@
 //! Changing an occurrence of a series and all that follow it.
 
 use axum::Json;
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::{EventView, Object, Once, Outcome, Split};
-use fasti_core::policy::Effects;
+use fasti_policy::Effects;
 use jiff::civil::DateTime;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

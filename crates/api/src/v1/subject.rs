@@ -8,9 +8,9 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::address;
 use fasti_core::command::{Account, AddressNames, OwnKeys, Person, UserAddresses};
 use fasti_core::query::Subject;
+use fasti_events::address;
 
 use crate::access::people::User;
 use crate::http::problem::Problem;

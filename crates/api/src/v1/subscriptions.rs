@@ -22,16 +22,16 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use axum::{Extension, Json};
+use fasti_base::error::CommandError;
+use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_core::command::{
     self, EditSubscription, Once, SubscriptionView, Subscriptions, Unsubscribe,
 };
-use fasti_core::ids::ResourceId;
 use fasti_core::outbox::{
     self, Direction, Filter, Format, NewSubscription, Secret, Start, SubscriptionEdit, SystemState,
     Target,
 };
 use fasti_core::query::Reader;
-use fasti_core::{CommandError, OfficeId};
 use fasti_webhook::Secret as Key;
 use jiff::Timestamp;
 use jiff::civil::{Date, Time};

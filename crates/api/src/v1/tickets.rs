@@ -2,9 +2,9 @@
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use fasti_core::command::{DescribeNode, SignatureView, UnusedTicket, UnusedTickets};
-use fasti_core::level::Level;
-use fasti_core::statement::Role;
+use fasti_base::level::Level;
+use fasti_core::command::{SignatureView, StatusWithoutConflicts, UnusedTicket, UnusedTickets};
+use fasti_replication::statement::Role;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -84,7 +84,7 @@ pub(super) fn id(ticket: &UnusedTicket) -> String {
 
 /// Revokes a ticket. Returns a warning if an office may ignore that.
 pub(super) async fn end(app: &AppState, ticket: &UnusedTicket) -> Result<Option<String>, Problem> {
-    let level = app.handle.ask(DescribeNode).await?.level.active;
+    let level = app.handle.ask(StatusWithoutConflicts).await?.level.active;
     app.handle.ask(ticket.revocation()).await?;
     let name = &ticket.invite.name;
     Ok((level < ENFORCED).then(|| {

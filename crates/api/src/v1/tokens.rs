@@ -5,11 +5,13 @@
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use fasti_core::CommandError;
-use fasti_core::command::{CheckAdmission, DescribeNode, EditSubscription, Person, Subscriptions};
-use fasti_core::level::Level;
+use fasti_base::error::CommandError;
+use fasti_base::level::Level;
+use fasti_core::command::{
+    CheckAdmission, EditSubscription, Person, StatusWithoutConflicts, Subscriptions,
+};
 use fasti_core::outbox::{SubscriptionEdit, Target};
-use fasti_core::statement::Role;
+use fasti_replication::statement::Role;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -166,7 +168,7 @@ pub(crate) async fn add(
 /// The core checks this again for each publication, because roles change.
 async fn check_publisher(app: &AppState) -> Result<(), CommandError> {
     app.handle.ask(CheckAdmission).await?;
-    let status = app.handle.ask(DescribeNode).await?;
+    let status = app.handle.ask(StatusWithoutConflicts).await?;
     let has = |role: Role| {
         status.members.iter().any(|member| member.this && member.roles.contains(&role))
     };

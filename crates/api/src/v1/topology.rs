@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{Links, OfficeLinks};
 use schemars::JsonSchema;
 use serde::Serialize;

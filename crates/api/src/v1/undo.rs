@@ -7,7 +7,7 @@ use axum::{Extension, Json};
 use fasti_core::command::{
     OtherEditingOffices, Reason, ReasonOutcome, Undo, UndoOutcome, UndoWithEffects,
 };
-use fasti_core::policy::Effects;
+use fasti_policy::Effects;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

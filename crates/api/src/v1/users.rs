@@ -4,10 +4,10 @@
 //! disabled or removed *departs*: [`depart`] revokes their credentials.
 
 use axum::{Extension, Json};
-use fasti_core::UserRole;
-use fasti_core::address;
-use fasti_core::command::DescribeMembers;
-use fasti_core::statement::Role;
+use fasti_base::person::PersonRole;
+use fasti_core::command::Members;
+use fasti_events::address;
+use fasti_replication::statement::Role;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -54,7 +54,7 @@ pub(crate) struct UserSummary {
     responsible: bool,
     /// The time of removal (Unix milliseconds). Null for a current user.
     removed: Option<i64>,
-    role: UserRole,
+    role: PersonRole,
     /// The creation time (Unix milliseconds).
     added: i64,
     /// The number of app passwords.
@@ -129,7 +129,7 @@ pub(crate) struct AddUserBody {
     #[schemars(length(min = 1, max = 64))]
     name: String,
     #[serde(default)]
-    role: UserRole,
+    role: PersonRole,
     /// The user's mail addresses. The first is the primary one.
     #[serde(default)]
     addresses: Vec<String>,
@@ -144,7 +144,7 @@ pub(crate) struct AddUserBody {
 pub(crate) struct AddedUser {
     id: String,
     name: String,
-    role: UserRole,
+    role: PersonRole,
     #[schemars(with = "String")]
     password: Zeroizing<String>,
     /// Messages to show to the operator.
@@ -204,7 +204,7 @@ pub(crate) async fn edit(
     JsonBody(edit): JsonBody<UserEdit>,
 ) -> Result<(Extension<Did>, Json<EditedUser>), Problem> {
     let before = app.people.current(&name)?;
-    if edit.responsible == Some(true) && edit.role.unwrap_or(before.role) < UserRole::Editor {
+    if edit.responsible == Some(true) && edit.role.unwrap_or(before.role) < PersonRole::Editor {
         return Err(invalid(
             "responsible",
             "a reader cannot sign off; give the user the role editor",
@@ -364,11 +364,11 @@ fn namesake_warning(user: &User) -> Option<String> {
 }
 
 /// Warns of a new approver at an office whose approvals the network refuses.
-async fn role_warning(app: &AppState, role: Option<UserRole>) -> Result<Option<String>, Problem> {
-    if role != Some(UserRole::Approver) {
+async fn role_warning(app: &AppState, role: Option<PersonRole>) -> Result<Option<String>, Problem> {
+    if role != Some(PersonRole::Approver) {
         return Ok(None);
     }
-    let own = app.handle.ask(DescribeMembers).await?.into_iter().find(|member| member.this);
+    let own = app.handle.ask(Members).await?.into_iter().find(|member| member.this);
     let without_role = own.filter(|office| !office.roles.contains(&Role::Approver));
     Ok(without_role.map(|office| {
         format!(

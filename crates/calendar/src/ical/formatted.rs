@@ -3,8 +3,6 @@
 //! Apps store a description twice. The *HTML copy* of the plain text is in the parameter `ALTREP` (Thunderbird) or in the
 //! property `X-ALT-DESC` (Outlook). An app that knows the HTML copy shows only that, and only the HTML copy has the links.
 //! Both forms of HTML copy are among an event's preserved lines.
-//!
-//! Internal: outside the compatibility promise.
 
 use std::fmt::Write as _;
 

@@ -7,8 +7,8 @@
 use std::collections::BTreeMap;
 
 use fasti_calendar::ical::{self, Component};
-use fasti_core::address;
-use fasti_core::scheduling::{STATUS, attendees, is_left_to_server};
+use fasti_events::address;
+use fasti_events::scheduling::{STATUS, attendees, is_left_to_server};
 
 /// The second parameter tells Fasti's `SCHEDULE-AGENT` from an app's.
 const PARAMETERS: [&str; 2] = [";SCHEDULE-AGENT=CLIENT", ";X-FASTI-MAIL=TRUE"];

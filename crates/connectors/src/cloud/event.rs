@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fasti_calendar::{ADDED, Object, Rule, Series, Zone, ical};
-use fasti_core::domain::Status;
+use fasti_events::status::Status;
 use fasti_outbound::digest::hashed;
 use fasti_outbound::error::EventError;
 use jiff::civil::{DateTime, Time};

@@ -4,7 +4,7 @@
 //! as they are ([MS-OXCICAL], section 2.1.3.1.1.20.26).
 
 use data_encoding::{HEXUPPER, HEXUPPER_PERMISSIVE};
-use fasti_core::event::{UID_BYTES_MAX, is_uid};
+use fasti_events::event::{UID_BYTES_MAX, is_uid};
 use fasti_outbound::digest::hashed;
 
 const CLASS: &str = "040000008200E00074C5B7101A82E008";

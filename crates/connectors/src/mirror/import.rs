@@ -23,13 +23,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use fasti_base::ids::EntryHash;
 use fasti_calendar::Object;
-use fasti_core::EntryHash;
 use fasti_core::command::CopyOutcome;
-use fasti_core::domain::Status;
 use fasti_core::outbox::{Subscription, all_agreed};
 use fasti_core::query::Reader;
-use fasti_core::scheduling::{remove_edit_notes, remove_room_labels};
+use fasti_events::scheduling::{remove_edit_notes, remove_room_labels};
+use fasti_events::status::Status;
 use fasti_outbound::error::{DeliveryError, Retry};
 use fasti_outbound::import::Refusal;
 use fasti_outbound::report::Report;

@@ -14,10 +14,10 @@ use std::collections::BTreeSet;
 
 use fasti_calendar::{Object, ical};
 use fasti_core::command::{CopyField, Observation, Provenance, Version};
-use fasti_core::domain::Privacy;
 use fasti_core::outbox::Delivery;
 use fasti_core::query::Reader;
-use fasti_core::scheduling::is_redacted;
+use fasti_events::privacy::Privacy;
+use fasti_events::scheduling::is_redacted;
 
 use super::shorten::{content, cut_at_limit, cut_fields, shorten};
 use super::{Mirror, SyncRecord, for_calendars, legacy_seal};

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use fasti_calendar::Object;
 use fasti_core::command::{CopyOwner, PlannedAction, PlannedChange, SyncPreview};
-use fasti_core::domain::Status;
 use fasti_core::outbox::{Delivery, DeliveryState, Direction};
+use fasti_events::status::Status;
 use fasti_outbound::error::{DeliveryError, ImportError};
 use serde_json::Value;
 use tokio::sync::mpsc;

@@ -14,12 +14,12 @@
 //! | Moved to another calendar | `None` | `owner` is [`CopyOwner::former`] |
 //! | Deletion held | `None` | Neither canceled nor moved |
 
+use fasti_base::ids::EntryHash;
 use fasti_calendar::ical;
-use fasti_core::EntryHash;
 use fasti_core::command::{CopyOwner, Provenance};
-use fasti_core::domain::Status;
 use fasti_core::outbox::{SplitReceipt, TargetKind};
-use fasti_core::scheduling::LocalFields;
+use fasti_events::scheduling::LocalFields;
+use fasti_events::status::Status;
 use fasti_outbound::digest::hashed;
 use serde::{Deserialize, Serialize};
 

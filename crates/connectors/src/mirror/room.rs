@@ -2,10 +2,11 @@
 //! free time.
 
 use fasti_calendar::{Object, Zone};
-use fasti_core::collection::ZONE;
-use fasti_core::domain::{Privacy, Schedule};
 use fasti_core::outbox::RoomTaken;
-use fasti_core::scheduling::remove_room_labels;
+use fasti_events::collection::ZONE;
+use fasti_events::privacy::Privacy;
+use fasti_events::schedule::Schedule;
+use fasti_events::scheduling::remove_room_labels;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::Object;
 use fasti_core::command::CopyField;
-use fasti_core::domain::Schedule;
+use fasti_events::schedule::Schedule;
 use jiff::civil::DateTime;
 use jiff::{SignedDuration, ToSpan as _};
 use serde_json::{Value, json};

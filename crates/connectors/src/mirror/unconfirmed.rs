@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use fasti_core::EntryHash;
+use fasti_base::ids::EntryHash;
 use fasti_outbound::error::{CalendarError, DeliveryError};
 use tokio::time::Instant;
 

@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::Object;
 use fasti_calendar::ical::NO_UID;
-use fasti_core::domain::Status;
 use fasti_core::outbox::feed_identity;
+use fasti_events::status::Status;
 use serde_json::{Value, json};
 
 use super::{KNOWN_AS, Known};

@@ -3,8 +3,7 @@
 //! A *command* is a request of any type, and a `Handler` carries out one type: see `model::command`. For a command that contains
 //! another, such as a dry run, `wrappers` calls [`Dispatcher::execute`] again for the inner one.
 //!
-//! A handler only connects its request to a function in `write`, `query` or `outbox`. `compat::commands` has the handlers of
-//! released lists that newer requests have replaced.
+//! A handler only connects its request to a function in `write`, `query` or `outbox`.
 //!
 //! Besides its reply, a handler reports through [`Notes`]. Its transactions record the events that they write in `written`. A
 //! `WithEffects` wrapper collects its inner command's effects on policies and warnings in `watch`.
@@ -21,6 +20,7 @@ mod removed_guests;
 mod reports;
 mod systems;
 mod users;
+mod whole_lists;
 mod wrappers;
 
 use std::collections::BTreeMap;
@@ -52,10 +52,10 @@ use crate::write::transaction::{Notes, Transaction};
 pub(crate) struct Dispatcher<'a> {
     pub(super) log: &'a mut Replica,
     pub(super) calendars: &'a mut CalendarState,
-    pub(crate) gossip: &'a Gossip,
+    pub(super) gossip: &'a Gossip,
     pub(super) outbox: &'a mut Outbox,
     pub(super) loops: &'a mut Loops,
-    pub(crate) pages: &'a mut Pages,
+    pub(super) pages: &'a mut Pages,
     pub(super) recovery: &'a mut Recovery,
     pub(super) revocations: &'a mut RevocationLog,
     pub(super) upkeep: &'a Upkeep,

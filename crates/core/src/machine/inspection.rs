@@ -71,8 +71,6 @@ impl Core {
     }
 
     /// The cached versions of the policies that changed last, so that a test can look for erased content.
-    ///
-    /// Internal: outside the compatibility promise.
     #[cfg(feature = "mutations")]
     pub fn recent_policy_texts(&self) -> Vec<String> {
         self.recent.texts()

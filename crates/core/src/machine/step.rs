@@ -9,8 +9,7 @@ use fasti_replication::gossip::outgoing::Outgoing;
 use fasti_replication::log::Wanted;
 
 pub use crate::model::Appended;
-use crate::model::command::call::Response;
-use crate::model::command::compat::Reply;
+use crate::model::command::Reply;
 use crate::model::systems::{Attempt, Subscription};
 
 /// The caller's number for a command or query; the reply carries it.
@@ -38,7 +37,7 @@ pub enum Effect {
         /// The entries that the peer lacks.
         wanted: Wanted,
     },
-    /// Send a preview of the events from a given time on, on the sync lane (see [`crate::query::reader::present`]).
+    /// Send a preview of the events from a given time on, on the sync lane (see [`crate::query::present`]).
     Present {
         /// The recipient.
         to: OfficeId,
@@ -87,24 +86,13 @@ impl Effect {
     }
 }
 
-/// An effect, or the response to a call.
-///
-/// Internal: outside the compatibility promise.
-#[derive(Debug)]
-pub enum Output {
-    /// Answer a caller.
-    Response(RequestId, Response),
-    /// Any effect except [`Effect::Reply`].
-    Effect(Effect),
-}
-
 /// The result of one or more inputs. It holds back its effects until [`Step::persist`] has made its writes durable, so a
 /// crash loses no change that a peer or a caller has seen.
 #[derive(Debug)]
 #[must_use = "a step's writes must be persisted and its effects carried out"]
 pub struct Step {
     pub(crate) writes: Result<Vec<Write>, DiskError>,
-    pub(crate) outputs: Vec<Output>,
+    pub(crate) effects: Vec<Effect>,
 }
 
 impl Step {
@@ -117,40 +105,23 @@ impl Step {
         self,
         commit: impl FnOnce(&[Write]) -> Result<(), E>,
     ) -> Result<Vec<Effect>, E> {
-        let effects = self.commit(commit)?.into_iter().map(|output| match output {
-            Output::Response(request, response) => Effect::Reply(request, response.into()),
-            Output::Effect(effect) => effect,
-        });
-        Ok(effects.collect())
-    }
-
-    /// Like [`Self::persist`], without converting responses to the released [`Reply`].
-    ///
-    /// Internal: outside the compatibility promise.
-    ///
-    /// # Errors
-    /// Those of [`Self::persist`].
-    pub fn commit<E: From<DiskError>>(
-        self,
-        commit: impl FnOnce(&[Write]) -> Result<(), E>,
-    ) -> Result<Vec<Output>, E> {
         let writes = self.writes?;
         if !writes.is_empty() {
             commit(&writes)?;
         }
-        Ok(self.outputs)
+        Ok(self.effects)
     }
 
     /// Whether there is nothing to write and nothing to do.
     pub fn is_empty(&self) -> bool {
-        self.writes.as_ref().is_ok_and(Vec::is_empty) && self.outputs.is_empty()
+        self.writes.as_ref().is_ok_and(Vec::is_empty) && self.effects.is_empty()
     }
 
     /// The requests that this step answers. Their callers need an error if it cannot be persisted.
     pub fn requests(&self) -> impl Iterator<Item = RequestId> {
-        self.outputs.iter().filter_map(|output| match output {
-            Output::Response(request, _) => Some(*request),
-            Output::Effect(_) => None,
+        self.effects.iter().filter_map(|effect| match effect {
+            Effect::Reply(request, _) => Some(*request),
+            _ => None,
         })
     }
 }

@@ -1,165 +1,84 @@
 //! The requests that a node accepts, and the response to each.
 //!
-//! A `requests!` block declares each request as a plain struct, such as `Put`, in the file of its subject. The table in this file
-//! gives each request its response type. Between the caller and the core, both travel in enums:
+//! Each request is a struct that implements [`Request`], which names its response type. For example, [`Put`] writes an event,
+//! [`Event`] reads one, and [`Approve`] approves a policy. A request's [`Right`] is the minimum role that the office needs.
 //!
-//! | Form | Any request | Any response | Response or error | Used by |
-//! |---|---|---|---|---|
-//! | Private enums, which can grow | `Command` | `Answer` | `Reply` | The core |
-//! | Opaque wrappers around those | `Call` | | `Response` | Fasti's other crates |
-//! | Public enums of release 0.2, frozen | `compat::Command` | `compat::Answer` | `compat::Reply` | Programs that drive a core |
+//! Any request travels to the core as a [`Command`], and any response travels back as an [`Answer`]. `Put` takes this path:
 //!
-//! Callers need none of these names, because [`Request`] converts in both directions. For example, `Put` takes this path:
+//! 1. `Command::from` wraps it as `Command::Put(put)`.
+//! 2. The core passes it to its handler, which returns a [`Written`].
+//! 3. That comes back as `Ok(Answer::Written(written))`, and [`Request::from_reply`] unwraps it.
 //!
-//! 1. `Request::into_call` wraps it as `Call(Command::Put(put))`.
-//! 2. `Command::route` passes it to the `Handler<Put>` in `machine::dispatch`, which returns a `Written`.
-//! 3. That comes back as `Response(Ok(Answer::Written(written)))`, and `Request::from_response` unwraps it.
+//! A *wrapper* is a request that contains others, and changes how they run:
 //!
-//! A *wrapper* is a request that contains others, and changes how they run: [`Once`], [`WithEffects`], [`WithReason`] and
-//! [`DryRun`]. A fifth, `Command::By`, names the user for whom a request runs.
+//! | Wrapper | Effect |
+//! |---|---|
+//! | [`Once`] | Makes a request safe to retry |
+//! | [`WithReason`] | Records a reason |
+//! | [`WithEffects`] | Reports the effects on policies |
+//! | [`DryRun`] | Predicts the response without writing |
+//! | [`Command::By`] | Names the user for whom a request runs |
 
 #[macro_use]
 mod table;
-pub(crate) mod call;
-pub(crate) mod compat;
 mod effects;
 mod once;
 mod reason;
-mod slices;
 mod wrapping;
 
 use std::sync::Arc;
 
+pub use fasti_base::account::{Account, UserId};
 use fasti_base::actor::Actor;
+pub use fasti_base::error::{CollectionError, CommandError, Condition, Object, Written};
 use fasti_base::ids::{NetworkId, ResourceId};
-use fasti_base::person::{Requester, UserRole};
+pub use fasti_base::person::{Person, PersonRole};
 use fasti_events::privacy::Privacy;
 use fasti_policy::PolicyEvent;
-use fasti_replication::statement::{Admit, Invite, Remove, Succeed};
-
-use self::call::{Call, Response};
-pub(crate) use self::slices::Contents;
-use crate::model::access::{AccessStatus, CheckAccess, SetAccess};
-use crate::model::bookings::{ResourceZones, ShiftedBookings};
-use crate::model::collisions::{OfficeSchedule, OfficeSchedules};
-use crate::model::deliveries::{
-    CheckReadiness, CountReplay, MissingSystem, MissingSystems, PartialCount, PolicyReadiness,
-};
-use crate::model::evidence::Evidence;
-use crate::model::lists::{Batch, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page};
-use crate::model::network_document::{JoinEntries, NetworkPlan, PlanNetworkDocument};
-use crate::model::receipt_proof::ReceiptProof;
-use crate::model::request::Declared as _;
-use crate::model::systems::{self, NewSubscription, Subscription};
-use crate::model::{
-    ApproveSide, ApprovedSide, DraftEntries, FindDraftEntries, ItemImport, ItemImported,
-};
-
-// Every `pub use` below is part of the embedding API, and permanent. Import a new request with a plain `use` above, and export
-// it from the crate's `internal` module.
-
-pub use fasti_base::account::{Account, UserId};
-pub use fasti_base::error::{CollectionError, CommandError, Condition, Object, Written};
-pub use fasti_base::person::{Person, PersonRole};
 pub use fasti_replication::bodies::approval::FourEyes;
+use fasti_replication::statement::{Admit, Invite, Remove, Succeed};
 
 pub use self::effects::{DryRun, Outcome, WithEffects};
 pub use self::once::{ClaimKey, IdempotencyKey, Once, ReleaseKey};
 pub use self::reason::{Reason, ReasonOutcome, WithReason};
-pub use self::slices::{
-    BookingSlice, ConflictRef, ConflictSlice, DescribeConflicts, ErasureSlice, ScanBookings,
-    ScanConflicts, SelectConflicts,
-};
-use crate::model::approver_duties::{IsDeadlocked, MayApprove, RetractedBy};
-pub use crate::model::bookings::RoomClashes;
-pub use crate::model::cards::{
-    CardChoice, CardConflict, CardDays, CardTime, ConflictCard, ConflictCards,
-};
-pub use crate::model::collisions::{Collision, CollisionKind, CollisionQuery, PendingCollisions};
-pub use crate::model::confirmations::{ConfirmationState, PeriodConfirmation, PeriodSubject};
-pub use crate::model::deliveries::{SkippedSystem, SkippedSystems};
-pub use crate::model::members::{
-    AcceptIntroduction, FormerAddresses, Introduce, KeyView, OfficeView, Offices, ReplaceKey,
-};
+pub use crate::model::access::{AccessId, AccessStatus, CheckAccess, SetAccess, Suspension};
+pub use crate::model::approver_duties::{IsDeadlocked, MayApprove, RetractedBy};
+use crate::model::evidence::Evidence;
+use crate::model::lists::{Batch, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page};
 pub use crate::model::merges::MergedValues;
+pub use crate::model::network_document::{JoinEntries, NetworkPlan, PlanNetworkDocument};
 pub use crate::model::read_plan::{
     EndedWork, PLANNED_POLICIES_MAX, PlanPolicyCalendar, PlanRead, PolicyCalendarPlan,
     PolicyOutline, PolicyRange, ReadPlan, ReadScope, SeparateRejection,
 };
-pub use crate::model::stage::{PolicyStage, StageView};
-pub use crate::model::status::DisputeView;
-pub use crate::model::timeline::*;
-pub use crate::model::versions::*;
-pub use crate::model::{
-    Act, ActivateLevel, AddressNames, AgendaQuery, AgendaView, ApprovalStatus, ApprovalView,
-    Approve, AsOf, Attendance, AwaitedOffice, BookRequest, BookingState, BookingView,
-    BookingsQuery, CONFLICTS_AT_ONCE, Cancel, CancelBooking, CancelUnknown, CheckAdmission,
-    CheckCalendarHold, ChoiceView, ConflictCounts, ConflictCursor, ConflictKind, ConflictValue,
-    ConflictView, ConflictsQuery, CopyField, CopyOutcome, CopyOwner, CountConflicts, DatedReport,
-    DeadSystems, Decision, DeleteObject, Deliveries, DeliveriesQuery, Delivery, DeliveryStatus,
-    DeliveryView, DescribeErasures, DescribeMembers, DescribeNode, Discard, EditCalendar,
-    EditMember, EditResource, EditSubscription, EditTerms, Erase, ErasePerson, EraseUser,
-    ErasedView, ErasureAction, ErasureBacklog, ErasureDetails, ErasurePlan, ErasureState,
-    ErasureView, Erasures, Event, EventSample, EventText, EventView, EventsQuery, EvidenceQuery,
-    EvidenceView, FileImport, FileImported, FileItem, FirstDeliveries, FormerMemberView,
-    FormerMembers, Free, FreeView, HandOver, HandOverOutcome, HandedEvent, History,
-    HistoryErasureWarnings, HolderView, ImportContext, ImportCopy, ImportEdit, ImportOutcome,
-    ImportSample, ImportSource, ImportSourcePage, Invitees, KeepEdit, KeepReason, KeptView, Links,
-    ListErasurePlan, ListRetentionPlan, MemberStatus, MemberView, Members, MoveObject, NewResource,
-    NodeSummary, Observation, OccurrenceView, OfficeEvidence, OfficeLinks, OfficeReach,
-    OtherEditingOffices, OwnKeys, OwnerView, PERSON_EVENTS_AT_ONCE, POLICIES_AT_ONCE, Passage,
-    Patch, PersonErasureView, PersonErasures, PlanErasure, PlanRetention, PlannedAction,
-    PlannedChange, PlannedEvent, Policies, Policy, PolicyReport, PolicyState, PolicyView,
-    Predictions, PreviewRetention, PrivateHandOver, PrivateVisibility, Propose, Provenance, Put,
-    PutObject, Reach, ReachView, ReceiptProofQuery, RecordView, Reject, RejectionView, ReleaseHold,
-    RemoteUsers, Replay, Replayed, ReportQuery, ReportView, Reported, RequestPersonErasure,
-    Resolve, ResourceEdit, ResourceView, Resources, Respond, Restore, RetentionPreview, Right,
-    Rsvp, Save, SaveMailReceipt, SaveRefreshToken, SaveSyncToken, SaveTestResult, Scheduling,
-    SchedulingContext, SetAccounts, SetPrivateVisibility, SetUsers, SignOff, SignOffView,
-    SignatureView, SkipCatchUp, SourceImport, SourceImported, SourceItem, SourceOutcome, Split,
-    Status, StatusView, StatusWithoutConflicts, SubscriptionView, Subscriptions, SyncLoops,
-    SyncPreview, SystemReach, SystemStatus, SystemView, Target, Unconfirmed, UnconfirmedView, Undo,
-    UndoOutcome, UndoWithEffects, UndoneView, UnlinkUser, Unsubscribe, UnusedTicket, UnusedTickets,
-    UserAddresses, UserErasurePlan, Version, VersionReport, VersionTotals, WinnerView, Withdraw,
-    WrittenView,
-};
+use crate::model::receipt_proof::ReceiptProof;
+use crate::model::request::Declared as _;
+use crate::model::systems::{self, NewSubscription, Subscription};
+pub use crate::model::*;
 
-/// A request to the core, with its response type. Each request type implements it, and so does
-/// [`Command`](compat::Command).
-// Fasti's own code uses `into_call` and `from_response`. The other methods are the released forms, for the `compat` enums.
-pub trait Request: Into<compat::Command> {
+/// A request to the core, with its response type. Each request type implements it, and so does [`Command`].
+pub trait Request: Into<Command> {
     /// The response type.
     type Answer;
-
-    /// Wraps a typed response in the general response enum.
-    fn answer(answer: Self::Answer) -> compat::Answer;
 
     /// Extracts the typed response from the core's reply.
     ///
     /// # Errors
     /// If the reply is an error, or a response of another type.
-    fn from_reply(reply: compat::Reply) -> Result<Self::Answer, CommandError>;
+    fn from_reply(reply: Reply) -> Result<Self::Answer, CommandError>;
+}
 
-    /// Handles the request with `make`, and wraps the result as a reply.
-    fn reply(self, make: impl FnOnce(Self) -> Result<Self::Answer, CommandError>) -> compat::Reply {
-        make(self).map(Self::answer)
-    }
+impl Request for Command {
+    type Answer = Answer;
 
-    /// Converts the request for its way to the core. The default is for other programs' types.
-    ///
-    /// Internal: outside the compatibility promise.
-    #[doc(hidden)]
-    fn into_call(self) -> Call {
-        Call(self.into().unpack())
+    fn from_reply(reply: Reply) -> Reply {
+        reply
     }
+}
 
-    /// Extracts the typed response to [`Self::into_call`]. The default is for other programs' types.
-    ///
-    /// Internal: outside the compatibility promise.
-    #[doc(hidden)]
-    fn from_response(response: Response) -> Result<Self::Answer, CommandError> {
-        Self::from_reply(response.into())
-    }
+/// The error for a response to another type of request.
+fn unexpected_response() -> CommandError {
+    CommandError::Unavailable("internal error: unexpected response".into())
 }
 
 /// Carries out one type of request. `machine::dispatch` implements it for each request in the table below.
@@ -172,15 +91,15 @@ pub(crate) type Handled<R> = Result<<R as Request>::Answer, CommandError>;
 
 /// Carries out the wrappers, with one method for each.
 pub(crate) trait WrapperHandler {
-    fn by_user(&mut self, user: Requester, command: Command) -> Reply;
+    fn by_user(&mut self, user: Person, command: Command) -> Reply;
     fn once(&mut self, actor: &Actor, key: IdempotencyKey, command: Command) -> Reply;
     fn with_effects(&mut self, actor: &Actor, command: Command) -> Reply;
-    fn with_reason(&mut self, actor: &Actor, text: String, command: Command) -> Reply;
+    fn with_reason(&mut self, actor: &Actor, reason: Reason, command: Command) -> Reply;
     fn dry_run(&mut self, actor: &Actor, commands: Vec<Command>) -> Reply;
 }
 
 /// The response to any request, or its error.
-pub(crate) type Reply = Result<Answer, CommandError>;
+pub type Reply = Result<Answer, CommandError>;
 
 // Each row is one response, and the requests that return it. For example:
 //
@@ -201,10 +120,6 @@ commands! {
     TakenOver(bool) for ImportEdit;
     /// What became of the change.
     CopyOutcome(CopyOutcome) for ImportCopy;
-    /// The effect, or after a dry run the predicted one.
-    FileImported(FileImported) for FileImport;
-    /// The effect, or after a dry run the predicted one.
-    SourceImported(SourceImported) for SourceImport;
     /// The effect, or after a dry run the predicted one.
     ItemImported(ItemImported) for ItemImport;
     /// The event's current state.
@@ -232,8 +147,6 @@ commands! {
     HistoryErasureWarnings(Vec<String>) for HistoryErasureWarnings;
     /// The affected events.
     UserErasurePlan(UserErasurePlan) for EraseUser;
-    /// The plan for one page of events, and the cursor of the next page.
-    RetentionPlan((ErasurePlan, Option<String>)) for PlanRetention;
     /// The preview for one page of events, and the cursor of the next page.
     RetentionPreview((RetentionPreview, Option<String>)) for PreviewRetention;
     /// By UID, and the cursor of the next page.
@@ -248,8 +161,6 @@ commands! {
     ErasureDetails(Vec<ErasureDetails>) for DescribeErasures;
     /// Oldest first.
     Erasures(Vec<ErasureView>) for Erasures;
-    /// In order of arrival.
-    ErasureSlice(Vec<ErasureView>) for ErasureSlice;
 
     // Plans, with which another thread reads from a snapshot.
 
@@ -262,14 +173,8 @@ commands! {
 
     // Conflicts.
 
-    /// Sorted by ID.
-    SelectedConflicts(Vec<ConflictRef>) for SelectConflicts;
-    /// One slice.
-    ConflictSlice(ConflictSlice) for ScanConflicts;
     /// One slice.
     ConflictCounts(ConflictCounts) for CountConflicts;
-    /// Those that are still open.
-    DescribedConflicts(Vec<ConflictView>) for DescribeConflicts;
     /// Up to [`CONFLICTS_AT_ONCE`] conflicts, grouped by kind. A shorter page is the last.
     Conflicts(Vec<ConflictView>) for Conflicts(ConflictsQuery);
 
@@ -286,7 +191,7 @@ commands! {
     Policies(Vec<PolicyView>) for Policies;
     /// The report, or the evidence from which to build it.
     Report(Reported) for Report(ReportQuery);
-    /// The evidence from which to build a report. See [`crate::query::report::proof`].
+    /// The evidence from which to build a report. See [`crate::proof`].
     Evidence(Box<Evidence>) for Evidence(EvidenceQuery);
 
     // Resources, bookings and collisions.
@@ -299,8 +204,6 @@ commands! {
     Booked(Vec<BookingView>) for Book(BookRequest), CancelBooking;
     /// By resource and time, and whether there are more.
     Bookings((Vec<BookingView>, bool)) for Bookings(BookingsQuery);
-    /// One slice.
-    BookingSlice(BookingSlice) for ScanBookings;
     /// The resource, and the periods in which a booking fits with its buffer times, in order.
     Free((ResourceId, Vec<FreeView>)) for Free;
     /// One for each room.
@@ -328,8 +231,6 @@ commands! {
     /// By their keys.
     Members(Vec<MemberView>) for Members;
     /// By their keys.
-    MemberStatuses(Vec<MemberStatus>) for DescribeMembers;
-    /// By their keys.
     FormerMembers(Vec<FormerMemberView>) for FormerMembers;
     /// By each office's newest key.
     FormerAddresses(std::collections::BTreeMap<fasti_base::ids::OfficeId, Vec<String>>) for FormerAddresses;
@@ -343,8 +244,6 @@ commands! {
     Links(Vec<OfficeLinks>) for Links;
     /// The node's status.
     Status(StatusView) for Status, StatusWithoutConflicts;
-    /// The summary.
-    NodeSummary(NodeSummary) for DescribeNode;
 
     // Subscriptions and deliveries.
 
@@ -395,16 +294,25 @@ commands! {
     HandedOver(Option<HandedEvent>) for HandOver;
     /// Policy IDs, sorted.
     SyncLoops(Vec<String>) for SyncLoops;
+    /// The access that is suspended or revoked.
     Access(AccessStatus) for CheckAccess;
+    /// The systems' names.
     DeadSystems(Vec<String>) for DeadSystems;
+    /// One for each system.
     SkippedSystems(Vec<SkippedSystem>) for SkippedSystems;
+    /// One for each system.
     MissingSystems(Vec<MissingSystem>) for MissingSystems;
     /// In the order of the request.
     Readiness(Vec<PolicyReadiness>) for CheckReadiness;
+    /// The count so far.
     PartialCount(PartialCount) for CountReplay;
+    /// Whether it does.
     AwaitsApproval(bool) for AwaitsApproval;
+    /// Whether the user may.
     MayApprove(bool) for MayApprove;
+    /// Whether it is.
     IsDeadlocked(bool) for IsDeadlocked;
+    /// `None` if it was not retracted.
     RetractedBy(Option<SignatureView>) for RetractedBy;
     /// Unix milliseconds, for the edits that state a time.
     AuthorTimes(std::collections::BTreeMap<fasti_base::ids::EntryHash, i64>) for AuthorTimes;
@@ -436,7 +344,7 @@ impl Answer {
 
 impl Command {
     /// Whether it writes to the log, which requires membership.
-    pub(crate) fn writes(&self) -> bool {
+    pub fn writes(&self) -> bool {
         self.right() != Right::Anyone
     }
 
@@ -471,18 +379,18 @@ impl Command {
     }
 
     /// The lowest role of a user who may ask for it. This is separate from the [`Right`], the role that the office needs.
-    pub(crate) fn user_role(&self) -> UserRole {
+    pub(crate) fn user_role(&self) -> PersonRole {
         match self {
             Self::By { command, .. } | Self::Once { command, .. } => command.user_role(),
             Self::WithEffects(command) | Self::WithReason(_, command) => command.user_role(),
             Self::DryRun(commands) => {
-                commands.iter().map(Self::user_role).max().unwrap_or(UserRole::Reader)
+                commands.iter().map(Self::user_role).max().unwrap_or(PersonRole::Reader)
             }
             // Readers may respond to invitations and keep personal data, also through a calendar app.
             Self::Respond(_)
             | Self::PutObject(_)
             | Self::DeleteObject(_)
-            | Self::EditCalendar(_) => UserRole::Reader,
+            | Self::EditCalendar(_) => PersonRole::Reader,
             // `rules::staff` limits staff to their own events.
             Self::Put(_)
             | Self::Patch(_)
@@ -496,14 +404,14 @@ impl Command {
             | Self::UndoWithEffects(_)
             | Self::Resolve(_)
             | Self::Book(_)
-            | Self::CancelBooking(_) => UserRole::Staff,
+            | Self::CancelBooking(_) => PersonRole::Staff,
             // These manage the office's users.
             Self::SetPrivateVisibility(_)
             | Self::SetAccounts(_)
             | Self::UnlinkUser(_)
-            | Self::HandOver(_) => UserRole::Operator,
+            | Self::HandOver(_) => PersonRole::Operator,
             // For all others, the user's role follows from the office's.
-            other => other.right().of_people().into(),
+            other => other.right().of_people(),
         }
     }
 }

@@ -123,7 +123,6 @@ pub struct ConflictView {
 
 /// One side of a conflict.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[schemars(transform = super::schemas::unused_conflict_fields)]
 #[schemars(transform = super::schemas::author_time)]
 pub struct ConflictValue {
     /// The field's value, or an object if several fields are involved. Null if the field is unset.

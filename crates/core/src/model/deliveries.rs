@@ -248,7 +248,7 @@ pub enum CopyOwner {
 }
 
 impl CopyOwner {
-    /// Not a mail address. It takes the place of a variant, because embedding programs match this enum exhaustively.
+    /// Not a mail address.
     const FORMER: &str = "(former owner)";
 
     /// The previous owner of an event that moved to another calendar. Losing this copy cancels nothing.

@@ -14,7 +14,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 requests! {
-    /// Like `SourceImport`, with a register's status and amendments.
+    /// Import one event or policy from a file.
     ItemImport(ItemImport) for Office;
 }
 

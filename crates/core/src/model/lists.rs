@@ -11,8 +11,8 @@ use fasti_replication::log::graph::Index;
 
 use super::{
     BookingView, BookingsQuery, ConflictView, ConflictsQuery, DeliveriesQuery, ErasureView,
-    FormerMemberView, MemberStatus, MemberView, OfficeView, Position, ResourceView,
-    SelectedConflict, SubscriptionView,
+    FormerMemberView, MemberView, OfficeView, Position, ResourceView, SelectedConflict,
+    SubscriptionView,
 };
 
 requests! {
@@ -74,12 +74,6 @@ impl PageRange {
 pub trait Keyed {
     /// Its unique position in the list.
     fn key(&self) -> String;
-}
-
-impl Keyed for MemberStatus {
-    fn key(&self) -> String {
-        hex::encode(self.office.0)
-    }
 }
 
 impl Keyed for MemberView {

@@ -44,8 +44,6 @@ requests! {
     } for Admin;
     /// List the member offices.
     Members {} for Anyone, query = true;
-    /// Like `Members`, with the state of each office's key and clock.
-    DescribeMembers {} for Anyone, query = true;
     /// List the former member offices.
     FormerMembers {} for Anyone, query = true;
     /// The last addresses of recently removed offices. Empty unless an admin is unreachable, in which case this node
@@ -78,7 +76,7 @@ requests! {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "Member")]
 #[non_exhaustive]
-pub struct MemberStatus {
+pub struct MemberView {
     /// The office's public key.
     pub office: OfficeId,
     /// The office's name.

@@ -28,14 +28,7 @@ requests! {
         /// The hold's reason.
         reason: String,
     } for Admin;
-    /// Compute the effect of changing a retention period or a hold.
-    PlanRetention {
-        /// The change.
-        edit: KeepEdit,
-        /// The cursor. Empty for the first page.
-        after: String,
-    } for Anyone;
-    /// Like `PlanRetention`, and report what the name matches.
+    /// Compute the effect of changing a retention period or a hold, and report what the name matches.
     PreviewRetention {
         /// Limits a release to the hold with this reason.
         only: Option<String>,

@@ -12,16 +12,7 @@ use super::EventText;
 
 schema!("Event" for EventText = event);
 
-/// Release 0.1 described two optional fields of a conflict value that it never sent. Clients generated from it have them.
-pub(super) fn unused_conflict_fields(schema: &mut Schema) {
-    for (name, kind) in [("not_before", "integer"), ("impossible", "boolean")] {
-        schema.ensure_object()["properties"][name] =
-            json_schema!({ "type": kind, "deprecated": true, "description": "Never present." })
-                .into();
-    }
-}
-
-/// The API adds this member to a conflict value, whose type cannot grow.
+/// The API adds this member to a conflict value.
 pub(super) fn author_time(schema: &mut Schema) {
     schema.ensure_object()["properties"]["changed"] = json!({
         "type": "integer",

@@ -6,13 +6,11 @@ use fasti_replication::gossip::clocks::ClockView;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::model::{KeptView, MemberStatus, PrivateVisibility, SystemView};
+use crate::model::{KeptView, MemberView, PrivateVisibility, SystemView};
 
 requests! {
     /// Like [`Status`], with both numbers of conflicts left at 0. See [`CountConflicts`](super::CountConflicts).
     StatusWithoutConflicts {} for Anyone, query = true;
-    /// Like `StatusWithoutConflicts`, with the state of contact with other offices.
-    DescribeNode {} for Anyone, query = true;
     /// The status of the node and the network.
     Status {} for Anyone, query = true;
     /// Fail as a write would if this node has not received its admission, and so may not know the feature level.
@@ -34,9 +32,8 @@ pub struct OfficeLinks {
 
 /// A summary of a node's state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "StatusView")]
 #[non_exhaustive]
-pub struct NodeSummary {
+pub struct StatusView {
     /// This office's public key.
     pub office: OfficeId,
     /// The office's name.
@@ -90,7 +87,7 @@ pub struct NodeSummary {
     #[serde(default)]
     pub disputes: Vec<DisputeView>,
     /// All members.
-    pub members: Vec<MemberStatus>,
+    pub members: Vec<MemberView>,
     /// The number of open conflicts.
     pub conflicts: u64,
     /// The number of open conflicts that the caller may resolve.
@@ -110,7 +107,7 @@ pub struct NodeSummary {
     pub systems: Vec<SystemView>,
 }
 
-impl NodeSummary {
+impl StatusView {
     /// The names of [`Self::stalled_peers`]. A new node knows only their keys.
     pub fn stalled_names(&self) -> Vec<String> {
         let name = |office: &OfficeId| {
@@ -123,7 +120,7 @@ impl NodeSummary {
     /// Describes each peer whose clock differs from this node's.
     pub fn clock_differences(&self) -> Vec<String> {
         let describe =
-            |member: &MemberStatus| Some(clock_difference(&member.name, member.clock_ahead?));
+            |member: &MemberView| Some(clock_difference(&member.name, member.clock_ahead?));
         self.members.iter().filter_map(describe).collect()
     }
 }

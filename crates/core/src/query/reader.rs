@@ -81,8 +81,6 @@ impl Reader<'_> {
     }
 
     /// Whether this office keeps details of an event that other offices do not get.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn has_private_details(&self, uid: &str) -> Result<bool, DiskError> {
         Ok(read::<Overlay>(self.disk, Table::Own, uid.as_bytes())?.is_some())
     }

@@ -4,12 +4,11 @@
 
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
-use fasti_base::person::{PUBLIC, Person, PersonRole, Requester, UserRole};
+use fasti_base::person::{PUBLIC, Person, PersonRole};
 use fasti_replication::replica::Replica;
 
 use crate::model::PrivateVisibility;
 use crate::model::command::Command;
-use crate::model::command::call::Call;
 use crate::state::CalendarState;
 use crate::state::present::Access;
 use crate::state::rules::{meetings, policies};
@@ -23,52 +22,33 @@ pub enum Viewer {
     Person(Person),
     /// An unidentified party with this role, who sees no user's private events.
     Public(PersonRole),
-    /// The user with this name, who has the staff role.
-    Staff(String),
-}
-
-impl From<Requester> for Viewer {
-    fn from(Requester { name, role }: Requester) -> Self {
-        match role {
-            UserRole::Staff => Self::Staff(name),
-            _ => Self::Person(Person { name, role: role.into() }),
-        }
-    }
 }
 
 impl Viewer {
     /// The viewer's role.
-    pub fn user_role(&self) -> UserRole {
-        match self {
-            Self::Office => UserRole::Operator,
-            Self::Person(Person { role, .. }) | Self::Public(role) => (*role).into(),
-            Self::Staff(_) => UserRole::Staff,
-        }
-    }
-
-    /// Like [`Self::user_role`], with staff as readers.
     pub fn role(&self) -> PersonRole {
-        self.user_role().into()
+        match self {
+            Self::Office => PersonRole::Operator,
+            Self::Person(Person { role, .. }) | Self::Public(role) => *role,
+        }
     }
 
     /// Empty if the viewer sees everything.
     pub fn name(&self) -> &str {
         match self {
             Self::Office => "",
-            Self::Person(Person { name, .. }) | Self::Staff(name) => name,
+            Self::Person(Person { name, .. }) => name,
             Self::Public(_) => PUBLIC,
         }
     }
 
-    /// Makes a call run on behalf of this viewer.
-    ///
-    /// Internal: outside the compatibility promise.
-    pub fn call(&self, call: Call) -> Call {
+    /// Makes a command run on behalf of this viewer.
+    pub fn command(&self, command: Command) -> Command {
         if *self == Self::Office {
-            return call;
+            return command;
         }
-        let person = Requester { name: self.name().into(), role: self.user_role() };
-        Call(Command::By { person, command: Box::new(call.0) })
+        let person = Person { name: self.name().into(), role: self.role() };
+        Command::By { person, command: Box::new(command) }
     }
 }
 
@@ -87,7 +67,7 @@ impl Context<'_> {
     pub(crate) fn check_evidence(self, policy: Option<&str>) -> Result<(), CommandError> {
         let Self { log, calendars, actor, .. } = self;
         // Editors may read drafts.
-        if actor.has_role(UserRole::Editor) {
+        if actor.has_role(PersonRole::Editor) {
             return Ok(());
         }
 
@@ -101,7 +81,7 @@ impl Context<'_> {
                 }
             }
             None if calendars.projection().has_drafts() => actor.require(
-                UserRole::Editor,
+                PersonRole::Editor,
                 "export a bundle of all policies while there are drafts",
             ),
             None => Ok(()),

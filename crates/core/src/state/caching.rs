@@ -6,16 +6,12 @@ thread_local! {
 }
 
 /// Turns the caches on or off for the current thread.
-///
-/// Internal: outside the compatibility promise.
 #[cfg(feature = "mutations")]
 pub fn set_caching(is_on: bool) {
     IS_CACHING.set(is_on);
 }
 
 /// Whether the caches are on for the current thread.
-///
-/// Internal: outside the compatibility promise.
 #[cfg(feature = "mutations")]
 pub fn is_caching() -> bool {
     IS_CACHING.get()

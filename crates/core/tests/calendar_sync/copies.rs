@@ -5,13 +5,15 @@ mod partitions;
 
 use std::collections::BTreeMap;
 
+use fasti_base::ids::OfficeId;
 use fasti_calendar::ical;
+use fasti_core::Command;
 use fasti_core::command::{
     Condition, CopyOwner, FirstDeliveries, ImportEdit, Object, Patch, Person, PersonRole, Put,
 };
-use fasti_core::domain::{Participant, Response, is_external_meeting};
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, SubscriptionId, Target, agreed};
-use fasti_core::{Command, OfficeId};
+use fasti_events::origin::is_external_meeting;
+use fasti_events::participant::{Participant, Response};
 use serde_json::{Value, json};
 
 use crate::common::World;

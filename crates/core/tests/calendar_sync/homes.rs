@@ -8,8 +8,8 @@ use fasti_core::command::{
     Scheduling, SetPrivateVisibility,
 };
 use fasti_core::outbox::{DeliveryState, Filter, SubscriptionId, agreed, edit_notes};
-use fasti_core::policy::Standing;
-use fasti_core::statement::Remove;
+use fasti_policy::Standing;
+use fasti_replication::statement::Remove;
 use serde_json::{Value, json};
 
 use crate::common::planned::{disk, plan};

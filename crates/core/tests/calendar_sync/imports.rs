@@ -4,13 +4,15 @@
 use crate::common;
 
 use common::World;
+use fasti_base::error::CommandError;
+use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_calendar::ical;
+use fasti_core::Input;
 use fasti_core::command::{Approve, ConflictKind, ImportEdit, Object};
 use fasti_core::outbox::{
     Attempt, Filter, NewSubscription, Outcome, Secret, Start, SubscriptionId, Target, Tried, agreed,
 };
-use fasti_core::statement::Remove;
-use fasti_core::{CommandError, EntryHash, Input, OfficeId};
+use fasti_replication::statement::Remove;
 use serde_json::{Value, json};
 
 const UID: &str = "policy-YSP";

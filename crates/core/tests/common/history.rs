@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::entry::{About, Body, Entry, Link, RULES, Run, Signature, Signer};
-use fasti_core::row::Row;
-use fasti_core::statement::Statement;
-use fasti_core::{EntryHash, Incarnation, LogId, NetworkId, OfficeId};
+use fasti_base::ids::{EntryHash, Incarnation, LogId, NetworkId, OfficeId};
+use fasti_replication::log::entry::{About, Body, Entry, Link, RULES, Run, Signature, Signer};
+use fasti_replication::log::row::Row;
+use fasti_replication::statement::Statement;
 
 use super::World;
 

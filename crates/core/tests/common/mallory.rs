@@ -1,13 +1,13 @@
 //! A member that lies: writes what an honest program would write, then changes it, and signs the result
 //! with a key that everyone has admitted.
 
-use fasti_core::OfficeId;
-use fasti_core::entry::{About, Body, Entry, Link, Run, Signer};
-use fasti_core::log;
-use fasti_core::message::Message;
-use fasti_core::row::{Rejection, Row, Verdict};
-use fasti_core::statement::{EDIT, EventEdit, RECEIPT, Statement};
-use fasti_core::{EntryHash, Input, LogId, NetworkId};
+use fasti_base::ids::{EntryHash, LogId, NetworkId, OfficeId};
+use fasti_core::Input;
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log;
+use fasti_replication::log::entry::{About, Body, Entry, Link, Run, Signer};
+use fasti_replication::log::row::{Rejection, Row, Verdict};
+use fasti_replication::statement::{EDIT, EventEdit, RECEIPT, Statement};
 use serde_json::{Value, json};
 
 use super::World;

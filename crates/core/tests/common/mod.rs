@@ -13,24 +13,25 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use fasti_base::disk::{Disk as _, DiskError, Memory, Table, Write};
+use fasti_base::error::CommandError;
+use fasti_base::ids::{NetworkId, OfficeId, TicketId};
+use fasti_base::level::Level;
+use fasti_base::time::{Instant, Now};
 use fasti_core::command::{
     ConflictView, ConflictsQuery, Event, EventView, EventsQuery, Patch, Put, Request, Status,
     StatusView, Written,
 };
-use fasti_core::entry::{Ed25519, RULES, Signer, Verifier};
-use fasti_core::level::Level;
-use fasti_core::log::{self, Entries};
-use fasti_core::message::Message;
-use fasti_core::notice::SignedNotice;
 use fasti_core::outbox::Attempt;
-use fasti_core::policy::PolicyEvent;
-use fasti_core::reader::present;
-use fasti_core::row::Row;
-use fasti_core::statement::{Admit, Invite, Role};
-use fasti_core::{
-    Command, CommandError, Config, Core, Disk as _, DiskError, Effect, Input, Instant, Memory,
-    NetworkId, Now, OfficeId, Reply, Table, TicketId, Write, backup,
-};
+use fasti_core::query::present;
+use fasti_core::{Command, Config, Core, Effect, Input, Reply, backup};
+use fasti_policy::PolicyEvent;
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::{Ed25519, RULES, Signer, Verifier};
+use fasti_replication::log::row::Row;
+use fasti_replication::log::{self, Entries};
+use fasti_replication::notice::SignedNotice;
+use fasti_replication::statement::{Admit, Invite, Role};
 use serde_json::{Value, json};
 
 /// An office's disk. A clone is a copy of it.
@@ -108,7 +109,7 @@ impl BodyMeter {
     }
 }
 
-impl fasti_core::Disk for BodyMeter {
+impl fasti_base::disk::Disk for BodyMeter {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
         let row = self.disk.get(table, key)?;
         if let (Table::Young | Table::Bodies, Some(row)) = (table, &row) {
@@ -121,7 +122,7 @@ impl fasti_core::Disk for BodyMeter {
         &self,
         table: Table,
         from: &[u8],
-        each: &mut fasti_core::disk::Each<'_>,
+        each: &mut fasti_base::disk::Each<'_>,
     ) -> Result<(), DiskError> {
         self.disk.range(table, from, each)
     }

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use fasti_base::disk::Disk;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{
     AsOf, PlanRead, Policies, PolicyRange, PolicyView, ReadPlan, ReadScope, ReportQuery,
     ReportView, Reported,
 };
-use fasti_core::{Disk, OfficeId};
 
 use super::World;
 

@@ -1,12 +1,14 @@
 //! Helpers for tests of retention and erasure.
 
+use fasti_base::disk::{Disk as _, Table};
+use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
 use fasti_core::command::{
     ActivateLevel, Approve, ErasePerson, ErasurePlan, KeepEdit, RequestPersonErasure,
 };
-use fasti_core::level::Level;
-use fasti_core::retention::Kept;
-use fasti_core::statement::Role;
-use fasti_core::{Disk as _, OfficeId, Reader, Table};
+use fasti_core::query::{Reader, Subject};
+use fasti_replication::bodies::retention::Kept;
+use fasti_replication::statement::Role;
 use serde_json::{Value, json};
 
 use super::World;
@@ -89,7 +91,8 @@ pub fn erase_person(
     void: &[&str],
     dry_run: bool,
 ) -> ErasurePlan {
-    let found = Reader(&*world.offices[&at].disk.0).find_person(person).unwrap();
+    let found =
+        Reader::office(&*world.offices[&at].disk.0).find_person(&Subject::named(person)).unwrap();
     let void_approvals = void.iter().map(|uid| (*uid).to_owned()).collect();
     let request =
         ErasePerson { names: found.names.clone(), uids: found.uids, void_approvals, dry_run };

@@ -1,7 +1,8 @@
 //! External systems, as tests play them.
 
+use fasti_base::ids::OfficeId;
+use fasti_core::Input;
 use fasti_core::outbox::{Attempt, Outcome, Tried};
-use fasti_core::{Input, OfficeId};
 
 use super::World;
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::Erase;
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
 use serde_json::{Value, json};

@@ -9,6 +9,8 @@ use std::collections::BTreeSet;
 
 use common::World;
 use common::systems::{answer, confirm_all, sent, taken};
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{
     self, Approve, BookRequest, DeliveriesQuery, DeliveryStatus, DeliveryView, EditSubscription,
     NewResource, Reach, Replay, Replayed, SubscriptionView, Subscriptions, SystemStatus,
@@ -18,9 +20,8 @@ use fasti_core::outbox::{
     Attempt, DeliveryState, Filter, NewSubscription, Outcome, Secret, Start, SubscriptionEdit,
     SystemState, Target,
 };
-use fasti_core::resource::{Description, ResourceKind, Slot, Terms};
-use fasti_core::statement::{Remove, Role};
-use fasti_core::{CommandError, OfficeId};
+use fasti_replication::bodies::resource::{Description, ResourceKind, Slot, Terms};
+use fasti_replication::statement::{Remove, Role};
 use serde_json::json;
 
 const DAY_S: u64 = 86_400;

@@ -5,7 +5,7 @@ use crate::common;
 
 use common::World;
 use common::systems::{answer, confirm_all, sent, taken};
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{Approve, EditSubscription, Replay, Replayed};
 use fasti_core::outbox::{
     DeliveryState, Filter, NewSubscription, Outcome, Secret, Start, SubscriptionEdit, Target,

@@ -17,13 +17,15 @@ mod restores;
 mod rooms;
 mod write_backs;
 
+use fasti_base::disk::{Table, Write};
+use fasti_base::ids::OfficeId;
+use fasti_core::Command;
 use fasti_core::command::{Approve, Condition, Propose, Reject, Withdraw};
 use fasti_core::outbox::{
     Delivery, DeliveryState, Filter, NewSubscription, Secret, Start, Target, confirmed_after,
     subscriptions,
 };
-use fasti_core::policy::PolicyEvent;
-use fasti_core::{Command, OfficeId, Table, Write};
+use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
 
 use crate::common::World;

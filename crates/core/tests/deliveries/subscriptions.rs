@@ -1,6 +1,8 @@
 //! Which deliveries a subscription gets for a sequence of publications.
 #![allow(clippy::unwrap_used)]
 
+use fasti_base::ids::OfficeId;
+use fasti_core::Command;
 use fasti_core::command::{
     Approve, Cancel, Condition, DeliveriesQuery, DeliveryStatus, Discard, Erase, Person,
     PersonRole, Propose, Put, Reach, Replay, Replayed, Resolve, Withdraw,
@@ -8,8 +10,7 @@ use fasti_core::command::{
 use fasti_core::outbox::{
     Delivery, DeliveryState, Filter, NewSubscription, Outcome, Secret, Start, Target,
 };
-use fasti_core::policy::PolicyEvent;
-use fasti_core::{Command, OfficeId};
+use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
 
 use crate::common::World;

@@ -4,8 +4,9 @@
 use crate::common;
 
 use common::World;
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{AgendaQuery, AgendaView, Object, OccurrenceView};
-use fasti_core::{CommandError, OfficeId};
 use serde_json::json;
 
 fn ask(world: &mut World, at: OfficeId, from: &str, to: &str) -> AgendaView {

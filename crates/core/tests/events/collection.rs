@@ -6,15 +6,17 @@ mod invited;
 mod objects;
 
 use common::World;
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
 use fasti_calendar::ical;
-use fasti_core::collection::{Place, content, uid_beside};
+use fasti_core::Command;
 use fasti_core::command::{
     AgendaQuery, Cancel, Condition, Discard, EditCalendar, History, Object, Patch, Person,
     PersonRole, Put, Resolve, Save, Written,
 };
-use fasti_core::reader::{ItemHead, News};
-use fasti_core::statement::Remove;
-use fasti_core::{Command, CommandError, OfficeId, Reader};
+use fasti_core::query::{ItemHead, News, Reader};
+use fasti_events::collection::{Place, content, uid_beside};
+use fasti_replication::statement::Remove;
 use serde_json::{Value, json};
 
 const TALK: &str = "BEGIN:VCALENDAR\nVERSION:2.0\nPRODID:-//App//EN\nBEGIN:VEVENT\nUID:talk@app\nDTSTAMP:20300101T000000Z\n\
@@ -73,7 +75,7 @@ impl Apps {
     }
 
     fn reader(&self, office: OfficeId) -> Reader<'_> {
-        Reader(&*self.world.offices[&office].disk.0)
+        Reader::office(&*self.world.offices[&office].disk.0)
     }
 
     fn last_number(&self, office: OfficeId) -> u64 {
@@ -218,7 +220,7 @@ fn what_was_deleted_is_gone_from_its_calendar_and_cancelled_elsewhere() {
         limit: 10,
     };
     assert_eq!(apps.world.ask(boston, query).unwrap().occurrences, []);
-    assert_eq!(apps.reader(boston).items("default", "", 10).unwrap(), []);
+    assert_eq!(apps.reader(boston).items("default", "", 10).unwrap().items, []);
     assert_eq!(apps.reader(boston).item("default", "talk@app.ics").unwrap(), None);
     assert_eq!(apps.departed(boston, "default", 0), ["talk@app.ics"]);
     assert_eq!(apps.discard(denver).unwrap_err(), CommandError::UnknownEvent("talk@app".into()));

@@ -1,9 +1,10 @@
 //! Edits above the limits of feature level 1.
 #![allow(clippy::unwrap_used)]
 
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
 use fasti_core::command::{ActivateLevel, Put};
-use fasti_core::level::Level;
-use fasti_core::{CommandError, OfficeId};
 use serde_json::{Map, Value, json};
 
 use crate::common::World;

@@ -5,11 +5,12 @@
 use crate::common;
 
 use common::World;
-use fasti_core::collection::Place;
+use fasti_base::ids::OfficeId;
+use fasti_core::Command;
 use fasti_core::command::{
     AgendaQuery, Condition, ConflictKind, Discard, Patch, Person, PersonRole, Resolve, Save, Undo,
 };
-use fasti_core::{Command, OfficeId};
+use fasti_events::collection::Place;
 use serde_json::{Value, json};
 
 const UID: &str = "budget round";

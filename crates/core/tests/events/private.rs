@@ -4,12 +4,14 @@
 use crate::common;
 
 use common::World;
-use fasti_core::collection::Place;
+use fasti_base::disk::{Disk as _, Table};
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{
     Condition, Discard, EditCalendar, Event, KeepEdit, Object, Patch, Put, Resolve, Save,
 };
-use fasti_core::retention::Kept;
-use fasti_core::{CommandError, Disk as _, OfficeId, Table};
+use fasti_events::collection::Place;
+use fasti_replication::bodies::retention::Kept;
 use serde_json::{Value, json};
 
 const WORD: &str = "Surgery";

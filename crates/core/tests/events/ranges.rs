@@ -1,8 +1,9 @@
 //! Listing events by the local time of their first occurrence.
 #![allow(clippy::unwrap_used)]
 
+use fasti_base::disk::{Disk as _, Table, Write};
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{Condition, Discard, EventsQuery};
-use fasti_core::{Disk as _, OfficeId, Table, Write};
 use serde_json::json;
 
 use crate::common::World;

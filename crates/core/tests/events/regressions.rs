@@ -4,8 +4,9 @@
 use crate::common;
 
 use common::World;
-use fasti_core::message::{Line, Message, Part};
-use fasti_core::{EntryHash, Incarnation, Input, LogId};
+use fasti_base::ids::{EntryHash, Incarnation, LogId};
+use fasti_core::Input;
+use fasti_replication::gossip::message::{Line, Message, Part};
 use serde_json::json;
 
 /// Garbage, seed 1: the numbers of two lines were added up, and the sum overflowed.

@@ -1,11 +1,11 @@
 //! "This and following" with rooms, privacy and a second office.
 #![allow(clippy::unwrap_used)]
 
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{
     BookRequest, BookingState, BookingsQuery, Condition, NewResource, Split,
 };
-use fasti_core::resource::{Description, ResourceKind, Terms};
+use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 use serde_json::{Value, json};

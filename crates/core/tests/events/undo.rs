@@ -4,11 +4,13 @@
 use crate::common;
 
 use common::World;
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{
     self, Approve, AsOf, Cancel, Condition, Event, FourEyes, Patch, Person, PersonRole,
     PolicyState, Put, Restore, Undo, UndoneView,
 };
-use fasti_core::{Answer, Command, CommandError, OfficeId};
+use fasti_core::{Answer, Command};
 use serde_json::{Value, json};
 
 fn by(name: &str, role: PersonRole, command: impl Into<Command>) -> Command {
@@ -177,7 +179,7 @@ fn an_undo_that_would_end_a_policy_before_its_start_is_refused() {
     let (mut world, ids) = World::of(1);
     let mut publish = |name: &str, kind: &str, field: &str, day: &str| {
         let body = json!({ "type": kind, "payload": { "policy_id": "A", field: day } });
-        let publication = fasti_core::policy::PolicyEvent::from_json(body).unwrap();
+        let publication = fasti_policy::PolicyEvent::from_json(body).unwrap();
         world.ask(ids[0], by(name, PersonRole::Editor, publication)).unwrap();
     };
     publish("Bob", "policy_start", "start_date", "2030-04-01");

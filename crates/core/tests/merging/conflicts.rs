@@ -8,12 +8,13 @@ use crate::common;
 
 use common::World;
 use common::mallory::Mallory;
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{
     AgendaQuery, Approve, BookRequest, BookingState, BookingView, BookingsQuery, Cancel, Condition,
     ConflictKind, ConflictView, NewResource, Resolve, Withdraw, Written,
 };
-use fasti_core::resource::{Description, ResourceKind, Terms};
-use fasti_core::{CommandError, OfficeId};
+use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::{Value, json};
 
 fn apart(world: &mut World, ids: &[OfficeId]) {
@@ -332,10 +333,13 @@ fn an_edit_beside_an_approval_is_on_the_list_whatever_came_first() {
 fn dispute(withdraws: bool) -> (World, [OfficeId; 2]) {
     let (mut world, founder) = World::new();
     let ticket = common::signer(102);
-    let invite = fasti_core::statement::Invite {
-        ticket: fasti_core::TicketId(ticket.office().0),
+    let invite = fasti_replication::statement::Invite {
+        ticket: fasti_base::ids::TicketId(ticket.office().0),
         name: "Approver".into(),
-        roles: vec![fasti_core::statement::Role::Approver, fasti_core::statement::Role::Office],
+        roles: vec![
+            fasti_replication::statement::Role::Approver,
+            fasti_replication::statement::Role::Office,
+        ],
         expires: i64::MAX,
     };
     world.ask(founder, invite).unwrap();

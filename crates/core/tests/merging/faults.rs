@@ -4,10 +4,12 @@
 use std::sync::Arc;
 
 use fasti_base::disk::{DiskError, Memory, Table, Write};
-use fasti_base::error::{Condition, Object, Written};
+use fasti_base::error::{CommandError, Condition, Object, Written};
+use fasti_base::ids::NetworkId;
 use fasti_base::mutation::{self, Mutation};
+use fasti_base::time::Now;
 use fasti_core::command::{Event, Patch, Put, Request};
-use fasti_core::{CommandError, Config, Core, Effect, Input, NetworkId, Now};
+use fasti_core::{Config, Core, Effect, Input};
 use fasti_replication::log::entry::Signer;
 use serde_json::{Value, json};
 

@@ -6,14 +6,15 @@ use crate::common;
 
 use common::mallory::Rng;
 use common::{World, signer};
+use fasti_base::ids::{OfficeId, TicketId};
+use fasti_core::Command;
 use fasti_core::command::{
     Approve, AsOf, BookRequest, BookingsQuery, Cancel, CancelBooking, Condition, ConflictsQuery,
     EventsQuery, NewResource, Patch, Policies, Propose, Put, ReportQuery, Reported, Resolve,
     Resources, Withdraw,
 };
-use fasti_core::resource::{Description, ResourceKind, Terms};
-use fasti_core::statement::{Invite, Role};
-use fasti_core::{Command, OfficeId, TicketId};
+use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
+use fasti_replication::statement::{Invite, Role};
 use serde_json::{Value, json};
 
 const OFFICES: u8 = 4;
@@ -61,7 +62,7 @@ fn command(world: &mut World, rng: &mut Rng, at: OfficeId) -> Command {
     match rng.roll(16) {
         0 => {
             let event = json!({"type": "policy_start", "payload": {"policy_id": policy, "start_date": "2030-01-01"}});
-            Command::Publish(fasti_core::policy::PolicyEvent::from_json(event).unwrap())
+            Command::Publish(fasti_policy::PolicyEvent::from_json(event).unwrap())
         }
         1..=3 => {
             let patch = match rng.roll(4) {

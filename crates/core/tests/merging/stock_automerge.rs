@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use automerge::transaction::Transactable as _;
 use automerge::{AutoCommit, ROOT, ReadDoc as _};
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use serde_json::{Value, json};
 
 use crate::common::World;

@@ -18,14 +18,15 @@ mod times;
 mod unseen;
 mod write_backs;
 
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
 use fasti_core::command::{
     ActivateLevel, Approve, ApproveChanges, Command, Condition, ConflictKind, ConflictView,
     Outcome, Person, PersonRole, Reject, RejectChanges, Request, Resolve, WithEffects, Written,
 };
-use fasti_core::level::Level;
 use fasti_core::outbox::{Delivery, Filter, NewSubscription, Secret, Start, Target};
-use fasti_core::policy::{PolicyEvent, published_amendments, published_fields};
-use fasti_core::{CommandError, OfficeId};
+use fasti_policy::{PolicyEvent, published_amendments, published_fields};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

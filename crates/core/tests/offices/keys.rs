@@ -1,16 +1,18 @@
 //! An office keeps its identity when its key is rotated or replaced, and outdated peers learn the new key.
 #![allow(clippy::unwrap_used)]
 
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
 use fasti_core::command::{
-    AcceptIntroduction, ActivateLevel, AsOf, Condition, DescribeNode, EditMember, Erase,
-    ErasureBacklog, Introduce, Members, Offices, Policy, Propose, Reach, ReceiptProofQuery,
-    ReplaceKey, RetractProposal,
+    AcceptIntroduction, ActivateLevel, AsOf, Condition, EditMember, Erase, ErasureBacklog,
+    Introduce, Members, Offices, Policy, Propose, Reach, ReceiptProofQuery, ReplaceKey,
+    RetractProposal, StatusWithoutConflicts,
 };
-use fasti_core::level::Level;
-use fasti_core::message::Message;
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
-use fasti_core::statement::{KeyRequest, Remove, Replace, Role, Statement, Succeed};
-use fasti_core::{CommandError, Input, OfficeId, backup};
+use fasti_core::{Input, backup};
+use fasti_replication::gossip::message::Message;
+use fasti_replication::statement::{KeyRequest, Remove, Replace, Role, Statement, Succeed};
 use serde_json::json;
 
 use crate::common::history::History;
@@ -78,7 +80,7 @@ fn valid_keys(world: &mut World, at: OfficeId, id: OfficeId) -> Vec<OfficeId> {
 /// Gives a node all entries of another, as a third office would relay them.
 fn relay(world: &mut World, from: OfficeId, to: OfficeId) {
     let (courier, bundle) =
-        (signer(99).office(), fasti_core::log::bundle(world.offices[&from].disk.rows()));
+        (signer(99).office(), fasti_replication::log::bundle(world.offices[&from].disk.rows()));
     world.input(to, Input::Connected(courier));
     world.input(to, Input::Received(courier, Message::Push(bundle).encode()));
     world.input(to, Input::Disconnected(courier));
@@ -408,8 +410,8 @@ fn both_sides_of_a_takeover_name_the_revoked_key() {
         link(&mut world, &[admin, new]);
         // An office that has only missed the replacement is no dispute.
         introduce(&mut world, new, erie);
-        assert_eq!(world.ask(new, DescribeNode).unwrap().disputes, []);
-        assert_eq!(world.ask(erie, DescribeNode).unwrap().disputes, []);
+        assert_eq!(world.ask(new, StatusWithoutConflicts).unwrap().disputes, []);
+        assert_eq!(world.ask(erie, StatusWithoutConflicts).unwrap().disputes, []);
 
         let mut thief = world.start_again_as(1, stolen);
         assert_eq!(thief, founder);
@@ -420,7 +422,8 @@ fn both_sides_of_a_takeover_name_the_revoked_key() {
         relay(&mut world, thief, erie);
         for genuine in [admin, new] {
             introduce(&mut world, genuine, erie);
-            let [dispute] = &world.ask(genuine, DescribeNode).unwrap().disputes[..] else {
+            let [dispute] = &world.ask(genuine, StatusWithoutConflicts).unwrap().disputes[..]
+            else {
                 panic!("expected one")
             };
             assert_eq!(
@@ -428,12 +431,12 @@ fn both_sides_of_a_takeover_name_the_revoked_key() {
                 (erie, founder, admin)
             );
         }
-        let [dispute] = &world.ask(erie, DescribeNode).unwrap().disputes[..] else {
+        let [dispute] = &world.ask(erie, StatusWithoutConflicts).unwrap().disputes[..] else {
             panic!("expected one")
         };
         assert_eq!((dispute.revoked_key, dispute.rejected_key), (admin, thief));
         introduce(&mut world, waco, admin);
-        assert_eq!(world.ask(waco, DescribeNode).unwrap().disputes, []);
+        assert_eq!(world.ask(waco, StatusWithoutConflicts).unwrap().disputes, []);
     }
 }
 
@@ -451,6 +454,6 @@ fn removing_the_admin_after_its_replacement_of_a_key_is_no_dispute() {
     isolate(&mut world, &[waco, junior]);
     world.ask(new, Remove { office: junior }).unwrap();
     introduce(&mut world, new, waco);
-    assert_eq!(world.ask(new, DescribeNode).unwrap().disputes, []);
-    assert_eq!(world.ask(waco, DescribeNode).unwrap().disputes, []);
+    assert_eq!(world.ask(new, StatusWithoutConflicts).unwrap().disputes, []);
+    assert_eq!(world.ask(waco, StatusWithoutConflicts).unwrap().disputes, []);
 }

@@ -1,14 +1,16 @@
 //! Feature levels: activation, its validity, and offices that are left behind.
 #![allow(clippy::unwrap_used)]
 
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_base::level::{Activate, Level};
+use fasti_core::Input;
 use fasti_core::command::ActivateLevel;
-use fasti_core::entry::{About, Erased, Link, Run};
-use fasti_core::level::{Activate, Level};
-use fasti_core::message::Message;
-use fasti_core::notice::Presence;
-use fasti_core::row::Verdict;
-use fasti_core::statement::{Remove, Role, Statement};
-use fasti_core::{CommandError, Input, OfficeId};
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::{About, Erased, Link, Run};
+use fasti_replication::log::row::Verdict;
+use fasti_replication::notice::Presence;
+use fasti_replication::statement::{Remove, Role, Statement};
 
 use crate::common::World;
 use crate::common::mallory::Mallory;

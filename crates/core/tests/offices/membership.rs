@@ -4,11 +4,12 @@
 use crate::common;
 
 use common::{World, signer};
+use fasti_base::ids::{EntryHash, Incarnation, LogId, TicketId};
+use fasti_core::Input;
 use fasti_core::command::Members;
-use fasti_core::entry::{About, Body, Entry, Link, Run};
-use fasti_core::message::Message;
-use fasti_core::statement::{Admit, Invite, Role};
-use fasti_core::{EntryHash, Incarnation, Input, LogId, TicketId};
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::{About, Body, Entry, Link, Run};
+use fasti_replication::statement::{Admit, Invite, Role};
 use serde_json::json;
 
 /// A member's entry that built upon nothing, from an office whose id sorted before the founder's, came

@@ -3,8 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::statement::Remove;
-use fasti_core::{CommandError, Input};
+use fasti_base::error::CommandError;
+use fasti_core::Input;
+use fasti_replication::statement::Remove;
 use serde_json::json;
 
 use crate::common::World;

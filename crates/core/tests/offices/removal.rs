@@ -8,14 +8,16 @@ use std::collections::BTreeSet;
 use common::history::History;
 use common::mallory::shown;
 use common::{World, signer};
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_core::Input;
 use fasti_core::command::{
     Approve, FormerMemberView, FormerMembers, MemberView, Members, NewResource, Resources,
 };
-use fasti_core::entry::{Run, Signer};
-use fasti_core::message::Message;
-use fasti_core::resource::{Description, ResourceKind, Terms};
-use fasti_core::statement::{Remove, Role, Statement, Succeed};
-use fasti_core::{CommandError, Input, OfficeId};
+use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::{Run, Signer};
+use fasti_replication::statement::{Remove, Role, Statement, Succeed};
 use serde_json::json;
 
 fn members(world: &mut World, id: OfficeId) -> Vec<MemberView> {

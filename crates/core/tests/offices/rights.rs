@@ -6,25 +6,26 @@ use crate::common;
 use std::collections::BTreeSet;
 
 use common::{World, signer};
-use fasti_core::collection::{CalendarObject, Place};
+use fasti_base::error::CommandError;
+use fasti_base::ids::{OfficeId, TicketId};
+use fasti_base::level::Level;
+use fasti_core::Command;
 use fasti_core::command::{
     ActivateLevel, AnswerRequests, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition,
     DeleteObject, Discard, EditCalendar, EditMember, EditPolicySettings, EditResource, Erase,
-    ErasePerson, FileImport, FileItem, FourEyes, ImportCopy, ImportEdit, KeepEdit, MoveObject,
-    NewResource, Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject,
-    ReleaseHold, ReplaceKey, Request as _, RequestPersonErasure, Resolve, ResourceEdit, Restore,
-    RetractProposal, RetractSignOff, Revoke, Right, Save, SchedulingContext, SelectConflicts,
-    SignOff, SourceImport, SourceItem, Undo, UndoWithEffects, Withdraw,
+    ErasePerson, FourEyes, ImportCopy, ImportEdit, ItemImport, KeepEdit, MoveObject, NewResource,
+    Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject, ReleaseHold,
+    ReplaceKey, Request as _, RequestPersonErasure, Resolve, ResourceEdit, Restore,
+    RetractProposal, RetractSignOff, Revoke, Right, Save, SchedulingContext, SignOff, SourceItem,
+    Undo, UndoWithEffects, Withdraw,
 };
-use fasti_core::import::ItemImport;
-use fasti_core::level::Level;
 use fasti_core::outbox::SubscriptionId;
-use fasti_core::policy::PolicyEvent;
 use fasti_core::query::ListErasures;
-use fasti_core::resource::{Description, ResourceKind, Terms};
-use fasti_core::retention::Kept;
-use fasti_core::statement::{Admit, Invite, KeyRequest, Remove, Role, Succeed};
-use fasti_core::{Command, CommandError, OfficeId, TicketId};
+use fasti_events::collection::{CalendarObject, Place};
+use fasti_policy::PolicyEvent;
+use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
+use fasti_replication::bodies::retention::Kept;
+use fasti_replication::statement::{Admit, Invite, KeyRequest, Remove, Role, Succeed};
 use serde_json::{Value, json};
 
 /// One of each request that takes a role. Many are about what isn't there: what matters is whether they get so far.
@@ -84,21 +85,8 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             uid: none(),
             attendee: Some(none()),
             recurrence_id: None,
-            response: fasti_core::domain::Response::Accepted,
+            response: fasti_events::participant::Response::Accepted,
             condition: Condition::Always,
-        }
-        .into(),
-        FileImport {
-            item: Box::new(FileItem::Policy(Object::new())),
-            dry_run: true,
-            predictions: Default::default(),
-        }
-        .into(),
-        SourceImport {
-            item: Box::new(SourceItem::Policy(Object::new())),
-            dry_run: true,
-            predictions: Default::default(),
-            context: Default::default(),
         }
         .into(),
         ItemImport {
@@ -158,7 +146,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             only: Vec::new(),
         }
         .into(),
-        fasti_core::internal::ApproveSide {
+        fasti_core::command::ApproveSide {
             conflict: none(),
             keep: none().into(),
             condition: Condition::Always,
@@ -283,7 +271,7 @@ fn the_documentation_says_who_may_ask_for_what() {
 
 /// These requests have no variant in the public `Command`, and travel inside a query's.
 #[test]
-fn a_request_added_after_0_2_keeps_its_rights_and_its_response() {
+fn a_command_has_its_own_variant_rights_and_response() {
     let (mut world, office) = World::new();
     world.publish(office, "A", "2030-04-01");
     let undo = Undo {
@@ -297,6 +285,7 @@ fn a_request_added_after_0_2_keeps_its_rights_and_its_response() {
         person: Person { name: "kim".into(), role },
         command: Box::new(UndoWithEffects { undo: undo.clone() }.into()),
     };
+    assert!(matches!(UndoWithEffects { undo: undo.clone() }.into(), Command::UndoWithEffects(_)));
     let command = by(PersonRole::Operator);
     assert_eq!(
         (command.right(), command.writes(), command.is_query()),
@@ -306,28 +295,6 @@ fn a_request_added_after_0_2_keeps_its_rights_and_its_response() {
     assert!(world.ask(office, by(PersonRole::Reader)).is_err());
 
     let reply = world.ask(office, command);
-    assert!(SelectConflicts::from_reply(reply.clone()).is_err());
+    assert!(Undo::from_reply(reply.clone()).is_err());
     assert_eq!(UndoWithEffects::from_reply(reply).unwrap().0[0].event.uid, "policy-A");
 }
-
-#[test]
-fn a_call_keeps_the_released_variants_that_programs_match() {
-    use fasti_core::command::{IdempotencyKey, Once, Status};
-    use fasti_core::query::Viewer;
-
-    let kim = Person { name: "kim".into(), role: PersonRole::Approver };
-    let key = IdempotencyKey::new("key", "status", &serde_json::Value::Null);
-    let request = Once { key: Some(key), request: Status };
-    let call = Viewer::Person(kim.clone()).call(request.into_call());
-
-    let Command::By { person, command } = call.into() else { panic!("expected By") };
-    assert_eq!(person, kim);
-    let Command::Once { command, .. } = *command else { panic!("expected Once") };
-    assert!(matches!(*command, Command::Status(_)));
-}
-
-/// A `ConflictRef` can hold any request or response, so all of them need the auto traits that it was released with.
-const _: () = {
-    const fn check<T: Send + Sync + std::panic::UnwindSafe + std::panic::RefUnwindSafe>() {}
-    check::<fasti_core::command::ConflictRef>();
-};

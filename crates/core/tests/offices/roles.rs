@@ -1,16 +1,19 @@
 //! Changing an office's roles and name, and the outcome of concurrent changes.
 #![allow(clippy::unwrap_used)]
 
+use fasti_base::error::CommandError;
+use fasti_base::ids::{OfficeId, TicketId};
+use fasti_base::level::Level;
+use fasti_core::Input;
 use fasti_core::command::{
     ActivateLevel, Approve, AsOf, Condition, EditMember, FourEyes, Members, Policy, PolicyState,
     Propose, ReceiptProofQuery, ReportQuery, ReportView, Reported, Withdraw,
 };
-use fasti_core::entry::{Erased, Run};
-use fasti_core::level::Level;
-use fasti_core::message::Message;
-use fasti_core::statement::Role::{Admin, Approver, Auditor, Office};
-use fasti_core::statement::{Admit, Amend, Invite, Remove, Role, Statement, Succeed};
-use fasti_core::{CommandError, Input, OfficeId, Reader, TicketId};
+use fasti_core::query::Reader;
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::{Erased, Run};
+use fasti_replication::statement::Role::{self, Admin, Approver, Auditor, Office};
+use fasti_replication::statement::{Admit, Amend, Invite, Remove, Statement, Succeed};
 use serde_json::json;
 
 use crate::common::history::History;
@@ -198,9 +201,9 @@ fn the_senior_admin_wins_a_mutual_demotion_or_removal() {
             }
         }
         let last = |id| world.offices[&id].disk.rows().pop().unwrap();
-        let runs = fasti_core::log::bundle(vec![last(admin)])
+        let runs = fasti_replication::log::bundle(vec![last(admin)])
             .into_iter()
-            .chain(fasti_core::log::bundle(vec![last(founder)]));
+            .chain(fasti_replication::log::bundle(vec![last(founder)]));
         let runs: Vec<Run> = runs.collect();
         world.link(all[2], office);
         push(&mut world, all[2], office, runs.clone());
@@ -233,7 +236,7 @@ fn concurrent_changes_to_different_roles_and_names_merge() {
     rename(&mut world, admin, approver, "Tulsa");
     world.settle();
     assert_eq!(world.status(approver).name, "Tulsa");
-    let address_name = Reader(&*world.offices[&approver].disk.0).office_name().unwrap();
+    let address_name = Reader::office(&*world.offices[&approver].disk.0).office_name().unwrap();
     assert_eq!(address_name, "Office 3", "calendar addresses must not change");
 }
 

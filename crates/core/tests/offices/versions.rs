@@ -6,11 +6,11 @@ use crate::common;
 
 use common::mallory::{Mallory, shown};
 use common::{World, signer};
-use fasti_core::entry::{Link, RULES};
-use fasti_core::reader::News;
-use fasti_core::row::Verdict;
-use fasti_core::statement::{Admit, Statement};
-use fasti_core::{OfficeId, Reader};
+use fasti_base::ids::OfficeId;
+use fasti_core::query::{News, Reader};
+use fasti_replication::log::entry::{Link, RULES};
+use fasti_replication::log::row::Verdict;
+use fasti_replication::statement::{Admit, Statement};
 use serde_json::json;
 
 /// Three offices, of which the third is upgraded and begins to write what the others don't know.
@@ -102,7 +102,7 @@ fn an_upgraded_office_reads_again_what_it_held() {
         assert_eq!(shown(&mut world, ids[1]), expected);
         assert_eq!(verdicts(&world), rows);
         let disk = &world.offices[&ids[1]].disk;
-        let reader = Reader(&*disk.0);
+        let reader = Reader::office(&*disk.0);
         let (news, _) = reader.news("policies", 0, reader.last_number().unwrap(), 100).unwrap();
         let changed = |it: &(u64, News)| match &it.1 {
             News::Changed(head) => head.uid.clone(),
@@ -124,11 +124,12 @@ fn admitted_by(admission: impl FnOnce(&Mallory, Admit) -> Link) {
     let link = admission(&newer, admit);
     let admission = newer.write(&mut world, ids[0], link);
     // Its entries come later, in a bundle of their own.
-    let log = fasti_core::LogId { author: late.office(), ..newer.log };
+    let log = fasti_base::ids::LogId { author: late.office(), ..newer.log };
     let link = Link { parents: vec![admission], ..newer.honest.clone() };
-    let prev = fasti_core::entry::first_prev(Some(world.network));
+    let prev = fasti_replication::log::entry::first_prev(Some(world.network));
     let signature = late.sign(&[0; 32]);
-    let mut run = fasti_core::entry::Run { log, first: 1, prev, links: vec![link], signature };
+    let mut run =
+        fasti_replication::log::entry::Run { log, first: 1, prev, links: vec![link], signature };
     run.signature = late.sign(&run.hashes()[0].0);
     newer.push(&mut world, ids[0], run);
     world.publish(ids[0], "B", "2024-05-01");

@@ -4,14 +4,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use fasti_base::disk::{Disk, Table};
+use fasti_base::ids::OfficeId;
+use fasti_core::caching::set_caching;
 use fasti_core::command::{
     Approve, AsOf, Condition, Erase, PlanPolicyCalendar, PolicyRange, Propose, ReadScope, Reject,
     ReportDetail, Request, SignOff, WithEffects,
 };
-use fasti_core::mutation::set_caching;
-use fasti_core::policy::PolicyEvent;
-use fasti_core::statement::Remove;
-use fasti_core::{Disk, OfficeId, Table};
+use fasti_policy::PolicyEvent;
+use fasti_replication::statement::Remove;
 use serde_json::{Value, json};
 
 use super::cached_texts;

@@ -6,13 +6,15 @@ use crate::common;
 
 use common::mallory::Mallory;
 use common::{World, signer};
-use fasti_core::approval::{self, Approval, Approve, Propose, Withdraw};
+use fasti_base::error::{CommandError, Who};
+use fasti_base::ids::{OfficeId, TicketId};
 use fasti_core::command::{
     self, Act, Condition, ConflictsQuery, FourEyes, Person, PersonRole, Policy, PolicyState,
     PolicyView, Resolve,
 };
-use fasti_core::statement::{Invite, Role, Statement};
-use fasti_core::{Answer, Command, CommandError, OfficeId, TicketId, Who};
+use fasti_core::{Answer, Command};
+use fasti_replication::bodies::approval::{self, Approval, Approve, Propose, Withdraw};
+use fasti_replication::statement::{Invite, Role, Statement};
 use serde_json::json;
 
 /// The founder, who is an approver, and one more approver and one office that isn't.

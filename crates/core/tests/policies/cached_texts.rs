@@ -5,12 +5,12 @@ use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
+use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_core::command::{
     AsOf, Compliance, DatedPolicy, Erase, PolicyRange, PolicyReport, ReadScope, Viewpoint,
 };
 use fasti_core::internal::{CachedText, Rendering, TextCache};
-use fasti_core::policy::PolicyEvent;
-use fasti_core::{EntryHash, OfficeId};
+use fasti_policy::PolicyEvent;
 use serde_json::json;
 
 use crate::common::World;

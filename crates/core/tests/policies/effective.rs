@@ -4,13 +4,13 @@
 pub(crate) mod offices;
 mod series;
 
+use fasti_base::error::CommandError;
 use fasti_core::command::{
     AgendaQuery, Approve, AsOf, Condition, DeleteObject, ImportEdit, Patch, PersonRole,
     PolicyState, Reject, ReportQuery, Reported, Version, Withdraw,
 };
 use fasti_core::outbox::{DeliveryState, Filter};
-use fasti_core::reader::News;
-use fasti_core::{CommandError, Reader};
+use fasti_core::query::{News, Reader};
 use serde_json::json;
 
 use self::offices::{Offices, UID, place};
@@ -77,7 +77,7 @@ fn a_dragged_policy_stays_in_place_until_the_change_is_approved() {
     let listed = |month: &str, version| {
         let [from, to] = ["01", "28"].map(|day| format!("2030-{month}-{day}T00:00:00"));
         let query = AgendaQuery { from, to, zone: "UTC".into(), limit: 10 };
-        reader.agenda_in(&query, version).unwrap().occurrences.len()
+        reader.agenda(&query, version).unwrap().occurrences.len()
     };
     assert_eq!([listed("04", Version::Effective), listed("09", Version::Effective)], [1, 0]);
     assert_eq!([listed("04", Version::Working), listed("09", Version::Working)], [0, 1]);
@@ -386,7 +386,9 @@ fn a_store_without_effective_versions_gets_them_without_delivering_published_pol
     for row in ["effective versions", "effective/policy-YSP"] {
         offices.world.offices[&boston].disk.forget(row);
     }
-    assert!(!Reader(&*disk).item_of(UID).unwrap().unwrap().event.contains_key("description"));
+    assert!(
+        !Reader::office(&*disk).item_of(UID).unwrap().unwrap().event.contains_key("description")
+    );
     offices.world.restart(boston);
     assert_eq!(offices.shown()["description"], "Link: https://a.example");
     assert!(confirm_all(&mut offices.world, boston).is_empty());

@@ -3,12 +3,12 @@
 
 use std::time::{Duration, Instant};
 
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{
     Approve, AsOf, Condition, DryRun, Erase, Outcome, Propose, ReadScope, Reject, ReportDetail,
     Request, Resolve, SignOff, WithEffects, Written,
 };
-use fasti_core::policy::{Effects, PolicyEvent};
+use fasti_policy::{Effects, PolicyEvent};
 use jiff::ToSpan as _;
 use serde_json::{Value, json};
 
@@ -418,21 +418,23 @@ fn measure_time_of_effects_with_500_amendments_and_100_offices() {
 
 #[test]
 fn the_dry_run_of_a_single_import_builds_on_the_earlier_items() {
-    use fasti_core::command::{FileImport, FileItem, ImportOutcome, Predictions};
+    use fasti_core::command::{ItemImport, Predictions, SourceItem, SourceOutcome};
 
     let (mut world, office) = World::new();
     let (mut predictions, mut outcomes) = (Predictions::default(), Vec::new());
     for title in ["Travel", "Travel", "Trips"] {
         let row = json!({"policy_id": "A", "start_date": "2090-01-01", "title": title});
-        let item = Box::new(FileItem::Policy(row.as_object().unwrap().clone()));
-        let imported = world.ask(office, FileImport { item, dry_run: true, predictions }).unwrap();
+        let item = Box::new(SourceItem::Policy(row.as_object().unwrap().clone()));
+        let imported = world
+            .ask(office, ItemImport { item, dry_run: true, predictions, context: Box::default() })
+            .unwrap();
         outcomes.push(imported.outcome);
         predictions = imported.predictions;
     }
     assert!(
         matches!(
             outcomes[..],
-            [ImportOutcome::Created, ImportOutcome::Unchanged, ImportOutcome::Changed(_)]
+            [SourceOutcome::Created, SourceOutcome::Unchanged, SourceOutcome::Changed(_)]
         ),
         "{outcomes:?}"
     );

@@ -3,11 +3,12 @@
 
 use std::sync::Arc;
 
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
 use fasti_calendar::{Series, Zone, ical};
-use fasti_core::collection::{Place, content};
 use fasti_core::command::{Condition, Object, Save};
-use fasti_core::policy::PolicyEvent;
-use fasti_core::{CommandError, OfficeId};
+use fasti_events::collection::{Place, content};
+use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
 
 use crate::common::World;

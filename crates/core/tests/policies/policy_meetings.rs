@@ -3,16 +3,17 @@
 
 mod pasted;
 
+use fasti_base::error::CommandError;
 use fasti_calendar::ical;
-use fasti_core::collection::{CalendarObject, Place};
 use fasti_core::command::{
     AgendaQuery, Approve, ApproveChanges, Condition, CopyOutcome, CopyOwner, ImportCopy,
     ImportEdit, NewResource, Object, Observation, PersonRole, Put, PutObject, Reject,
     RejectChanges, Resolve, Split, Version,
 };
 use fasti_core::outbox::{Filter, SubscriptionId, edit_notes};
-use fasti_core::resource::{Description, ResourceKind, Terms};
-use fasti_core::{Answer, CommandError, Input};
+use fasti_core::{Answer, Input};
+use fasti_events::collection::{CalendarObject, Place};
+use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::{Value, json};
 
 use crate::common::records::{heal, isolate};
@@ -56,7 +57,7 @@ impl Meeting {
         offices.publish("policy_update", payload).unwrap();
         let subscription = offices.subscribe(1, SERVER, "{}", Filter::default());
         offices.world.settle();
-        let items = offices.reader(1).items("policies", "", 10).unwrap();
+        let items = offices.reader(1).items("policies", "", 10).unwrap().items;
         let uid = items.into_iter().find(|item| item.uid.ends_with("meeting")).unwrap().uid;
         let mut meeting = Self { offices, route, subscription, uid, text: String::new() };
         meeting.fetch();
@@ -125,8 +126,7 @@ impl Meeting {
         };
         match self.offices.by(office, "bob", PersonRole::Editor, command) {
             Ok(_) if self.route == Route::App => {
-                let item =
-                    self.offices.reader(1).for_user("bob").unwrap().reader().item_of(&self.uid);
+                let item = self.offices.snapshot_for(1, "bob").reader().item_of(&self.uid);
                 let text = item.unwrap().unwrap().event["description"].as_str().unwrap().to_owned();
                 text.replace("Required by policy YSP.", "")
             }
@@ -158,15 +158,7 @@ impl Meeting {
     /// The description of the series in the editor's calendar, after the deliveries that are due.
     fn shown_to_editor(&mut self) -> String {
         let event = if self.route == Route::App {
-            self.offices
-                .reader(1)
-                .for_user("bob")
-                .unwrap()
-                .reader()
-                .item_of(&self.uid)
-                .unwrap()
-                .unwrap()
-                .event
+            self.offices.snapshot_for(1, "bob").reader().item_of(&self.uid).unwrap().unwrap().event
         } else {
             let office = self.offices.all[1];
             let mut all = confirm_all(&mut self.offices.world, office).into_iter();
@@ -180,7 +172,7 @@ impl Meeting {
         let (from, to) = ("2023-10-01T00:00:00".into(), "2024-02-01T00:00:00".into());
         let query = AgendaQuery { from, to, zone: "America/Denver".into(), limit: 1000 };
         let reader = self.offices.reader(2);
-        let all = reader.agenda_in(&query, Version::Effective).unwrap().occurrences;
+        let all = reader.agenda(&query, Version::Effective).unwrap().occurrences;
         let is_meeting = |uid: &str| {
             let event = reader.event(uid).unwrap().unwrap().event;
             event.contains_key("recurrenceRules")
@@ -409,8 +401,7 @@ fn an_edit_of_an_approved_meeting_awaits_approval() {
         assert_eq!(meeting.starts(), MONDAYS);
         meeting.offices.approve("YSP", &[]);
         assert_eq!(meeting.starts()[3], "11-28 16");
-        let item =
-            meeting.offices.reader(1).for_user("bob").unwrap().reader().item_of(&meeting.uid);
+        let item = meeting.offices.snapshot_for(1, "bob").reader().item_of(&meeting.uid);
         assert_eq!(item.unwrap().unwrap().event["description"], "Required by policy YSP.");
     }
 }

@@ -5,7 +5,7 @@ use fasti_core::command::{
     AgendaQuery, BookingState, BookingsQuery, Erase, NewResource, PersonRole, Version,
 };
 use fasti_core::outbox::{DeliveryState, Filter};
-use fasti_core::resource::{Description, ResourceKind, Terms};
+use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::{Value, json};
 
 use crate::common::systems::confirm_all;
@@ -32,7 +32,7 @@ fn parts(offices: &Offices, office: usize) -> Vec<String> {
     let (from, to) = ("2030-01-01T00:00:00".into(), "2032-01-01T00:00:00".into());
     let query = AgendaQuery { from, to, zone: "UTC".into(), limit: 1000 };
     let reader = offices.reader(office);
-    let occurrences = reader.agenda_in(&query, Version::Effective).unwrap().occurrences;
+    let occurrences = reader.agenda(&query, Version::Effective).unwrap().occurrences;
     let parts = occurrences.into_iter().filter(|occurrence| !occurrence.uid.starts_with("policy-"));
     parts
         .map(|occurrence| {
@@ -101,7 +101,7 @@ fn a_successor_ends_the_meetings_and_cancels_later_deadlines() {
 #[test]
 fn parts_cannot_be_edited_and_are_erased_with_their_policy() {
     let mut offices = with_parts();
-    let items = offices.reader(1).items("policies", "", 10).unwrap();
+    let items = offices.reader(1).items("policies", "", 10).unwrap().items;
     let meeting = items.iter().find(|item| item.uid.ends_with("meeting")).unwrap();
     let request = offices.put_request(&meeting.uid, &[("Sync", "Mine")]);
     let refusal = offices.world.ask(offices.all[1], request).unwrap_err().to_string();
@@ -111,7 +111,7 @@ fn parts_cannot_be_edited_and_are_erased_with_their_policy() {
         .ask(offices.all[0], Erase { uids: [UID.to_owned()].into(), keep: false })
         .unwrap();
     offices.world.settle();
-    assert_eq!(offices.reader(1).items("policies", "", 10).unwrap(), []);
+    assert_eq!(offices.reader(1).items("policies", "", 10).unwrap().items, []);
     assert_eq!(offices.world.status(offices.all[1]).events, 0);
 }
 
@@ -173,7 +173,7 @@ fn a_policy_appears_only_at_the_offices_of_its_approved_audience() {
         states.into_iter().map(|(_, is_canceled)| is_canceled).collect::<Vec<_>>()
     };
     let counts = |offices: &Offices| {
-        [0, 1, 2].map(|at| offices.reader(at).items("policies", "", 9).unwrap().len())
+        [0, 1, 2].map(|at| offices.reader(at).items("policies", "", 9).unwrap().items.len())
     };
     offices.approve("YSP", &[]);
     offices.publish("policy_update", json!({"fasti:offices": null})).unwrap();

@@ -1,9 +1,11 @@
 //! Policy IDs, dates, warnings and the lifetime of idempotency keys.
 #![allow(clippy::unwrap_used)]
 
+use fasti_base::disk::{Disk as _, Table};
+use fasti_base::error::CommandError;
+use fasti_core::Command;
 use fasti_core::command::{IdempotencyKey, Once, Policies};
-use fasti_core::policy::PolicyEvent;
-use fasti_core::{Command, CommandError, Disk as _, Table};
+use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
 
 use crate::common::World;

@@ -6,9 +6,11 @@ use fasti_core::command::{
     Reason, ReasonOutcome, Reject, Request, Undo, WithEffects, WithReason, Written,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
-use fasti_core::policy::PolicyEvent;
+use fasti_core::query::Subject;
+use fasti_policy::PolicyEvent;
 
-use fasti_core::{OfficeId, Reader};
+use fasti_base::ids::OfficeId;
+use fasti_core::query::Reader;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -59,7 +61,11 @@ fn history(world: &mut World, at: OfficeId) -> Vec<String> {
 }
 
 fn mentions(world: &World, at: OfficeId, person: &str) -> bool {
-    Reader(&*world.offices[&at].disk.0).find_person(person).unwrap().uids.contains(UID)
+    Reader::office(&*world.offices[&at].disk.0)
+        .find_person(&Subject::named(person))
+        .unwrap()
+        .uids
+        .contains(UID)
 }
 
 #[test]

@@ -9,16 +9,18 @@ mod outdated;
 mod selections;
 mod sign_off_events;
 
+use fasti_base::disk::DiskError;
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{
     AgendaQuery, Approve, AsOf, Compliance, Condition, EditPolicySettings, Erase, EvidenceQuery,
     Patch, ReadScope, Reject, ReportDetail, Resolve, RetractSignOff, Revoke, SignOff, Version,
     WithEffects, Written,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
-use fasti_core::policy::{DutyState, PolicyEvent, Standing};
 use fasti_core::proof::{Check, Record};
 use fasti_core::query::Reader;
-use fasti_core::{CommandError, DiskError, OfficeId};
+use fasti_policy::{DutyState, PolicyEvent, Standing};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -509,7 +511,7 @@ fn a_lifted_stay_gives_30_days_except_in_a_bundle_of_an_earlier_release() {
     let query = EvidenceQuery { policy: Some("A".into()), as_of: AsOf::Now };
     let evidence = network.world.ask(network.core, query).unwrap();
     let mut question = evidence.question.clone();
-    question.version = fasti_core::level::Level::NEWEST.tag("0.4.0+selections+rules.3+report.2");
+    question.version = fasti_base::level::Level::NEWEST.tag("0.4.0+selections+rules.3+report.2");
     let signed = [b"fasti/report/1\0", &postcard::to_vec(&question).unwrap()[..]].concat();
     let signature = signer(1).sign(&Sha256::digest(signed).into());
     let mut check = Check::default();

@@ -1,11 +1,13 @@
 //! Undoing or withdrawing one user's act leaves other users' decisions in force.
 #![allow(clippy::unwrap_used)]
 
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_core::Command;
 use fasti_core::command::{
     Approve, Condition, Patch, Person, PersonRole, Policy, PolicyState, PolicyView, Propose,
     Reject, Request, Undo, UndoneView, Withdraw,
 };
-use fasti_core::{Command, CommandError, OfficeId};
 use serde_json::json;
 
 use crate::common::World;

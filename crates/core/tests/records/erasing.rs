@@ -6,16 +6,19 @@ use crate::common;
 use std::collections::BTreeSet;
 
 use common::World;
+use fasti_base::disk::{Disk as _, Table};
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_core::Input;
 use fasti_core::command::{
     Approve, Cancel, Condition, Erase, ErasureState, ErasureView, Erasures, History, KeepEdit,
     Policy, PolicyState,
 };
-use fasti_core::entry::Run;
-use fasti_core::message::Message;
-use fasti_core::retention::Kept;
-use fasti_core::row::{Rejection, Verdict};
-use fasti_core::statement::{Remove, Role};
-use fasti_core::{CommandError, Disk as _, Input, OfficeId, Table};
+use fasti_replication::bodies::retention::Kept;
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::Run;
+use fasti_replication::log::row::{Rejection, Verdict};
+use fasti_replication::statement::{Remove, Role};
 use serde_json::json;
 
 const SECRET: &str = "Kim's operation";
@@ -249,7 +252,7 @@ fn whoever_holds_bodies_back_delays_and_changes_nothing() {
     world.patch(ids[0], "a", json!({ "title": "Late lunch" }));
     let row = world.offices[&ids[0]].disk.rows().pop().unwrap();
     let mut link = row.entry.link.clone();
-    link.body = Err(fasti_core::entry::Erased(link.body.unwrap().commitment()));
+    link.body = Err(fasti_replication::log::entry::Erased(link.body.unwrap().commitment()));
     let (log, first, prev) = (row.entry.log, row.entry.seq, row.entry.prev);
     let run = Run { log, first, prev, links: vec![link], signature: row.signature.unwrap() };
     // As if it came from the third.

@@ -1,13 +1,15 @@
 //! The names that legal holds accept, and records that retention must not lose.
 #![allow(clippy::unwrap_used)]
 
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_core::Command;
 use fasti_core::command::{
     Discard, EditCalendar, ErasePerson, KeepEdit, Person, PersonRole, PreviewRetention,
     ReleaseHold, Request as _,
 };
-use fasti_core::policy::PolicyEvent;
-use fasti_core::retention::Kept;
-use fasti_core::{Command, CommandError, OfficeId};
+use fasti_policy::PolicyEvent;
+use fasti_replication::bodies::retention::Kept;
 use serde_json::{Value, json};
 
 use crate::common::World;

@@ -3,14 +3,16 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::ids::OfficeId;
 use fasti_calendar::ical;
+use fasti_core::Command;
 use fasti_core::command::{
     Account, Erase, FourEyes, KeepReason, Person, PersonErasures, PersonRole, Policy, PolicyState,
     Put, RequestPersonErasure, SetAccounts,
 };
 use fasti_core::outbox::{Attempt, Filter, NewSubscription, Secret, Start, Target};
-use fasti_core::policy::PolicyEvent;
-use fasti_core::{Command, OfficeId, Reader};
+use fasti_core::query::{Reader, RecordsIndex, Subject};
+use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
 
 use crate::common::World;
@@ -37,8 +39,10 @@ fn meeting(class: &str, attendee: &str) -> Value {
 }
 
 fn report(world: &World, at: OfficeId, person: &str) -> String {
-    json!(Reader(&*world.offices[&at].disk.0).records_of(person, &(0..=i64::MAX)).unwrap().0)
-        .to_string()
+    let reader = Reader::office(&*world.offices[&at].disk.0);
+    let subject = Subject::named(person);
+    let page = reader.records(&mut RecordsIndex::default(), &subject, &(0..=i64::MAX), 0, 1000);
+    json!(page.unwrap().items).to_string()
 }
 
 #[test]

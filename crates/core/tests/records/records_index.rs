@@ -4,12 +4,13 @@
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use fasti_base::disk::{Disk, DiskError, Each, Table};
+use fasti_base::ids::OfficeId;
+use fasti_core::Input;
 use fasti_core::command::Erase;
-use fasti_core::disk::{DiskError, Each};
-use fasti_core::entry::{Erased, Run};
-use fasti_core::message::Message;
-use fasti_core::reader::RecordsIndex;
-use fasti_core::{Disk, Input, OfficeId, Reader, Table};
+use fasti_core::query::{Reader, RecordsIndex, Subject};
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::{Erased, Run};
 use serde_json::{Value, json};
 
 use crate::common::World;
@@ -32,7 +33,12 @@ fn pad(world: &mut World, at: OfficeId, entries: usize) {
 }
 
 fn report(disk: &dyn Disk, index: &mut RecordsIndex, person: &str) -> Value {
-    json!(Reader(disk).page_of_records(index, person, &(0..=i64::MAX), 0, 100).unwrap().0)
+    json!(
+        Reader::office(disk)
+            .records(index, &Subject::named(person), &(0..=i64::MAX), 0, 100)
+            .unwrap()
+            .items
+    )
 }
 
 fn uids(world: &World, at: OfficeId, index: &mut RecordsIndex, person: &str) -> Vec<String> {
@@ -153,8 +159,11 @@ fn a_period_selects_records_by_when_they_were_written() {
         world.put(at, uid, event("Talk with Kim Lee"));
         pad(&mut world, at, 70);
     }
-    let reader = Reader(&*world.offices[&at].disk.0);
-    let (records, _) = reader.records_of("Kim Lee", &(times[1]..=times[2] - 1)).unwrap();
+    let reader = Reader::office(&*world.offices[&at].disk.0);
+    let subject = Subject::named("Kim Lee");
+    let period = times[1]..=times[2] - 1;
+    let records =
+        reader.records(&mut RecordsIndex::default(), &subject, &period, 0, 100).unwrap().items;
     let found: Vec<_> = records.iter().map(|record| record.event.as_deref()).collect();
     assert_eq!(found, [Some("b")]);
 }

@@ -3,11 +3,11 @@
 
 use fasti_core::command::{
     Discard, Erase, ErasurePlan, Erasures, ImportEdit, KeepEdit, KeepReason, ListRetentionPlan,
-    PlanRetention, PreviewRetention, Propose, Revoke, Split,
+    PreviewRetention, Propose, Revoke, Split,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Outcome, Secret, Start, Target};
-use fasti_core::policy::PolicyEvent;
-use fasti_core::retention::Kept;
+use fasti_policy::PolicyEvent;
+use fasti_replication::bodies::retention::Kept;
 use serde_json::json;
 
 use crate::common::World;
@@ -286,10 +286,12 @@ fn the_plan_predicts_the_expiry_and_the_audit_log_lists_it() {
     let mut listed = Vec::new();
     while let Some(after) = cursor {
         let edit = period("policies", 12);
-        let preview = PreviewRetention { only: None, edit: edit.clone(), after: after.clone() };
-        listed.extend(world.ask(admin, ListRetentionPlan { preview }).unwrap().items);
-        let (page, next) = world.ask(admin, PlanRetention { edit, after }).unwrap();
-        plan.merge(page);
+        let preview = PreviewRetention { only: None, edit, after };
+        listed.extend(
+            world.ask(admin, ListRetentionPlan { preview: preview.clone() }).unwrap().items,
+        );
+        let (page, next) = world.ask(admin, preview).unwrap();
+        plan.merge(page.plan);
         cursor = next;
     }
     assert_eq!((plan.erased.count, plan.kept[&KeepReason::InEffect].count), (150, 1));

@@ -4,9 +4,9 @@
 //! `FASTI_SAFETY_SEEDS` sets the number of runs.
 #![allow(clippy::unwrap_used)]
 
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{Discard, Erase, KeepEdit};
-use fasti_core::retention::Kept;
+use fasti_replication::bodies::retention::Kept;
 use serde_json::json;
 
 use crate::common::World;

@@ -9,19 +9,20 @@ use std::sync::Arc;
 use common::history::{History, Places, places};
 use common::mallory::{Rng, shown};
 use common::{World, signer};
-use fasti_core::approval::{Approval, Approve, Propose, Withdraw, content};
+use fasti_base::ids::{OfficeId, TicketId};
+use fasti_base::level::Level;
+use fasti_core::Input;
 use fasti_core::command::{
     ActivateLevel, AsOf, FormerMembers, Members, Policies, ReportQuery, Reported,
 };
-use fasti_core::entry::{Signature, Signer, Verifier};
-use fasti_core::event::Leaf;
-use fasti_core::level::Level;
-use fasti_core::message::Message;
-use fasti_core::row::{Rejection, Row, Verdict};
-use fasti_core::statement::{
+use fasti_events::event::Leaf;
+use fasti_replication::bodies::approval::{Approval, Approve, Propose, Withdraw, content};
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::{Signature, Signer, Verifier};
+use fasti_replication::log::row::{Rejection, Row, Verdict};
+use fasti_replication::statement::{
     Admit, Amend, EventEdit, Invite, Remove, Review, Role, Statement, Succeed,
 };
-use fasti_core::{Input, OfficeId, TicketId};
 use serde_json::{Value, json};
 
 /// Nobody here forges signatures, and to check them would take most of the time.

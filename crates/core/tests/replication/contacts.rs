@@ -1,9 +1,10 @@
 //! What the status says about contact with other offices, in a hub with branches that cannot reach each other.
 #![allow(clippy::unwrap_used)]
 
-use fasti_core::command::{DescribeMembers, DescribeNode, MemberStatus, Members};
-use fasti_core::message::Message;
-use fasti_core::{Input, OfficeId};
+use fasti_base::ids::OfficeId;
+use fasti_core::Input;
+use fasti_core::command::{MemberView, Members, StatusWithoutConflicts};
+use fasti_replication::gossip::message::Message;
 use serde_json::{Value, json};
 
 use crate::common::World;
@@ -12,7 +13,7 @@ const HOUR_S: u64 = 3600;
 
 fn hub_and_branches() -> (World, [OfficeId; 3]) {
     let (mut world, hub) = World::new();
-    assert!(!world.ask(hub, DescribeNode).unwrap().isolated, "a network of one");
+    assert!(!world.ask(hub, StatusWithoutConflicts).unwrap().isolated, "a network of one");
     let [erie, waco] = [(2, "Erie"), (3, "Waco")].map(|(seed, name)| world.join(hub, seed, name));
     world.link(hub, erie);
     world.link(hub, waco);
@@ -20,9 +21,9 @@ fn hub_and_branches() -> (World, [OfficeId; 3]) {
     (world, [hub, erie, waco])
 }
 
-fn member(world: &mut World, at: OfficeId, office: OfficeId) -> MemberStatus {
+fn member(world: &mut World, at: OfficeId, office: OfficeId) -> MemberView {
     world
-        .ask(at, DescribeNode)
+        .ask(at, StatusWithoutConflicts)
         .unwrap()
         .members
         .into_iter()
@@ -41,7 +42,7 @@ fn an_isolated_branch_knows_its_last_contacts_after_a_restart() {
     let (mut world, [hub, erie, waco]) = hub_and_branches();
     // An idle office signs nothing, so only the hub can vouch for it.
     world.settle_for(600);
-    let status = world.ask(erie, DescribeNode).unwrap();
+    let status = world.ask(erie, StatusWithoutConflicts).unwrap();
     assert!(!status.isolated && status.members.iter().all(|member| member.up_to_date));
     assert_shortly_before(member(&mut world, erie, waco).last_seen, world.wall());
 
@@ -49,14 +50,14 @@ fn an_isolated_branch_knows_its_last_contacts_after_a_restart() {
     world.cut(hub, waco);
     world.settle_for(600);
     assert!(
-        !world.ask(erie, DescribeNode).unwrap().isolated
+        !world.ask(erie, StatusWithoutConflicts).unwrap().isolated
             && !member(&mut world, erie, waco).up_to_date
     );
     let erie_left = world.wall();
     world.cut(hub, erie);
     world.sleep(HOUR_S);
     for _ in 0..2 {
-        let status = world.ask(erie, DescribeNode).unwrap();
+        let status = world.ask(erie, StatusWithoutConflicts).unwrap();
         assert!(status.isolated);
         assert_shortly_before(status.last_contact, erie_left);
         for (office, left) in [(hub, erie_left), (waco, waco_left)] {
@@ -146,7 +147,7 @@ fn a_returning_start_shows_a_duplicate_node_until_one_of_the_two_stops() {
         );
     }
     world.cut(hub, erie);
-    let frontier = world.ask(hub, DescribeNode).unwrap().frontier;
+    let frontier = world.ask(hub, StatusWithoutConflicts).unwrap().frontier;
     for boot in [1, 2, 1] {
         let hello = Message::Hello { boot, time: world.wall(), frontier, notices: [0; 16] };
         world.input(hub, Input::Connected(erie));
@@ -166,7 +167,7 @@ fn the_released_requests_give_the_same_answers_without_the_later_fields() {
         value.as_object_mut().unwrap().retain(|name, _| !names.contains(&name.as_str()));
         value
     };
-    let members = world.ask(hub, DescribeMembers).unwrap().into_iter().map(|member| {
+    let members = world.ask(hub, Members).unwrap().into_iter().map(|member| {
         without(
             json!(member),
             &["up_to_date", "duplicate", "unused_key", "clock_ahead", "stalled", "ahead"],
@@ -175,7 +176,7 @@ fn the_released_requests_give_the_same_answers_without_the_later_fields() {
     let members = Value::from_iter(members);
     assert_eq!(json!(world.ask(hub, Members).unwrap()), members);
 
-    let mut status = json!(world.ask(hub, DescribeNode).unwrap());
+    let mut status = json!(world.ask(hub, StatusWithoutConflicts).unwrap());
     status["members"] = members;
     let later_fields =
         ["isolated", "last_contact", "disputes", "stalled_peers", "time_zone", "time_zone_unset"];

@@ -6,10 +6,11 @@ use crate::common;
 
 use common::World;
 use common::mallory::{Mallory, Rng, shown};
-use fasti_core::entry::Run;
-use fasti_core::message::{Message, Part};
-use fasti_core::row::Row;
-use fasti_core::{Input, LogId, OfficeId};
+use fasti_base::ids::{LogId, OfficeId};
+use fasti_core::Input;
+use fasti_replication::gossip::message::{Message, Part};
+use fasti_replication::log::entry::Run;
+use fasti_replication::log::row::Row;
 use serde_json::json;
 
 /// A run of one log as its author pushed it.
@@ -26,7 +27,7 @@ fn frames(world: &mut World, from: OfficeId) -> Vec<Vec<u8>> {
     let disk = &world.offices[&from].disk;
     let log = disk.rows().iter().map(|row| row.entry.log).find(|log| log.author == from).unwrap();
     let own: Vec<Row> = disk.rows().iter().filter(|row| row.entry.log == log).cloned().collect();
-    let line = |row: &Row| fasti_core::message::Line {
+    let line = |row: &Row| fasti_replication::gossip::message::Line {
         log: row.entry.log,
         seq: row.entry.seq,
         hash: row.hash,

@@ -6,12 +6,13 @@ use crate::common;
 
 use common::mallory::{Mallory, shown};
 use common::{World, signer};
+use fasti_base::ids::{EntryHash, Incarnation, LogId, OfficeId, TicketId};
+use fasti_core::Input;
 use fasti_core::command::ConflictKind;
-use fasti_core::entry::{About, BUNDLE_BYTES_MAX, Body, ENTRIES_MAX, Link, Run};
-use fasti_core::event::Leaf;
-use fasti_core::message::{FrameError, Line, Message, Part};
-use fasti_core::statement::{Admit, EventEdit, Found, Invite, Role, Statement};
-use fasti_core::{EntryHash, Incarnation, Input, LogId, OfficeId, TicketId};
+use fasti_events::event::Leaf;
+use fasti_replication::gossip::message::{FrameError, Line, Message, Part};
+use fasti_replication::log::entry::{About, BUNDLE_BYTES_MAX, Body, ENTRIES_MAX, Link, Run};
+use fasti_replication::statement::{Admit, EventEdit, Found, Invite, Role, Statement};
 use serde_json::json;
 
 fn world_with_mallory() -> (World, Vec<OfficeId>, Mallory) {
@@ -179,7 +180,9 @@ fn entries_that_are_not_properly_signed_and_chained_are_refused() {
     let good = mallory.run(vec![mallory.honest.clone()]);
     let before = shown(&mut world, ids[0]);
     let mut bad = Vec::new();
-    let mut add = |name: &'static str, signed: bool, edit: &dyn Fn(&mut fasti_core::entry::Run)| {
+    let mut add = |name: &'static str,
+                   signed: bool,
+                   edit: &dyn Fn(&mut fasti_replication::log::entry::Run)| {
         let mut run = good.clone();
         edit(&mut run);
         if signed {

@@ -1,9 +1,11 @@
 //! One hub, and branches that are linked only with it.
 #![allow(clippy::unwrap_used)]
 
-use fasti_core::command::{DescribeNode, FormerAddresses};
-use fasti_core::statement::{Remove, Role};
-use fasti_core::{CommandError, Input, OfficeId};
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_core::Input;
+use fasti_core::command::{FormerAddresses, StatusWithoutConflicts};
+use fasti_replication::statement::{Remove, Role};
 use serde_json::json;
 
 use crate::common::World;
@@ -45,7 +47,7 @@ fn the_hub_names_a_branch_with_a_wrong_clock_which_then_refuses_writes() {
         let (hub, wrong) = (all[0], all[4]);
         set_clock(&mut world, wrong, ahead);
         assert_eq!(edit(&mut world, wrong), Err(CommandError::Clock { ahead, offices: 4 }));
-        let differences = world.ask(hub, DescribeNode).unwrap().clock_differences();
+        let differences = world.ask(hub, StatusWithoutConflicts).unwrap().clock_differences();
         assert!(matches!(&differences[..], [text] if text.contains("Office 5 is 400 days")));
         assert!(world.alarms(hub).last().unwrap().contains("the clock of Office 5"));
         all[..4].iter().for_each(|office| edit(&mut world, *office).unwrap());
@@ -60,7 +62,7 @@ fn the_hub_names_a_branch_with_a_wrong_clock_which_then_refuses_writes() {
 
         set_clock(&mut world, wrong, 0);
         edit(&mut world, wrong).unwrap();
-        assert!(world.ask(hub, DescribeNode).unwrap().clock_differences().is_empty());
+        assert!(world.ask(hub, StatusWithoutConflicts).unwrap().clock_differences().is_empty());
     }
 }
 
@@ -70,7 +72,7 @@ fn branches_name_a_hub_with_a_wrong_clock_and_keep_writing() {
     set_clock(&mut world, all[0], DAYS_400);
     assert!(matches!(edit(&mut world, all[0]), Err(CommandError::Clock { .. })));
     for branch in &all[1..] {
-        let status = world.ask(*branch, DescribeNode).unwrap();
+        let status = world.ask(*branch, StatusWithoutConflicts).unwrap();
         assert!(status.clock.is_some_and(|clock| !clock.off), "{:?}", status.clock);
         assert!(status.clock_differences()[0].contains("Core is 400 days ahead"));
         edit(&mut world, *branch).unwrap();
@@ -86,7 +88,7 @@ fn an_older_branch_gets_no_report_on_its_clock() {
     world.settle();
     set_clock(&mut world, all[4], DAYS_400);
     world.settle();
-    assert_eq!(world.ask(all[0], DescribeNode).unwrap().clock_differences().len(), 1);
+    assert_eq!(world.ask(all[0], StatusWithoutConflicts).unwrap().clock_differences().len(), 1);
     // It only claims to be older, so a report would block its writes.
     assert!(world.status(all[4]).clock.is_some_and(|clock| clock.off && !clock.stops));
 }

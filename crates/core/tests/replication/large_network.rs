@@ -3,13 +3,14 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::ids::{Digest, EntryHash, OfficeId};
+use fasti_base::level::Level;
+use fasti_core::Input;
 use fasti_core::command::{ActivateLevel, Erase, Erasures, Reach};
-use fasti_core::level::Level;
-use fasti_core::message::Message;
-use fasti_core::notice::{SignedNotice, Topic};
 use fasti_core::outbox::{DeliveryState, Filter, NewSubscription, Secret, Start, Target};
-use fasti_core::overlay::Overlay;
-use fasti_core::{Digest, EntryHash, Input, OfficeId};
+use fasti_replication::gossip::message::Message;
+use fasti_replication::gossip::overlay::Overlay;
+use fasti_replication::notice::{SignedNotice, Topic};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 

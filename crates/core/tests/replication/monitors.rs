@@ -1,14 +1,16 @@
 //! What the status says while entries do not move, move slowly, or move over several links.
 #![allow(clippy::unwrap_used)]
 
-use fasti_core::command::{DescribeNode, MemberStatus};
-use fasti_core::{CommandError, Input, OfficeId};
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_core::Input;
+use fasti_core::command::{MemberView, StatusWithoutConflicts};
 use serde_json::json;
 
 use crate::common::World;
 
-fn member(world: &mut World, at: OfficeId, office: OfficeId) -> MemberStatus {
-    let members = world.ask(at, DescribeNode).unwrap().members;
+fn member(world: &mut World, at: OfficeId, office: OfficeId) -> MemberView {
+    let members = world.ask(at, StatusWithoutConflicts).unwrap().members;
     members.into_iter().find(|member| member.office == office).unwrap()
 }
 
@@ -94,7 +96,7 @@ fn a_new_office_reports_a_stalling_link_before_it_has_the_members() {
     let (mut world, hub) = World::new();
     let branch = world.join(hub, 2, "Erie");
     (0..3).for_each(|_| stall_once(&mut world, hub, branch));
-    let status = world.ask(branch, DescribeNode).unwrap();
+    let status = world.ask(branch, StatusWithoutConflicts).unwrap();
     assert!(status.members.is_empty());
     assert_eq!(status.stalled_names(), [hub.to_string()]);
 }
@@ -125,7 +127,7 @@ fn a_lagging_branch_does_not_blame_its_hub() {
     assert!(knew_of_lag);
 
     world.settle();
-    let members = world.ask(branch, DescribeNode).unwrap().members;
+    let members = world.ask(branch, StatusWithoutConflicts).unwrap().members;
     assert!(members.iter().all(|member| member.up_to_date && !member.ahead));
 }
 
@@ -149,7 +151,7 @@ fn an_office_is_reachable_exactly_if_links_lead_to_it() {
             group.iter_mut().filter(|it| **it == merged).for_each(|it| *it = kept);
         }
         for (at, office) in all.iter().enumerate() {
-            for seen in world.ask(*office, DescribeNode).unwrap().members {
+            for seen in world.ask(*office, StatusWithoutConflicts).unwrap().members {
                 let other = all.iter().position(|office| *office == seen.office).unwrap();
                 assert_eq!(seen.connected, group[at] == group[other], "{at}, {other}: {links:?}");
             }

@@ -4,8 +4,10 @@
 use crate::common;
 
 use common::{World, signer};
+use fasti_base::error::{CommandError, Who};
+use fasti_base::ids::OfficeId;
+use fasti_core::Input;
 use fasti_core::command::{Cancel, Condition, EventsQuery, Resolve};
-use fasti_core::{CommandError, Input, OfficeId, Who};
 use serde_json::json;
 
 #[test]
@@ -389,7 +391,7 @@ fn events_are_listed_by_date_in_pages() {
 
 #[test]
 fn a_policy_is_moved_ended_and_cancelled_by_what_is_published_about_it() {
-    use fasti_core::policy::PolicyEvent;
+    use fasti_policy::PolicyEvent;
     let (mut world, ids) = World::of(1);
     let mut publish = |value| {
         let event = PolicyEvent::from_json(value)?;

@@ -5,24 +5,24 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use fasti_core::entry::{Entry, Link, Run, Signer};
-use fasti_core::level::{Activate, Level};
-use fasti_core::log;
-use fasti_core::message::{Line, Message, Part};
-use fasti_core::notice::{Acknowledgement, SignedNotice, Topic};
-use fasti_core::policy::PolicyEvent;
-use fasti_core::resource::{
+use fasti_base::disk::{DiskError, Memory};
+use fasti_base::ids::{Digest, EntryHash, NetworkId, OfficeId, ResourceId, TicketId};
+use fasti_base::level::{Activate, Level};
+use fasti_base::time::Now;
+use fasti_core::{Command, Config, Core, Input};
+use fasti_policy::PolicyEvent;
+use fasti_replication::bodies::resource::{
     Assign, Book, ClaimId, Define, Describe, Description, Grant, Reservation, ResourceKind, Slot,
     Terms,
 };
-use fasti_core::retention::cleanup::{Cleanup, Completion, HashedNames};
-use fasti_core::row::Row;
-use fasti_core::statement::{Admit, Erase, Invite, Remove, Role, Statement, Succeed};
-use fasti_core::ticket::Ticket;
-use fasti_core::{
-    Command, Config, Core, Digest, DiskError, EntryHash, Input, Memory, NetworkId, Now, OfficeId,
-    ResourceId, TicketId,
-};
+use fasti_replication::bodies::retention::cleanup::{Cleanup, Completion, HashedNames};
+use fasti_replication::gossip::message::{Line, Message, Part};
+use fasti_replication::log;
+use fasti_replication::log::entry::{Entry, Link, Run, Signer};
+use fasti_replication::log::row::Row;
+use fasti_replication::membership::ticket::Ticket;
+use fasti_replication::notice::{Acknowledgement, SignedNotice, Topic};
+use fasti_replication::statement::{Admit, Erase, Invite, Remove, Role, Statement, Succeed};
 use serde_json::json;
 use sha2::Digest as _;
 
@@ -119,8 +119,12 @@ fn computed() -> BTreeMap<String, String> {
     let names = HashedNames::new([9; 16], &["Kim Lee".into(), "kim@example.org".into()].into());
     let completion = Completion { request: row.hash, remaining: 300 };
     let (grant, revoke) = (vec![Role::Approver], vec![Role::Admin]);
-    let amend =
-        fasti_core::statement::Amend { office: newcomer, name: Some("Reno".into()), grant, revoke };
+    let amend = fasti_replication::statement::Amend {
+        office: newcomer,
+        name: Some("Reno".into()),
+        grant,
+        revoke,
+    };
     for (name, statement) in [
         ("activate", Statement::Activate(Activate { level: Level(2) })),
         ("expire", Statement::Cleanup(Cleanup::Expire(vec![edit.entry.link.about]))),
@@ -192,7 +196,7 @@ fn put_entry(put: &mut impl FnMut(&str, String), name: &str, row: &Row) {
 
 fn notice(
     signer: &Signer,
-    incarnation: fasti_core::Incarnation,
+    incarnation: fasti_base::ids::Incarnation,
     digest: Digest,
     head: &Row,
 ) -> String {

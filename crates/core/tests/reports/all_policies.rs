@@ -1,14 +1,15 @@
 //! A bundle of all policies discloses no ordinary event or booking, and cannot hide a part of a policy.
 #![allow(clippy::unwrap_used)]
 
+use fasti_base::disk::DiskError;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{
     Approve, AsOf, BookRequest, Condition, Erase, EvidenceQuery, NewResource, SignOff,
 };
-use fasti_core::entry::{About, Erased, Link};
 use fasti_core::proof::{Check, ProofError, Record, Verified};
-use fasti_core::resource::{Description, ResourceKind, Slot, Terms};
-use fasti_core::statement::{EDIT, RECEIPT};
-use fasti_core::{DiskError, OfficeId};
+use fasti_replication::bodies::resource::{Description, ResourceKind, Slot, Terms};
+use fasti_replication::log::entry::{About, Erased, Link};
+use fasti_replication::statement::{EDIT, RECEIPT};
 use serde_json::{Value, json};
 
 use crate::common::World;

@@ -4,15 +4,15 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use fasti_base::disk::{Disk, DiskError, Each, Table};
+use fasti_base::ids::OfficeId;
+use fasti_core::Command;
 use fasti_core::command::{
-    Act, Approve, AsOf, Condition, ConflictsQuery, DescribeConflicts, Erase, Person, PersonRole,
-    PlanRead, Policies, PolicyRange, PolicyState, Propose, Put, ReadScope, Request, Resolve,
-    SelectConflicts, SignOff, Withdraw,
+    Act, Approve, AsOf, Condition, ConflictsQuery, Erase, Person, PersonRole, PlanRead, Policies,
+    PolicyRange, PolicyState, Propose, Put, ReadScope, Request, Resolve, SignOff, Withdraw,
 };
-use fasti_core::disk::Each;
-use fasti_core::query::Reader;
-use fasti_core::statement::Remove;
-use fasti_core::{Command, Disk, DiskError, OfficeId, Table};
+use fasti_core::query::{Batch, ListConflicts, Reader};
+use fasti_replication::statement::Remove;
 use serde_json::json;
 
 use crate::common::World;
@@ -190,7 +190,7 @@ fn small_reads_do_not_grow_with_the_history() {
             page.policies(&disk).map(|_| cost()).unwrap(),
             page.report(&disk, AsOf::Now, None).map(|_| cost()).unwrap(),
             one.report(&disk, AsOf::Now, None).map(|_| cost()).unwrap(),
-            one.history(&disk, None, 10).map(|_| cost()).unwrap(),
+            one.history_page(&disk, None, 10).map(|_| cost()).unwrap(),
         ]);
     }
     // Reports find receipts by binary search.
@@ -227,11 +227,17 @@ fn a_conflict_that_is_resolved_after_its_selection_is_not_described() {
     }
     world.link(ids[0], ids[1]);
     world.settle();
-    let select = SelectConflicts { query: ConflictsQuery::default(), limit: 9 };
-    let conflicts = world.ask(ids[0], select).unwrap();
+    let conflicts = world.ask(ids[0], ConflictsQuery::default()).unwrap();
+    let list = ListConflicts::new(ConflictsQuery::default(), 9);
+    let Batch::Partial(_, selected) = world.ask(ids[0], list).unwrap() else {
+        panic!("the first step only selects");
+    };
     let [resolved, open] = [0, 1].map(|nth| conflicts[nth].id.clone());
     world.ask(ids[0], Resolve { conflict: resolved, keep: json!("One") }).unwrap();
-    let described = world.ask(ids[0], DescribeConflicts { conflicts }).unwrap();
+    let described = match world.ask(ids[0], selected).unwrap() {
+        Batch::Partial(..) => panic!("one step describes two conflicts"),
+        Batch::Last(page) => page.items,
+    };
     assert_eq!(Vec::from_iter(described.into_iter().map(|view| view.id)), [open]);
 }
 

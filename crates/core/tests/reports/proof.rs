@@ -6,18 +6,20 @@ use crate::common;
 use common::history::History;
 use common::mallory::Mallory;
 use common::{World, signer};
+use fasti_base::disk::DiskError;
+use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
 use fasti_core::command::{
     ActivateLevel, Approve, AsOf, Condition, EvidenceQuery, FourEyes, PolicyState, ReportQuery,
     ReportView, Reported, Written,
 };
-use fasti_core::entry::{Erased, Link};
-use fasti_core::event::Leaf;
-use fasti_core::level::Level;
-use fasti_core::message::Message;
-use fasti_core::policy::PolicyEvent;
 use fasti_core::proof::{Check, Evidence, ProofError, Record, Sealed, Verified};
-use fasti_core::statement::{EventEdit, Remove, Statement};
-use fasti_core::{Answer, Command, DiskError, Input, OfficeId};
+use fasti_core::{Answer, Command, Input};
+use fasti_events::event::Leaf;
+use fasti_policy::PolicyEvent;
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::{Erased, Link};
+use fasti_replication::statement::{EventEdit, Remove, Statement};
 use serde_json::json;
 
 fn query(policy: Option<&str>, as_of: AsOf) -> ReportQuery {
@@ -442,7 +444,9 @@ fn a_bundle_is_verified_at_the_feature_level_of_its_author() {
         let Record::Entries(runs) = record else { continue };
         let links = runs.iter_mut().flat_map(|sealed| &mut sealed.run.links);
         for link in links.filter(|link| link.kind == 18) {
-            link.body = Err(fasti_core::entry::Erased(link.body.as_ref().unwrap().commitment()));
+            link.body = Err(fasti_replication::log::entry::Erased(
+                link.body.as_ref().unwrap().commitment(),
+            ));
         }
     }
     assert!(matches!(verify(&records), Err(ProofError::Missing(_))));

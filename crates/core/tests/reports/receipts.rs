@@ -7,24 +7,26 @@ mod sign_offs;
 
 use std::collections::BTreeMap;
 
+use fasti_base::disk::{Disk as _, DiskError, Table};
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
 use fasti_core::command::{
     Act, Approve, AsOf, Condition, Erase, ErasePerson, EvidenceQuery, OfficeEvidence, Person,
     PersonRole, Policy, PolicyReport, Propose, ReceiptProofQuery, ReportQuery, ReportView,
     Reported, SignOff, SignOffView, VersionReport, Withdraw,
 };
-use fasti_core::level::Level;
-use fasti_core::message::Message;
 use fasti_core::outbox::{Filter, NewSubscription, Outcome, Secret, Start, Target};
-use fasti_core::policy::PolicyEvent;
 use fasti_core::proof::{
     Check, ClaimKind, Evidence, ReceiptProof, ReceiptProofError, Record, Verified,
 };
-use fasti_core::receipts::{self, Receipt};
-use fasti_core::row::{Rejection, Verdict};
-use fasti_core::statement::{RECEIPT, Remove, Role, Statement, Succeed};
-use fasti_core::{
-    Answer, Command, CommandError, Disk as _, DiskError, Input, OfficeId, Reader, Table,
-};
+use fasti_core::query::{Reader, Subject};
+use fasti_core::{Answer, Command, Input};
+use fasti_policy::PolicyEvent;
+use fasti_replication::bodies::receipts::{self, Receipt};
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::row::{Rejection, Verdict};
+use fasti_replication::statement::{RECEIPT, Remove, Role, Statement, Succeed};
 use serde_json::json;
 
 use crate::common::history::History;

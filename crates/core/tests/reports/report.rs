@@ -4,10 +4,12 @@
 use crate::common;
 
 use common::World;
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_core::Input;
 use fasti_core::command::{
     Approve, AsOf, Condition, PolicyReport, PolicyState, ReportQuery, ReportView, Reported,
 };
-use fasti_core::{CommandError, Input, OfficeId};
 use serde_json::json;
 
 fn report(world: &mut World, at: OfficeId, as_of: AsOf) -> ReportView {

@@ -4,13 +4,15 @@
 use crate::common;
 
 use common::World;
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_core::Command;
 use fasti_core::command::{
     BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking, ConflictsQuery,
     EditResource, Free, NewResource, Person, PersonRole, ResourceEdit, ResourceView, Resources,
 };
-use fasti_core::resource::{Description, ResourceKind, Slot, Terms};
-use fasti_core::statement::Remove;
-use fasti_core::{Command, CommandError, OfficeId};
+use fasti_replication::bodies::resource::{Description, ResourceKind, Slot, Terms};
+use fasti_replication::statement::Remove;
 use serde_json::{Value, json};
 
 const HOUR: i64 = 3600;
@@ -510,10 +512,12 @@ fn what_can_not_be_booked_is_refused_with_what_to_do() {
 mod hostile {
     use super::*;
     use common::mallory::Mallory;
-    use fasti_core::entry::Link;
-    use fasti_core::resource::{Assign, Book, ClaimId, Define, Describe, Grant, Reservation};
-    use fasti_core::statement::Statement;
-    use fasti_core::{EntryHash, ResourceId};
+    use fasti_base::ids::{EntryHash, ResourceId};
+    use fasti_replication::bodies::resource::{
+        Assign, Book, ClaimId, Define, Describe, Grant, Reservation,
+    };
+    use fasti_replication::log::entry::Link;
+    use fasti_replication::statement::Statement;
 
     /// Three offices, of which the third lies, and the first has a room.
     fn world() -> (World, Vec<OfficeId>, ResourceId, Mallory) {
@@ -650,7 +654,7 @@ fn an_office_with_a_new_key_owns_its_rooms() {
     book(&mut world, boston, "Van", "before", &[(9, 10)]);
     world.settle();
     let new = common::signer(77);
-    let succeed = fasti_core::statement::Succeed::new(&world.network, &boston, &new);
+    let succeed = fasti_replication::statement::Succeed::new(&world.network, &boston, &new);
     world.ask(boston, succeed).unwrap();
     world.settle();
     let disk = world.offices[&boston].disk.clone();

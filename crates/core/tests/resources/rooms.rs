@@ -9,14 +9,14 @@ mod model;
 mod series;
 
 use fasti_calendar::ical;
-use fasti_core::collection::{CalendarObject, Place};
 use fasti_core::command::{
     Approve, Attendance, BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking,
     Condition, NewResource, PersonRole, PutObject, Resolve, Revoke, RoomClashes, SchedulingContext,
     Split,
 };
 use fasti_core::outbox::Filter;
-use fasti_core::resource::{Description, ResourceKind, Terms};
+use fasti_events::collection::{CalendarObject, Place};
+use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::{Value, json};
 
 use crate::common::systems::confirm_all;
@@ -191,7 +191,7 @@ fn a_response_to_one_occurrence_is_not_a_move() {
         uid: "s".into(),
         attendee: Some("bob@example.org".into()),
         recurrence_id: "2024-01-08T09:00:00".parse().ok(),
-        response: fasti_core::domain::Response::Declined,
+        response: fasti_events::participant::Response::Declined,
         condition: Condition::Always,
     };
     offices.world.ask(offices.all[1], response).unwrap();

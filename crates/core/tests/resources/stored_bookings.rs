@@ -5,17 +5,17 @@ use std::iter::zip;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 
+use fasti_base::disk::{Disk as _, DiskError, Each, Memory, Table, Write};
+use fasti_base::ids::OfficeId;
+use fasti_base::time::{Instant, Now};
 use fasti_core::command::{
     BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking, ConflictsQuery,
     EditResource, Free, NewResource, Request, ResourceEdit, Resources, Status,
 };
-use fasti_core::disk::Each;
-use fasti_core::entry::RULES;
-use fasti_core::resource::{Description, ResourceKind, Slot, Terms};
-use fasti_core::statement::Remove;
-use fasti_core::{
-    Config, Core, Disk as _, DiskError, Effect, Input, Instant, Memory, Now, OfficeId, Table, Write,
-};
+use fasti_core::{Config, Core, Effect, Input};
+use fasti_replication::bodies::resource::{Description, ResourceKind, Slot, Terms};
+use fasti_replication::log::entry::RULES;
+use fasti_replication::statement::Remove;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -96,7 +96,7 @@ impl Counting {
     }
 }
 
-impl fasti_core::Disk for Counting {
+impl fasti_base::disk::Disk for Counting {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
         self.check(table)?;
         self.count(table);

@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
+use fasti_base::disk::Disk;
 use fasti_calendar::Zone;
-use fasti_core::Disk;
 use fasti_core::command::SyncPreview;
 use fasti_core::outbox::{Attempt, Delivery, Subscription, Target, TargetKind as Kind};
 use fasti_outbound::error::DeliveryError;

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
+use fasti_base::disk::{Disk, Memory};
 use fasti_calendar::Zone;
 use fasti_connectors::{Follower, Importer, Mirror, Published};
 use fasti_core::command::SyncPreview;
 use fasti_core::outbox::{Attempt, Delivery, Subscription, Target, TargetKind as Kind};
-use fasti_core::{Disk, Memory};
 use fasti_mail::{Mail, Replies};
 use fasti_outbound::error::{CalendarError, DeliveryError};
 use fasti_outbound::oauth::RefreshTokens;

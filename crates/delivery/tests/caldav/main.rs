@@ -9,11 +9,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use common::{delivery, refused, subscription};
-use fasti_core::command::ImportEdit;
+use fasti_base::disk::{Memory, Table, Write};
+use fasti_core::Answer;
+use fasti_core::command::{CopyOutcome, ImportEdit};
 use fasti_core::outbox::{
     Agreed, Attempt, Delivery, DeliveryState, Outcome, Subscription, SubscriptionId,
 };
-use fasti_core::{Answer, Memory, Table, Write};
 use fasti_delivery::{Deliverer, Reach, Report};
 use serde_json::json;
 use server::{COLLECTION, Server, Whims};
@@ -37,7 +38,7 @@ impl Node {
     fn that_remembers(server: &Server, disk: Arc<Memory>) -> Self {
         let url = format!("caldav://anna:x@{}{COLLECTION}", server.address);
         let subscription = subscription(&url, &json!({"look_every_s": 1, "timeout_s": 2}));
-        let (deliverer, reports) = Deliverer::new(Reach::Any, disk.clone());
+        let (deliverer, reports) = Deliverer::new(Reach::Any, Default::default(), disk.clone());
         Self { subscription, disk, deliverer, reports }
     }
 
@@ -53,16 +54,27 @@ impl Node {
     }
 
     async fn report(&mut self) -> Report {
-        let report = tokio::time::timeout(Duration::from_secs(20), self.reports.recv()).await;
-        report.expect("a report in time").unwrap()
+        let report = tokio::time::timeout(Duration::from_secs(20), self.next_report()).await;
+        report.expect("a report in time")
+    }
+
+    /// The next report apart from sync tokens, which this node does not store.
+    async fn next_report(&mut self) -> Report {
+        loop {
+            match self.reports.recv().await.unwrap() {
+                Report::Synced(..) => {}
+                report => return report,
+            }
+        }
     }
 
     /// What is read next; it is taken over.
     async fn read(&mut self) -> ImportEdit {
         match self.report().await {
-            Report::Read(said, answer) => {
+            Report::Observed(copy, answer) => {
+                let said = copy.edit;
                 self.keep(&said.uid, said.receipt.clone());
-                answer.send(Ok(Answer::TakenOver(true))).unwrap();
+                answer.send(Ok(Answer::CopyOutcome(CopyOutcome::Decided))).unwrap();
                 said
             }
             tried => panic!("{tried:?}"),
@@ -71,7 +83,7 @@ impl Node {
 
     /// Nothing is read in some looks.
     async fn reads_nothing(&mut self) {
-        let report = tokio::time::timeout(Duration::from_millis(2500), self.reports.recv()).await;
+        let report = tokio::time::timeout(Duration::from_millis(2500), self.next_report()).await;
         assert!(report.is_err(), "{report:?}");
     }
 
@@ -93,12 +105,12 @@ impl Node {
                     }
                     return tried.outcome;
                 }
-                Report::Read(_, answer) => answer.send(Ok(Answer::TakenOver(false))).unwrap(),
+                Report::Observed(_, answer) => {
+                    answer.send(Ok(Answer::CopyOutcome(CopyOutcome::Deferred))).unwrap()
+                }
                 // This node has no database. The end-to-end tests cover storing the token.
                 Report::Rotated(..) | Report::Mailing(..) => {}
-                Report::Observed(..) | Report::Synced(..) => {
-                    panic!("this constructor sends the released reports")
-                }
+                other => panic!("{other:?}"),
             }
         }
     }
@@ -273,8 +285,8 @@ async fn what_a_server_answers_instead_is_told_in_words() {
         assert!(reason.contains(words) && reason.contains(&status.to_string()), "{reason}");
         node.reads();
         node.has_problem(words).await;
-        let tested = node.deliverer.test(&node.subscription).await;
-        assert!(tested.unwrap_err().contains(words));
+        let tested = node.deliverer.send_test(&node.subscription).await;
+        assert!(tested.unwrap_err().to_string().contains(words));
     }
     // Nonsense, and more of it than anybody needs.
     for body in ["<a", "no XML", "<?xml version='1.0'?><!DOCTYPE a [<!ENTITY b 'c'>]><a>&b;</a>"] {
@@ -283,7 +295,7 @@ async fn what_a_server_answers_instead_is_told_in_words() {
         let node = Node::new(&server);
         node.reads();
         node.has_problem("").await;
-        assert!(node.deliverer.test(&node.subscription).await.is_err(), "{body}");
+        assert!(node.deliverer.send_test(&node.subscription).await.is_err(), "{body}");
     }
 }
 
@@ -361,8 +373,8 @@ async fn a_loss_is_kept_in_mind_until_it_is_put_back() {
         server.delete(&format!("{uid}.ics"));
     }
     // One has to wait, as if a delivery were under way.
-    let Report::Read(_, answer) = node.report().await else { panic!("nothing is delivered") };
-    answer.send(Ok(Answer::TakenOver(false))).unwrap();
+    let Report::Observed(_, answer) = node.report().await else { panic!("nothing is delivered") };
+    answer.send(Ok(Answer::CopyOutcome(CopyOutcome::Deferred))).unwrap();
     for _ in 0..4 {
         let said = node.read().await;
         assert_eq!(title(&said), Some("Version 1"), "it is not cancelled");

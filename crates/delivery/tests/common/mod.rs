@@ -14,8 +14,8 @@ use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use fasti_core::Memory;
-use fasti_core::ids::{NetworkId, OfficeId};
+use fasti_base::disk::Memory;
+use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_core::outbox::{
     Attempt, Delivery, DeliveryState, Outcome, Secret, Subscription, SubscriptionId, Target, Tried,
 };
@@ -148,12 +148,13 @@ impl Subscriber {
         let subscription = subscription(url, options);
         fasti_delivery::check(&subscription.target, reach)
             .unwrap_or_else(|error| panic!("{error}"));
-        let (deliverer, results) = Deliverer::new(reach, Arc::new(Memory::default()));
+        let (deliverer, results) =
+            Deliverer::new(reach, Default::default(), Arc::new(Memory::default()));
         Self { subscription, deliverer, results }
     }
 
     pub(crate) async fn test(&self) -> Result<String, String> {
-        self.deliverer.test(&self.subscription).await
+        self.deliverer.send_test(&self.subscription).await.map_err(|error| error.to_string())
     }
 
     pub(crate) fn send(&self, delivery: Delivery) {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
-use fasti_core::Memory;
+use fasti_base::disk::Memory;
 use fasti_core::outbox::Outcome;
 use fasti_delivery::{Deliverer, Reach};
 use fasti_webhook::{Message, Receiver, Secret, State};
@@ -67,8 +67,9 @@ async fn while_the_secret_is_rotated_old_and_new_receivers_can_read() {
 #[tokio::test]
 async fn a_test_is_sent_as_one() {
     let server = Server::http(|| Some(answer(200, &[], "welcome\n"))).await;
-    let (deliverer, _tried) = Deliverer::new(Reach::Any, Arc::new(Memory::default()));
-    let said = deliverer.test(&subscription(&server.url(), json!({}))).await;
+    let (deliverer, _tried) =
+        Deliverer::new(Reach::Any, Default::default(), Arc::new(Memory::default()));
+    let said = deliverer.send_test(&subscription(&server.url(), json!({}))).await;
     assert_eq!(said.unwrap(), "200 OK: welcome");
     assert_eq!(read(&server.asked()[0], &[1]).unwrap(), Message::Test);
 }

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Child, Command};
 use std::sync::Arc;
 
-use fasti_core::Memory;
+use fasti_base::disk::Memory;
 use fasti_delivery::{Deliverer, Reach};
 use serde_json::json;
 
@@ -37,8 +37,9 @@ async fn the_reference_library_accepts_the_signatures() {
         .unwrap();
     let _ended = Ended(python);
     let url = format!("http://127.0.0.1:{port}/");
-    let (deliverer, _reports) = Deliverer::new(Reach::Any, Arc::new(Memory::default()));
-    let up = async || deliverer.test(&subscription(&url, json!({}))).await.is_ok();
+    let (deliverer, _reports) =
+        Deliverer::new(Reach::Any, Default::default(), Arc::new(Memory::default()));
+    let up = async || deliverer.send_test(&subscription(&url, json!({}))).await.is_ok();
     wait_for("the receiver", &program, up).await;
     for (version, applied) in [(7, "7"), (7, "7"), (6, "7"), (9, "9")] {
         let outcome = deliver(subscription(&url, json!({})), version).await;

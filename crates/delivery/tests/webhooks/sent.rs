@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use fasti_base::disk::Memory;
+use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_core::outbox::{Attempt, Delivery, DeliveryState, Outcome, Secret, Subscription};
-use fasti_core::{Memory, NetworkId, OfficeId};
 use fasti_delivery::{Deliverer, Reach, Report};
 use serde_json::{Value, json};
 
@@ -56,7 +57,8 @@ pub(crate) async fn deliver_within(
     subscription: Subscription,
     version: u64,
 ) -> Outcome {
-    let (deliverer, mut tried) = Deliverer::new(reach, Arc::new(Memory::default()));
+    let (deliverer, mut tried) =
+        Deliverer::new(reach, Default::default(), Arc::new(Memory::default()));
     let subscription = Arc::new(subscription);
     deliverer.deliver(vec![Attempt {
         number: version,

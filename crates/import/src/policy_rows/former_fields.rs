@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::policy::TERMS;
+use fasti_policy::TERMS;
 
 use super::{DESCRIPTION, OMITTED, is_amendment};
 use crate::item::FROM;

@@ -8,7 +8,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::policy::{CANCELED_MARK, UNADOPTED_MARK};
+use fasti_policy::{CANCELED_MARK, UNADOPTED_MARK};
 
 use super::sheet::{Cells, Sheet, letters};
 use crate::clock;

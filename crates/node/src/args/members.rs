@@ -4,9 +4,9 @@ use std::path::PathBuf;
 
 use clap::builder::ArgPredicate;
 use clap::{ArgGroup, Args};
-use fasti_core::statement::Role;
-use fasti_core::{NetworkId, OfficeId};
+use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_net::Multiaddr;
+use fasti_replication::statement::Role;
 
 use super::ProxyArgs;
 
@@ -79,7 +79,7 @@ pub struct RecoverArgs {
     pub proxy: ProxyArgs,
 }
 
-/// The released field is not optional, so it is empty with `--wait-for`.
+/// The address is empty with `--wait-for`.
 fn address_or_empty(text: &str) -> Result<Multiaddr, fasti_net::InvalidAddress> {
     if text.is_empty() { Ok(Multiaddr::empty()) } else { fasti_net::parse_address(text) }
 }

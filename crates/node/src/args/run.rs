@@ -1,13 +1,11 @@
 //! The options of `fasti run`.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use clap::builder::BoolishValueParser;
-use clap::{ArgMatches, Args, FromArgMatches, ValueEnum};
-use fasti_core::UserRole;
-use fasti_core::command::PersonRole;
+use clap::{Args, ValueEnum};
+use fasti_base::person::PersonRole;
 use fasti_net::Multiaddr;
 use fasti_runtime::embed::PeerAddress;
 use tracing_subscriber::filter::Targets;
@@ -213,9 +211,6 @@ pub struct SignOnArgs {
     /// the secret in Fasti-Proxy, the user name in Remote-User and any groups in Remote-Groups
     #[arg(long = "sign-on-proxy", env = "FASTI_SIGN_ON_PROXY", value_name = "FILE")]
     pub proxy: Option<PathBuf>,
-    // It reads the values of `roles`, so it must come first.
-    #[command(flatten)]
-    pub(crate) staff_groups: StaffGroups,
     /// Map a group to a role: reader, staff, editor, approver or operator (repeatable). Users in no listed group are refused.
     /// Without this option, users start as editors and `fasti user edit` changes their role
     #[arg(
@@ -223,7 +218,7 @@ pub struct SignOnArgs {
         env = "FASTI_SIGN_ON_ROLE",
         value_name = "GROUP=ROLE",
         value_delimiter = ';',
-        value_parser = |text: &str| group(text).map(|(group, role)| (group, PersonRole::from(role)))
+        value_parser = group
     )]
     pub roles: Vec<(String, PersonRole)>,
     /// How long a single sign-on user's app passwords stay valid after the last sign-in
@@ -237,39 +232,8 @@ pub struct SignOnArgs {
     pub lapse: Duration,
 }
 
-/// The groups that `--sign-on-role` maps to staff. [`SignOnArgs::roles`] has them as readers, because its released
-/// role type has no staff. This type adds no option: it reads the same values again.
-#[derive(Debug)]
-pub(crate) struct StaffGroups(pub(crate) BTreeSet<String>);
-
-impl FromArgMatches for StaffGroups {
-    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let texts = matches.get_raw("roles").into_iter().flatten();
-        let mut roles = BTreeMap::from_iter(texts.filter_map(|text| group(text.to_str()?).ok()));
-        roles.retain(|_, role| *role == UserRole::Staff);
-        Ok(Self(roles.into_keys().collect()))
-    }
-
-    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
-        if matches.contains_id("roles") {
-            *self = Self::from_arg_matches(matches)?;
-        }
-        Ok(())
-    }
-}
-
-impl Args for StaffGroups {
-    fn augment_args(command: clap::Command) -> clap::Command {
-        command
-    }
-
-    fn augment_args_for_update(command: clap::Command) -> clap::Command {
-        command
-    }
-}
-
 /// A group may have equals signs of its own.
-fn group(text: &str) -> Result<(String, UserRole), String> {
+fn group(text: &str) -> Result<(String, PersonRole), String> {
     let wrong = "expected GROUP=ROLE, such as finance=approver";
     let (group, role) = text.rsplit_once('=').ok_or(wrong)?;
     let role = serde_json::from_value(role.into());

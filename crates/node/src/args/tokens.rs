@@ -26,7 +26,6 @@ pub enum TokenCall {
     /// List tokens
     List,
     /// Revoke a token, end its streams and pause its subscriptions
-    #[command(alias = "revoke")]
     Remove {
         /// The token's name
         name: String,

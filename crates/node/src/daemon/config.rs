@@ -32,7 +32,6 @@ pub(super) fn from_args(dir: &Path, args: RunArgs) -> anyhow::Result<Config> {
     http.names = args.http_names;
     http.behind_proxy = args.http_behind_proxy;
     http.sign_on = sign_on(&args.sign_on, &proxy)?;
-    http.staff_groups = args.sign_on.staff_groups.0;
 
     let mut config = Config::new(dir);
     config.listen = args.listen;

@@ -22,7 +22,7 @@ pub(crate) fn add(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     for ((name, role, response), node) in USERS.into_iter().zip(&cluster.nodes) {
         let user = node.api().send("POST", "/v1/users", &json!({ "name": name, "role": role }))?;
         rows.push(vec![node.name.clone(), name.into(), text(&user, "password")]);
-        organizer = format!("mailto:{}", fasti_core::address::of_person(name, &node.name));
+        organizer = format!("mailto:{}", fasti_events::address::of_person(name, &node.name));
         let participant = json!({
             "@type": "Participant", "name": name, "sendTo": { "imip": organizer },
             "roles": { "attendee": true }, "participationStatus": response,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use hyper::StatusCode;
 use jiff::civil::DateTime;
 

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
-use fasti_core::Disk;
+use fasti_base::disk::Disk;
 use fasti_core::command::SaveRefreshToken;
 use fasti_core::outbox::{SUBSCRIPTIONS_MAX, Secret, rotated_refresh_token};
 use tokio::sync::{mpsc, oneshot};

@@ -60,8 +60,6 @@ impl Approval {
     }
 
     /// The content that it proposes, approves or rejects. Empty for a withdrawal.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn quoted(&self) -> &[u8] {
         match self {
             Self::Propose(Propose { content, .. })

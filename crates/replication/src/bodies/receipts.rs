@@ -52,23 +52,17 @@ pub enum Claim {
 
 impl Receipt {
     /// Whether it names no entry.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_empty(&self) -> bool {
         self.stored.is_empty() && self.confirmed.is_empty()
     }
 
     /// Each named entry, with the list that names it.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn claims(&self) -> impl Iterator<Item = (Claim, &EntryHash)> {
         let stored = self.stored.iter().map(|hash| (Claim::Stored, hash));
         stored.chain(self.confirmed.iter().map(|hash| (Claim::Confirmed, hash)))
     }
 
     /// Whether it names an entry, and both lists are strictly ascending and within the limit.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_well_formed(&self) -> bool {
         !self.is_empty()
             && is_hash_set(&self.stored, RECEIPT_ENTRIES_MAX)
@@ -78,8 +72,6 @@ impl Receipt {
 
 impl SignOff {
     /// Whether the UID is valid, the entries are nonempty and strictly ascending, and all limits hold.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_well_formed(&self) -> bool {
         field::is_uid(&self.uid)
             && !self.entries.is_empty()

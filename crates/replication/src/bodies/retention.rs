@@ -35,8 +35,6 @@ pub struct Keep {
 
 impl Keep {
     /// Whether the target, the period and the reason are valid.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_sound(&self) -> bool {
         let is_named = match &self.what {
             Kept::Calendar(id) => is_name(id),

@@ -115,15 +115,11 @@ pub struct Link {
 
 impl Link {
     /// The size that counts against limits.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn size(&self) -> usize {
         self.bytes() + 64
     }
 
     /// The size of its variable parts: the body and the parents.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn bytes(&self) -> usize {
         self.body.as_ref().map_or(32, Body::size) + 32 * self.parents.len()
     }
@@ -299,8 +295,6 @@ impl Signer {
     }
 
     /// A secret for one purpose, which reveals nothing about the key.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn derive_secret(&self, purpose: &str) -> [u8; 32] {
         Sha256::new().chain_update(purpose).chain_update(self.0.as_bytes()).finalize().into()
     }

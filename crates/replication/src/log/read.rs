@@ -73,8 +73,6 @@ impl<'a> Entries<'a> {
     }
 
     /// An entry's vertex in the causal graph.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn node(&mut self, at: Index) -> Result<At, DiskError> {
         let number = at / BLOCK;
         // The last block may have grown since it was cached.
@@ -92,8 +90,6 @@ impl<'a> Entries<'a> {
     }
 
     /// Whether a clock includes an entry.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_in(&mut self, at: Index, clock: &Clock) -> Result<bool, DiskError> {
         let node = self.node(at)?;
         Ok(clock.get(&node.branch).is_some_and(|count| *count > node.nth))

@@ -35,15 +35,11 @@ impl Presence {
     }
 
     /// This release's version, with the tags `+routes`, `+clocks` and [`SELECTIONS_TAG`].
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn own_version() -> String {
         format!("{}{ROUTES_TAG}{CLOCKS_TAG}{SELECTIONS_TAG}", env!("CARGO_PKG_VERSION"))
     }
 
     /// Adds the office's IANA time zone to a program version, before its other tags.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn tag_zone(version: &str, zone: &str) -> String {
         let (program, tags) = version.split_at(version.find('+').unwrap_or(version.len()));
         // The sign in a name such as `Etc/GMT+5` would begin another tag.
@@ -51,24 +47,18 @@ impl Presence {
     }
 
     /// The zone in the result of [`Self::tag_zone`]. Releases up to 0.6 announce none.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn zone_in(version: &str) -> Option<String> {
         let (_, rest) = version.split_once(ZONE_TAG)?;
         Some(rest.split('+').next()?.replace("%2B", "+"))
     }
 
     /// Notes that the zone is UTC only by default. Call it before [`Self::tag_zone`], whose tag must come first.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn tag_unset_zone(version: &str) -> String {
         let (program, tags) = version.split_at(version.find('+').unwrap_or(version.len()));
         format!("{program}{UNSET_TAG}{tags}")
     }
 
     /// Whether a version has the tag of [`Self::tag_unset_zone`].
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_zone_unset_in(version: &str) -> bool {
         version.split('+').any(|tag| tag == &UNSET_TAG[1..])
     }
@@ -84,8 +74,6 @@ impl Presence {
     }
 
     /// Whether the node knows that a decision can leave earlier edits unreviewed.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn supports_selections(&self) -> bool {
         self.version.split('+').any(|tag| tag == &SELECTIONS_TAG[1..])
     }

@@ -67,8 +67,6 @@ pub struct Filter {
 
 impl Filter {
     /// Whether a change type matches.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn accepts(&self, kind: &str) -> bool {
         self.types.is_empty() || self.types.contains(kind)
     }
@@ -98,8 +96,6 @@ pub fn name_of(uid: &str) -> u64 {
 
 impl Systems {
     /// Whether only progress has changed since a status in which no delivery was pending.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_routine_after(&self, before: &Self) -> bool {
         let without_progress =
             |system: &System| System { pending: 0, unconfirmed: Vec::new(), ..system.clone() };
@@ -115,15 +111,11 @@ impl Systems {
 
 impl System {
     /// The scheme of its URL.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn scheme(&self) -> &str {
         self.kind.split_once(ATTENDEES_TAG).map_or(&self.kind, |(scheme, _)| scheme)
     }
 
     /// If it mails attendees, its creation time in milliseconds since 1970.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn mails_attendees_since(&self) -> Option<i64> {
         self.kind.split_once(ATTENDEES_TAG)?.1.parse().ok()
     }

@@ -29,15 +29,11 @@ pub struct Users(BTreeMap<String, Vec<String>>);
 
 impl Users {
     /// Takes as many addresses as fit into a notice, from a list for each user. Each user's first one has priority.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn new(all: &[Vec<String>]) -> Self {
         Self::with_approvers(all, &[])
     }
 
     /// Like [`Self::new`], and lists the primary addresses of the users who may approve policies.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn with_approvers(all: &[Vec<String>], approvers: &[String]) -> Self {
         let addresses: BTreeSet<&String> = all.iter().filter_map(|own| own.first()).collect();
         // `bytes` is an upper bound on the encoded size. Each length takes up to two bytes.
@@ -77,8 +73,6 @@ impl Users {
     }
 
     /// The approvers' primary addresses. Release 0.7 lists none.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn approvers(&self) -> Vec<String> {
         let mut lines = self.0.keys().filter(|key| !key.contains('\n'));
         let Some(listed) = lines.find_map(|key| key.strip_prefix(APPROVERS)) else {
@@ -88,8 +82,6 @@ impl Users {
     }
 
     /// Each primary address alone, and then all addresses of each user who has several.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn into_addresses(self) -> impl Iterator<Item = Vec<String>> {
         /// RFC 1035, section 2.3.4. A longer one would multiply the size of the list.
         const DOMAIN_BYTES_MAX: usize = 255;

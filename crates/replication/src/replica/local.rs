@@ -71,8 +71,6 @@ impl Replica {
     }
 
     /// Like [`Self::append`]. A given `salt` replaces a new one, and must be as unpredictable.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn append_with_salt(
         &mut self,
         state: &mut dyn StateMachine,

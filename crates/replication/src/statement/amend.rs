@@ -31,8 +31,6 @@ impl Amend {
     }
 
     /// Whether it changes nothing.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_empty(&self) -> bool {
         self.name.is_none() && self.grant.is_empty() && self.revoke.is_empty()
     }

@@ -90,8 +90,6 @@ impl Statement {
     }
 
     /// Like [`Self::decode`], with the annotation if the body has one.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn decode_annotated(
         kind: u16,
         mut body: &[u8],

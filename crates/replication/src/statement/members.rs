@@ -36,8 +36,6 @@ pub struct Invite {
 
 impl Invite {
     /// A further invitation with this expiration time revokes the ticket.
-    ///
-    /// Internal: outside the compatibility promise.
     pub const REVOKED: i64 = 0;
 }
 

@@ -53,8 +53,6 @@ impl KeyRequest {
     }
 
     /// Whether the new key signed this request.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn is_proved(&self, verifier: &dyn Verifier) -> bool {
         verifier.verify(&self.key, &signed_hash(&self.previous), &self.proof)
     }

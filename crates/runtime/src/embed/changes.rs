@@ -4,10 +4,11 @@ use std::collections::VecDeque;
 use std::fmt;
 
 use fasti_api::Client;
-use fasti_core::command::DescribeNode;
+use fasti_base::error::CommandError;
+use fasti_base::ids::{EntryHash, OfficeId};
+use fasti_core::command::StatusWithoutConflicts;
 use fasti_core::query::Reader;
 use fasti_core::step::Appended;
-use fasti_core::{CommandError, EntryHash, OfficeId};
 use serde::{Deserialize, Serialize};
 
 /// Changes that are read from the database at a time.
@@ -103,7 +104,7 @@ pub enum ChangesError {
 impl Changes {
     pub(super) async fn open(handle: Client, since: Since) -> Result<Self, ChangesError> {
         // The engine's first step stores a new numbering. Any response proves that the step is committed.
-        handle.ask(DescribeNode).await.map_err(|error| classify(&handle, error))?;
+        handle.ask(StatusWithoutConflicts).await.map_err(|error| classify(&handle, error))?;
         let read = |reader: Reader<'_>| {
             Ok(Cursor { numbering: reader.numbering()?, number: reader.last_number()? })
         };

@@ -6,13 +6,14 @@ use std::{fmt, io};
 
 use fasti_api::services::Network as _;
 use fasti_api::{SavedDocument, SubmitError, Submitted};
+use fasti_base::error::CommandError;
+use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_core::command::{EventView, Request, WithEffects, Written};
-use fasti_core::policy::PolicyEvent;
 use fasti_core::query::Reader;
-use fasti_core::statement::{Invite, Role};
-use fasti_core::ticket::Ticket;
-use fasti_core::{CommandError, NetworkId, OfficeId};
 use fasti_net::Multiaddr;
+use fasti_policy::PolicyEvent;
+use fasti_replication::membership::ticket::Ticket;
+use fasti_replication::statement::{Invite, Role};
 use jiff::Timestamp;
 use tracing::Instrument as _;
 

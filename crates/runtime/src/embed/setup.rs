@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 
-use fasti_core::entry::Signer;
-use fasti_core::join::{Admitted, JoinAnswer, JoinRequest, JoinRequestV2};
-use fasti_core::level::Level;
-use fasti_core::statement::Admit;
-use fasti_core::ticket::Ticket;
-use fasti_core::{CommandError, NetworkId, OfficeId};
+use fasti_base::error::CommandError;
+use fasti_base::ids::{NetworkId, OfficeId};
+use fasti_base::level::Level;
 use fasti_proxy::Proxy;
+use fasti_replication::log::entry::Signer;
+use fasti_replication::membership::join::{Admitted, JoinAnswer, JoinRequest, JoinRequestV2};
+use fasti_replication::membership::ticket::Ticket;
+use fasti_replication::statement::Admit;
 use fasti_store::{CreateError, Meta, Store};
 use jiff::Timestamp;
 

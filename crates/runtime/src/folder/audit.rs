@@ -152,7 +152,6 @@ mod tests {
             time: time.into(),
             person: Some("ann".into()),
             role: None,
-            user_role: None,
             from: "127.0.0.1".into(),
             request: "GET /v1/users".into(),
             did: String::new(),

@@ -25,7 +25,7 @@ pub fn take(
 ) -> Result<Contents, BackupError> {
     let now = Timestamp::now().as_millisecond();
     let contents =
-        snapshot.back_up_with(sink, now, env!("CARGO_PKG_VERSION"), &OF_THIS_MACHINE, files)?;
+        snapshot.back_up(sink, now, env!("CARGO_PKG_VERSION"), &OF_THIS_MACHINE, files)?;
     if let Err(error) = super::documents::Verified::of_backup(&contents).set_aside_among(files) {
         logging::warn!(%error, "cannot set aside a damaged document");
     }

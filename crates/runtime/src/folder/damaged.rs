@@ -5,7 +5,7 @@ use std::io::BufReader;
 use std::path::Path;
 
 use fasti_api::services::RepairRecord;
-use fasti_core::{Disk, Table};
+use fasti_base::disk::{Disk, Table};
 use serde::Deserialize;
 
 /// Followed by the time of the repair.

@@ -9,9 +9,9 @@ use std::io::{self, Read as _, Write as _};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
-use fasti_core::Disk;
-use fasti_core::policy::documents::DocumentHash;
+use fasti_base::disk::Disk;
 use fasti_core::query::{DocumentReference, Reader};
+use fasti_policy::documents::DocumentHash;
 use fasti_store::Contents;
 use sha2::{Digest as _, Sha256};
 

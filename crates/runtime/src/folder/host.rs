@@ -6,7 +6,7 @@ use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::Path;
 
 use fasti_api::services::{BackupRecord, HostFacts};
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use serde::{Deserialize, Serialize};
 
 use super::{STORE, write_private};

@@ -6,9 +6,9 @@
 use std::path::Path;
 use std::{fs, io};
 
-use fasti_core::OfficeId;
-use fasti_core::entry::Signer;
-use fasti_core::statement::KeyRequest;
+use fasti_base::ids::OfficeId;
+use fasti_replication::log::entry::Signer;
+use fasti_replication::statement::KeyRequest;
 
 use super::keys::{self, NEXT, OFFICE, PREVIOUS, SUCCESSOR};
 use super::{DirectoryError, has_node, make, write_private};

@@ -6,9 +6,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
-use fasti_core::entry::Signer;
-use fasti_core::log::{self, Entries};
-use fasti_core::{Config, Core, Digest, Disk, Instant, NetworkId, Now};
+use fasti_base::disk::Disk;
+use fasti_base::ids::{Digest, NetworkId};
+use fasti_base::time::{Instant, Now};
+use fasti_core::{Config, Core};
+use fasti_replication::log::entry::Signer;
+use fasti_replication::log::{self, Entries};
 use fasti_store::{Contents, Store};
 use jiff::Timestamp;
 
@@ -67,7 +70,8 @@ fn read_entries(disk: &dyn Disk, expected: u64) -> anyhow::Result<()> {
 
 #[cfg(test)]
 mod tests {
-    use fasti_core::{Table, Write, found};
+    use fasti_base::disk::{Table, Write};
+    use fasti_core::found;
     use fasti_store::Meta;
 
     use super::*;

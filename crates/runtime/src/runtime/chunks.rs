@@ -9,12 +9,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use bytes::Bytes;
-use fasti_core::entry::Bundle;
-use fasti_core::log::{self, Wanted};
-use fasti_core::message::Message;
-use fasti_core::reader::present;
-use fasti_core::{Disk, DiskError, OfficeId};
-use fasti_net::{self as net, Key};
+use fasti_base::disk::{Disk, DiskError};
+use fasti_base::ids::OfficeId;
+use fasti_core::query::present;
+use fasti_net::Key;
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::Bundle;
+use fasti_replication::log::{self, Wanted};
 use tokio::runtime::Handle;
 
 use crate::logging;
@@ -22,7 +23,7 @@ use crate::logging;
 pub(crate) struct ChunkServer {
     /// Reads the latest commit each time. Entries never move, and a slow peer must not hold an old snapshot open.
     disk: Arc<dyn Disk>,
-    net: net::Handle,
+    net: fasti_net::Handle,
     runtime: Handle,
     queues: BTreeMap<OfficeId, Arc<PeerQueue>>,
 }
@@ -54,12 +55,12 @@ struct Fetch {
     to: OfficeId,
     request: ChunkRequest,
     queue: Arc<PeerQueue>,
-    net: net::Handle,
+    net: fasti_net::Handle,
     runtime: Handle,
 }
 
 impl ChunkServer {
-    pub(crate) fn new(disk: Arc<dyn Disk>, net: net::Handle, runtime: Handle) -> Self {
+    pub(crate) fn new(disk: Arc<dyn Disk>, net: fasti_net::Handle, runtime: Handle) -> Self {
         Self { disk, net, runtime, queues: BTreeMap::new() }
     }
 

@@ -8,11 +8,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use fasti_api::Record;
-use fasti_core::internal::{Output, Response};
+use fasti_base::ids::OfficeId;
 use fasti_core::step::Appended;
-use fasti_core::{Core, Effect, OfficeId, Reply, RequestId};
+use fasti_core::{Core, Effect, Reply, RequestId};
 use fasti_delivery::Deliverer;
-use fasti_net::{self as net, Key};
+use fasti_net::Key;
 use tokio::sync::oneshot;
 
 use super::chunks::ChunkServer;
@@ -24,30 +24,12 @@ use crate::folder::audit::INTERNAL;
 use crate::logging;
 
 /// Callers that wait for a reply, by the number of their request.
-pub(crate) type Callers = BTreeMap<RequestId, Caller>;
-
-/// The channel on which a caller waits for its response.
-pub(crate) enum Caller {
-    /// The HTTP API or the embedding API.
-    Api(oneshot::Sender<Response>),
-    /// A connector. The channels in its [`fasti_delivery::Report`] have a released type.
-    Connector(oneshot::Sender<Reply>),
-}
-
-impl Caller {
-    /// Sends the response, unless the caller has stopped waiting.
-    pub(crate) fn respond(self, response: Response) {
-        match self {
-            Self::Api(channel) => drop(channel.send(response)),
-            Self::Connector(channel) => drop(channel.send(response.into())),
-        }
-    }
-}
+pub(crate) type Callers = BTreeMap<RequestId, oneshot::Sender<Reply>>;
 
 /// The parts of the node that carry out effects.
 pub(crate) struct EffectRunner {
     pub(crate) services: Arc<NodeServices>,
-    pub(crate) net: net::Handle,
+    pub(crate) net: fasti_net::Handle,
     pub(crate) chunks: ChunkServer,
     pub(crate) introducer: Introducer,
     /// Sends changes to external systems.
@@ -61,23 +43,21 @@ pub(crate) struct EffectRunner {
 }
 
 impl EffectRunner {
-    pub(crate) fn run(&mut self, core: &Core, outputs: Vec<Output>, callers: &mut Callers) {
+    pub(crate) fn run(&mut self, core: &Core, effects: Vec<Effect>, callers: &mut Callers) {
         self.entries.committed(core);
-        for output in outputs {
-            match output {
-                Output::Response(request, response) => {
-                    if let Some(caller) = callers.remove(&request) {
-                        caller.respond(response);
-                    }
-                }
-                Output::Effect(effect) => self.run_effect(core, effect),
-            }
+        for effect in effects {
+            self.run_effect(core, effect, callers);
         }
     }
 
-    fn run_effect(&mut self, core: &Core, effect: Effect) {
+    fn run_effect(&mut self, core: &Core, effect: Effect, callers: &mut Callers) {
         match effect {
-            Effect::Reply(..) => unreachable!("a committed step has responses instead"),
+            Effect::Reply(request, reply) => {
+                // The caller may have stopped waiting.
+                if let Some(caller) = callers.remove(&request) {
+                    let _ = caller.send(reply);
+                }
+            }
             Effect::Push { to, frame } => {
                 if entry_log::is_enabled() {
                     entry_log::pushed(core, &to, &frame);
@@ -129,7 +109,6 @@ impl EffectRunner {
             time: jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string(),
             person: None,
             role: None,
-            user_role: None,
             from: "local".into(),
             request: INTERNAL.into(),
             did,
@@ -146,7 +125,7 @@ impl EffectRunner {
 /// Converts the addresses that offices announce to the network's types, and drops the invalid ones.
 fn dial_addresses(
     neighbours: BTreeMap<OfficeId, Vec<String>>,
-) -> BTreeMap<Key, Vec<net::Multiaddr>> {
+) -> BTreeMap<Key, Vec<fasti_net::Multiaddr>> {
     let parse = |addresses: Vec<String>| {
         addresses.iter().filter_map(|address| address.parse().ok()).collect()
     };

@@ -13,19 +13,19 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use fasti_api::internal::QueuedCall;
+use fasti_api::internal::QueuedCommand;
 use fasti_api::services::Health as _;
-use fasti_base::error::MalformedBytes;
-use fasti_core::command::Request;
-use fasti_core::internal::{Call, Response};
-use fasti_core::join::{JoinRequest, JoinRequestV2};
-use fasti_core::{CommandError, Core, Input, Instant, Now, OfficeId, Reply, RequestId, TicketId};
+use fasti_base::error::{CommandError, MalformedBytes};
+use fasti_base::ids::{OfficeId, TicketId};
+use fasti_base::time::{Instant, Now};
+use fasti_core::{Command, Core, Input, Reply, RequestId};
 use fasti_delivery::Report;
 use fasti_net as net;
+use fasti_replication::membership::join::{JoinRequest, JoinRequestV2};
 use fasti_store::{CommitError, Store};
 use tokio::sync::{mpsc, oneshot};
 
-use super::effects::{Caller, Callers, EffectRunner};
+use super::effects::{Callers, EffectRunner};
 use super::entry_log::{self, EntryLog};
 use super::joins::{self, Protocol};
 use super::requests::Requests;
@@ -99,7 +99,7 @@ pub(crate) struct Engine {
     core: Core,
     callers: Callers,
     /// The queries in the current step, which can still be answered if its commit fails.
-    queries: Vec<(RequestId, Call)>,
+    queries: Vec<(RequestId, Command)>,
     last_request: RequestId,
     /// False once the network's events have ended.
     is_running: bool,
@@ -136,7 +136,7 @@ struct Outage<'a> {
 /// The reason that the engine stops waiting.
 #[allow(clippy::large_enum_variant, reason = "only one exists at a time, on the stack")]
 enum Wakeup {
-    Request(QueuedCall),
+    Request(QueuedCommand),
     Event(net::Event),
     Report(Report),
     /// A deadline of the core, or of the engine, has come.
@@ -259,8 +259,10 @@ impl Engine {
 
     fn take_queries(&mut self, limit: usize) {
         for _ in 0..limit {
-            let Some(QueuedCall { call, reply }) = self.io.requests.pop_query() else { return };
-            self.call(call, Caller::Api(reply));
+            let Some(QueuedCommand { command, reply }) = self.io.requests.pop_query() else {
+                return;
+            };
+            self.ask(command, reply);
         }
     }
 
@@ -300,7 +302,7 @@ impl Engine {
     /// Passes an input to the core, or to the service that it is for.
     fn take(&mut self, wakeup: Wakeup) {
         match wakeup {
-            Wakeup::Request(QueuedCall { call, reply }) => self.call(call, Caller::Api(reply)),
+            Wakeup::Request(QueuedCommand { command, reply }) => self.ask(command, reply),
             Wakeup::Event(net::Event::Frame { peer, bytes, .. }) if is_transfer(&bytes) => {
                 self.io.transfers.receive(peer, &bytes);
             }
@@ -320,45 +322,36 @@ impl Engine {
                 self.io.effects.entries.tried(&tried);
                 self.input(Input::Tried(tried));
             }
-            Wakeup::Report(Report::Read(edit, reply)) => self.report(edit, reply),
-            Wakeup::Report(Report::Observed(copy, reply)) => self.report(*copy, reply),
-            Wakeup::Report(Report::Synced(token, reply)) => self.report(token, reply),
-            Wakeup::Report(Report::Rotated(token, reply)) => self.report(token, reply),
-            Wakeup::Report(Report::Mailing(receipt, reply)) => self.report(receipt, reply),
+            Wakeup::Report(Report::Read(edit, reply)) => self.ask(edit.into(), reply),
+            Wakeup::Report(Report::Observed(copy, reply)) => self.ask((*copy).into(), reply),
+            Wakeup::Report(Report::Synced(token, reply)) => self.ask(token.into(), reply),
+            Wakeup::Report(Report::Rotated(token, reply)) => self.ask(token.into(), reply),
+            Wakeup::Report(Report::Mailing(receipt, reply)) => self.ask(receipt.into(), reply),
             Wakeup::Due => self.input(Input::Tick),
             Wakeup::Stop => self.is_running = false,
         }
     }
 
-    /// Passes a connector's request to the core.
-    fn report(&mut self, request: impl Request, reply: oneshot::Sender<Reply>) {
-        self.call(request.into_call(), Caller::Connector(reply));
-    }
-
-    fn call(&mut self, call: Call, caller: Caller) {
-        if !call.is_query() && self.io.services.monitor.background.is_deleted() {
-            caller.respond(storage_error(&CommitError::Deleted.to_string()));
+    fn ask(&mut self, command: Command, caller: oneshot::Sender<Reply>) {
+        if !command.is_query() && self.io.services.monitor.background.is_deleted() {
+            let _ = caller.send(storage_error(&CommitError::Deleted.to_string()));
             return;
         }
 
         self.last_request += 1;
         let request = self.last_request;
         self.callers.insert(request, caller);
-        if call.is_query() {
-            self.queries.push((request, call.clone()));
+        if command.is_query() {
+            self.queries.push((request, command.clone()));
         }
-        self.with_entry_log(None, |core, now| core.call(now, request, call));
+        self.input(Input::Command(request, command));
     }
 
+    /// Gives the core an input, and logs the entries that it adds.
     fn input(&mut self, input: Input) {
         let peer = if let Input::Received(peer, _) = &input { Some(*peer) } else { None };
-        self.with_entry_log(peer, |core, now| core.handle(now, input));
-    }
-
-    /// Gives the core an input, and logs the entries that it adds. `peer` is the sender of a frame.
-    fn with_entry_log(&mut self, peer: Option<OfficeId>, give_input: impl FnOnce(&mut Core, Now)) {
         let first_new = entry_log::is_enabled().then(|| self.core.entries());
-        give_input(&mut self.core, self.io.clock.now());
+        self.core.handle(self.io.clock.now(), input);
         if let Some(first) = first_new {
             self.io.effects.entries.added(&self.core, first, peer);
         }
@@ -452,7 +445,7 @@ impl Engine {
         self.evidence_due = None;
 
         let mut bytes = 0;
-        let persisted = self.core.step(clock.now()).commit(|writes| {
+        let persisted = self.core.step(clock.now()).persist(|writes| {
             let started = std::time::Instant::now();
             store.commit(writes).inspect_err(|_| {
                 bytes = writes.iter().filter_map(|write| write.value.as_ref()).map(Vec::len).sum();
@@ -466,7 +459,7 @@ impl Engine {
             bytes,
         };
         // Reads fail after a flush has failed, and only its error has the cause.
-        let outputs = persisted.map_err(|error| match store.failure() {
+        let effects = persisted.map_err(|error| match store.failure() {
             None | Some(CommitError::NotReopened) => failure(error),
             Some(cause) => failure(cause),
         })?;
@@ -478,7 +471,7 @@ impl Engine {
 
         // Other threads save users and feeds, and flush the journal. A step without writes does not notice their failure.
         let error = store.failure();
-        runner.run(&self.core, outputs, &mut self.callers);
+        runner.run(&self.core, effects, &mut self.callers);
         self.queries.clear();
         self.note_membership();
         error.map_or(Ok(()), |error| Err(failure(error)))
@@ -521,13 +514,13 @@ impl Engine {
             // One of them may have caused it.
             queries.clear();
         }
-        for (request, call) in queries {
+        for (request, command) in queries {
             if let Some(caller) = self.callers.remove(&request) {
-                caller.respond(self.answer_read_only(outage, call));
+                let _ = caller.send(self.answer_read_only(outage, command));
             }
         }
         for (_, caller) in std::mem::take(&mut self.callers) {
-            caller.respond(storage_error(&outage.error));
+            let _ = caller.send(storage_error(&outage.error));
         }
     }
 
@@ -539,8 +532,8 @@ impl Engine {
         let mut can_resume = outage.is_core_loaded && self.has_room(outage.failure);
         while !can_resume {
             match runtime.block_on(self.next(retry)) {
-                Wakeup::Request(QueuedCall { call, reply }) => {
-                    let _ = reply.send(self.answer_read_only(outage, call));
+                Wakeup::Request(QueuedCommand { command, reply }) => {
+                    let _ = reply.send(self.answer_read_only(outage, command));
                 }
                 Wakeup::Report(_) => {}
                 Wakeup::Event(event) => {
@@ -582,13 +575,13 @@ impl Engine {
     }
 
     /// Answers a query, and refuses any other command with the outage's error.
-    fn answer_read_only(&mut self, outage: &mut Outage<'_>, call: Call) -> Response {
+    fn answer_read_only(&mut self, outage: &mut Outage<'_>, command: Command) -> Reply {
         let error = &outage.error;
         if !outage.is_core_loaded {
             return storage_error(error);
         }
 
-        let query = || self.core.call_read_only(self.io.clock.now(), call);
+        let query = || self.core.query(self.io.clock.now(), command);
         match catch_unwind(AssertUnwindSafe(query)) {
             Ok(response) => response.unwrap_or_else(|| storage_error(error)),
             Err(_panic) => {
@@ -599,6 +592,6 @@ impl Engine {
     }
 }
 
-fn storage_error(message: &str) -> Response {
-    Response::error(CommandError::Storage(message.to_owned()))
+fn storage_error(message: &str) -> Reply {
+    Err(CommandError::Storage(message.to_owned()))
 }

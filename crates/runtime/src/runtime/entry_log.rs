@@ -5,9 +5,10 @@
 use std::collections::BTreeMap;
 
 use fasti_api::ENTRY_LOG;
-use fasti_core::message::Message;
+use fasti_base::ids::{EntryHash, OfficeId};
+use fasti_core::Core;
 use fasti_core::outbox::{Attempt, Outcome, Tried};
-use fasti_core::{Core, EntryHash, OfficeId};
+use fasti_replication::gossip::message::Message;
 use tracing::{Level, Span, debug, debug_span};
 
 /// The state of the entry log. It must be reset when the core is reopened.

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use fasti_base::disk::DiskError;
 use fasti_base::error::MalformedBytes;
-use fasti_core::DiskError;
 
 use crate::folder::DirectoryError;
 

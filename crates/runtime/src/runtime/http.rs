@@ -9,6 +9,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use fasti_api::{Guard, Handle};
+use fasti_base::person::PersonRole;
 
 use super::certificate::Certificate;
 use super::config::HttpConfig;
@@ -71,13 +72,17 @@ impl HttpServer {
             listen: Vec::new(),
             pid: std::process::id(),
         };
+        let mut sign_on = config.sign_on;
+        for group in config.staff_groups {
+            let role = sign_on.roles.entry(group).or_insert(PersonRole::Staff);
+            *role = PersonRole::Staff.max(*role);
+        }
         let guard = Guard {
             token: token.as_str().into(),
             tls,
             names: config.names,
             behind_proxy: config.behind_proxy,
-            sign_on: config.sign_on,
-            staff_groups: config.staff_groups,
+            sign_on,
             zone: config.time_zone,
         };
         let discovery = Discovery { dir: dir.to_owned(), file, is_outdated: false };

@@ -11,11 +11,11 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use fasti_api::Client;
+use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_core::command::{AcceptIntroduction, Introduce};
-use fasti_core::entry::Signer;
-use fasti_core::{NetworkId, OfficeId};
-use fasti_net::{self as net, Key, Multiaddr};
+use fasti_net::{Key, Multiaddr};
 use fasti_proxy::Proxy;
+use fasti_replication::log::entry::Signer;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::oneshot;
 
@@ -66,7 +66,7 @@ impl Introducer {
         self.recent.insert(peer, Instant::now());
         let seed = self.seed;
         let client = self.client.clone();
-        self.runtime.spawn(net::with_proxy(self.proxy.clone(), async move {
+        self.runtime.spawn(fasti_net::with_proxy(self.proxy.clone(), async move {
             introduce(seed, &client, peer, address).await;
         }));
     }
@@ -108,7 +108,7 @@ async fn exchange(
 ) -> anyhow::Result<()> {
     let dialed = Some((OfficeId(peer.0), address.to_string()));
     let request = client.ask(Introduce { peer: OfficeId(peer.0) }).await?;
-    let message = net::join_v2(seed, &[address], request, Vec::new()).await?;
+    let message = fasti_net::join_v2(seed, &[address], request, Vec::new()).await?;
     client.ask(AcceptIntroduction { message, dialed }).await?;
     Ok(())
 }

@@ -1,10 +1,10 @@
 //! A member's side of the join protocol: admits an office that presents a ticket. `embed::setup` has the other side.
 
 use fasti_api::Client;
-use fasti_base::error::MalformedBytes;
-use fasti_core::command::{DescribeMembers, DescribeNode, MemberStatus};
-use fasti_core::join::{Admitted, JoinAnswer, JoinRequestV2};
-use fasti_core::{CommandError, OfficeId, TicketId};
+use fasti_base::error::{CommandError, MalformedBytes};
+use fasti_base::ids::{OfficeId, TicketId};
+use fasti_core::command::{MemberView, Members, StatusWithoutConflicts};
+use fasti_replication::membership::join::{Admitted, JoinAnswer, JoinRequestV2};
 use tokio::sync::oneshot;
 
 use crate::logging;
@@ -47,7 +47,7 @@ struct Admission {
     /// Whether its key was a member before this request.
     was_member: bool,
     /// All members, including this office.
-    members: Vec<MemberStatus>,
+    members: Vec<MemberView>,
 }
 
 impl Admission {
@@ -84,7 +84,7 @@ async fn admit(
         return Err("the request is for another ticket".into());
     }
     let office = admit.office;
-    let status = handle.ask(DescribeNode).await.map_err(|error| error.to_string())?;
+    let status = handle.ask(StatusWithoutConflicts).await.map_err(|error| error.to_string())?;
     let was_member = status.members.iter().any(|member| member.office == office);
     let active = status.level.active;
     if level < active {
@@ -98,6 +98,6 @@ async fn admit(
         CommandError::Ticket(_) => format!("{error}; ask an admin for a new one"),
         error => error.to_string(),
     })?;
-    let members = handle.ask(DescribeMembers).await.map_err(|error| error.to_string())?;
+    let members = handle.ask(Members).await.map_err(|error| error.to_string())?;
     Ok(Admission { office, was_member, members })
 }

@@ -15,11 +15,12 @@ use std::time::Duration;
 use fasti_api::internal::{NetworkKeeper, NetworkStore as _};
 use fasti_api::services::Demo;
 use fasti_api::{Client, DocumentInventory, Handle, ReaderThreads};
-use fasti_core::entry::Signer;
+use fasti_base::disk::Disk;
+use fasti_base::ids::NetworkId;
 use fasti_core::query::Viewer;
-use fasti_core::{Disk, NetworkId};
 use fasti_delivery::{Deliverer, Reach};
 use fasti_net as net;
+use fasti_replication::log::entry::Signer;
 use fasti_store::Store;
 use tokio::sync::{oneshot, watch};
 use tracing::Span;
@@ -207,7 +208,7 @@ impl Components {
         let services = Arc::new(services);
 
         // The handle through which everything else sends requests to the engine. `engine_end` is the other side.
-        let (handle, engine_end) = Handle::for_engine(services.for_api(options.demo.clone()));
+        let (handle, engine_end) = Handle::new(services.for_api(options.demo.clone()));
         let inventory = DocumentInventory::open(config.dir.join(documents::FOLDER));
         let inventory = Arc::new(inventory.map_err(StartError::System)?);
         let handle = handle.with_inventory(Arc::clone(&inventory));
@@ -245,7 +246,7 @@ impl Components {
             store: Arc::clone(&store),
             services: Arc::clone(&services),
             runtime,
-            requests: Requests::new(engine_end.calls),
+            requests: Requests::new(engine_end.commands),
             reports,
             events,
             effects,

@@ -13,8 +13,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fasti_api::{Assignee, Duties, DutyKind, Handle};
+use fasti_base::error::CommandError;
 use fasti_calendar::Zone;
-use fasti_core::CommandError;
 use fasti_delivery::{Deliverer, Notified};
 use fasti_store::Store;
 use jiff::Timestamp;

@@ -1,7 +1,7 @@
 //! The office's time zone. Rooms, calendar apps, mail and connectors all get it from here, and never from the machine.
 
 use fasti_calendar::Zone;
-use fasti_core::notice::Presence;
+use fasti_replication::notice::Presence;
 use jiff::tz::TimeZone;
 
 use super::config::Config;

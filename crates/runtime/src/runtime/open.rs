@@ -7,10 +7,13 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Instant;
 
-use fasti_core::entry::Signer;
-use fasti_core::notice::Presence;
+use fasti_base::disk::Disk;
+use fasti_base::ids::OfficeId;
+use fasti_base::time::Now;
 use fasti_core::query::Reader;
-use fasti_core::{Config, Core, Disk, Now, OfficeId, backup};
+use fasti_core::{Config, Core, backup};
+use fasti_replication::log::entry::Signer;
+use fasti_replication::notice::Presence;
 use fasti_store::Store;
 use jiff::Timestamp;
 use zeroize::Zeroizing;

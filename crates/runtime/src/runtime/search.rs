@@ -11,9 +11,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fasti_api::Client;
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{FormerAddresses, OfficeView, Offices};
-use fasti_core::{CommandError, OfficeId};
-use fasti_net::{self as net, JoinError, Key, Multiaddr};
+use fasti_net::{JoinError, Key, Multiaddr};
 use fasti_proxy::Proxy;
 use tokio::task::JoinSet;
 
@@ -32,7 +33,7 @@ pub(super) struct Search {
     pub(super) office: OfficeId,
     pub(super) services: Arc<NodeServices>,
     pub(super) client: Client,
-    pub(super) net: net::Handle,
+    pub(super) net: fasti_net::Handle,
     pub(super) proxy: Proxy,
 }
 
@@ -75,7 +76,7 @@ impl Search {
         let mut attempts = JoinSet::new();
         for address in addresses.clone() {
             let attempt = probe(self.seed, self.client.clone(), Arc::clone(&offices), address);
-            attempts.spawn(net::with_proxy(self.proxy.clone(), attempt));
+            attempts.spawn(fasti_net::with_proxy(self.proxy.clone(), attempt));
         }
         while let Some(attempt) = attempts.join_next().await {
             let Ok((address, result)) = attempt else { continue };
@@ -97,10 +98,10 @@ async fn probe(
     offices: Arc<[OfficeView]>,
     address: Multiaddr,
 ) -> (Multiaddr, Result<Key, JoinError>) {
-    let result = net::identify(seed, &address).await;
+    let result = fasti_net::identify(seed, &address).await;
     if let Ok(peer) = result
         && !is_known(&offices, &OfficeId(peer.0))
-        && let Ok(id) = net::peer_id(&peer)
+        && let Ok(id) = fasti_net::peer_id(&peer)
         && let Ok(address) = address.clone().with_p2p(id)
     {
         introductions::introduce(seed, &client, peer, address).await;

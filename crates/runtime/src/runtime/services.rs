@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
 use fasti_api::services::Demo;
-use fasti_core::DiskError;
+use fasti_base::disk::DiskError;
 use fasti_delivery::Deliverer;
 use fasti_net as net;
 use fasti_store::Store;

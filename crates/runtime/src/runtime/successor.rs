@@ -8,10 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fasti_api::Client;
-use fasti_core::command::DescribeMembers;
-use fasti_core::entry::Signer;
-use fasti_core::statement::Remove;
-use fasti_core::{CommandError, OfficeId};
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_core::command::Members;
+use fasti_replication::log::entry::Signer;
+use fasti_replication::statement::Remove;
 use fasti_store::Store;
 
 use super::error::StartError;
@@ -69,7 +70,7 @@ pub(crate) async fn remove_predecessor(old: Vec<u8>, handle: Client, store: Arc<
 /// Deletes the request for a key replacement, and the old key, when the node runs with the new key as a member.
 pub(crate) async fn finish_replacement(dir: PathBuf, handle: Client) {
     while let Some(request) = replacement::pending(&dir) {
-        let members = handle.ask(DescribeMembers).await.unwrap_or_default();
+        let members = handle.ask(Members).await.unwrap_or_default();
         if members.iter().any(|member| member.this && member.office == request.key) {
             if let Err(error) = replacement::finish(&dir) {
                 logging::warn!(%error, "cannot delete the replaced key");

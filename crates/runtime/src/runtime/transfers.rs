@@ -18,8 +18,8 @@ mod window;
 use std::sync::Arc;
 
 use fasti_api::{Client, DocumentInventory, NetworkDocument};
-use fasti_core::OfficeId;
-use fasti_net::{self as net, Key};
+use fasti_base::ids::OfficeId;
+use fasti_net::Key;
 use tokio::sync::{mpsc, watch};
 
 use self::download::PeerEvent;
@@ -49,7 +49,7 @@ impl Transfers {
     pub(super) fn start(
         inventory: Arc<DocumentInventory>,
         client: &Client,
-        net: &net::Handle,
+        net: &fasti_net::Handle,
     ) -> Self {
         let (events, received) = mpsc::channel(EVENTS_MAX);
         let (news, watched) = watch::channel(());

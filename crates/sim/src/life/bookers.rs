@@ -6,16 +6,17 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::error::CommandError;
+use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
+use fasti_base::level::Level;
 use fasti_calendar::ical;
-use fasti_core::collection::Place;
 use fasti_core::command::{
     ApprovalView, Approve, BookRequest, CancelBooking, Condition, EditResource, NewResource,
     PolicyView, Propose, Reject, ResourceEdit, ResourceView, Save, Withdraw,
 };
-use fasti_core::ids::ResourceId;
-use fasti_core::level::Level;
-use fasti_core::resource::{Description, ResourceKind, Slot, Terms};
-use fasti_core::{Answer, Command, CommandError, EntryHash, OfficeId, Reply};
+use fasti_core::{Answer, Command, Reply};
+use fasti_events::collection::Place;
+use fasti_replication::bodies::resource::{Description, ResourceKind, Slot, Terms};
 use serde_json::json;
 
 use crate::life::Life;

@@ -6,14 +6,14 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::collection::Place;
+use fasti_base::level::Level;
 use fasti_core::command::{
     ActivateLevel, Cancel, Condition, ConflictKind, ConflictView, ConflictsQuery, Discard,
     EditCalendar, Event, Object, Patch, Put, Resolve, Save, Written,
 };
-use fasti_core::level::Level;
-use fasti_core::policy::{PolicyEvent, PolicyKind};
 use fasti_core::{Answer, Command, Reply, RequestId};
+use fasti_events::collection::Place;
+use fasti_policy::{PolicyEvent, PolicyKind};
 use serde_json::{Value, json};
 
 use crate::life::Life;

@@ -3,8 +3,9 @@
 //! During the faults, staff save reports as of the current time. At the end they ask for the same reports again, which must
 //! not have lost any of their receipts and sign-offs. `at` is an office's index.
 
+use fasti_base::error::CommandError;
 use fasti_core::command::{AsOf, ReportQuery, Reported, SignOff};
-use fasti_core::{Answer, Command, CommandError, Reply};
+use fasti_core::{Answer, Command, Reply};
 
 use crate::life::Life;
 use crate::life::requests::Purpose;

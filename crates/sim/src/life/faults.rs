@@ -5,12 +5,12 @@
 //! Once `injects_faults` is false, the handlers do nothing. `at`, `from` and `to` are indexes in `World::offices`. The order
 //! of the random draws defines what a seed does, so reordering them changes every run.
 
-use fasti_core::EntryHash;
-use fasti_core::entry::Signer;
-use fasti_core::event::Leaf;
-use fasti_core::message::{Line, Message, Part};
-use fasti_core::row::Row;
-use fasti_core::statement::Statement;
+use fasti_base::ids::EntryHash;
+use fasti_events::event::Leaf;
+use fasti_replication::gossip::message::{Line, Message, Part};
+use fasti_replication::log::entry::Signer;
+use fasti_replication::log::row::Row;
+use fasti_replication::statement::Statement;
 
 use crate::life::Life;
 use crate::oracles::Broken;
@@ -177,7 +177,7 @@ impl Life {
             return Ok(());
         };
 
-        let frame = Message::Push(fasti_core::log::bundle([row])).encode();
+        let frame = Message::Push(fasti_replication::log::bundle([row])).encode();
         self.oracles.promises.breaks_word(self.world.offices[at].id);
         self.world.note(at, "equivocates", &frame, || format!("to {to}, over {from}"));
         self.deliver(from, to, frame)
@@ -285,7 +285,7 @@ impl World {
     /// Random bytes, or a message with extreme values. Either is then usually damaged.
     pub(crate) fn garbage_frame(&mut self, from: usize) -> Vec<u8> {
         let rows = &self.offices[from].disk.rows;
-        let bundle = fasti_core::log::bundle(
+        let bundle = fasti_replication::log::bundle(
             self.rng.pick(rows).filter(|row| row.signature.is_some()).map(|row| Row::clone(row)),
         );
         let log = self.rng.pick(rows).map(|row| row.entry.log);

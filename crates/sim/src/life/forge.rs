@@ -9,13 +9,14 @@
 
 use std::rc::Rc;
 
-use fasti_core::entry::{About, Body, Entry, Link, RULES};
-use fasti_core::event::Leaf;
-use fasti_core::log::bundle;
-use fasti_core::message::Message;
-use fasti_core::row::{Row, Verdict};
-use fasti_core::statement::{EventEdit, Remove, Statement};
-use fasti_core::{EntryHash, Incarnation, Input, LogId};
+use fasti_base::ids::{EntryHash, Incarnation, LogId};
+use fasti_core::Input;
+use fasti_events::event::Leaf;
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::bundle;
+use fasti_replication::log::entry::{About, Body, Entry, Link, RULES};
+use fasti_replication::log::row::{Row, Verdict};
+use fasti_replication::statement::{EventEdit, Remove, Statement};
 
 use crate::life::Life;
 use crate::oracles::Broken;

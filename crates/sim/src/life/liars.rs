@@ -5,10 +5,10 @@
 //! The main loop calls [`Life::lie`] at random intervals. `at` is the liar's index, and `to` its victim's. An offer of a
 //! frontier makes its receiver fetch the entries that it lacks.
 
-use fasti_core::entry::Run;
-use fasti_core::message::{Line, Message, Part};
-use fasti_core::notice::{Acknowledgement, SignedNotice, Topic};
-use fasti_core::{Digest, EntryHash, Incarnation, LogId, OfficeId};
+use fasti_base::ids::{Digest, EntryHash, Incarnation, LogId, OfficeId};
+use fasti_replication::gossip::message::{Line, Message, Part};
+use fasti_replication::log::entry::Run;
+use fasti_replication::notice::{Acknowledgement, SignedNotice, Topic};
 
 use crate::life::Life;
 use crate::oracles::Broken;

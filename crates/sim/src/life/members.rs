@@ -6,11 +6,12 @@
 //! An office announces its own new key in a rotation (`Succeed`), or an admin replaces its key, as after a theft. Some
 //! members are malicious (see `liars`). Offices are identified by their indexes.
 
+use fasti_base::ids::TicketId;
+use fasti_base::level::Level;
 use fasti_core::command::{ActivateLevel, ReplaceKey};
-use fasti_core::entry::Signer;
-use fasti_core::level::Level;
-use fasti_core::statement::{Admit, Invite, KeyRequest, Remove, Role, Statement, Succeed};
-use fasti_core::{Command, Reply, TicketId};
+use fasti_core::{Command, Reply};
+use fasti_replication::log::entry::Signer;
+use fasti_replication::statement::{Admit, Invite, KeyRequest, Remove, Role, Statement, Succeed};
 
 use crate::life::Life;
 use crate::life::requests::Purpose;

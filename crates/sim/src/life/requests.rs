@@ -5,9 +5,10 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::ids::ResourceId;
 use fasti_core::outbox::{Start, SubscriptionId};
-use fasti_core::resource::Slot;
-use fasti_core::{Answer, Command, Input, Reply, RequestId, ResourceId};
+use fasti_core::{Answer, Command, Input, Reply, RequestId};
+use fasti_replication::bodies::resource::Slot;
 
 use crate::entries::Entries;
 use crate::life::Life;

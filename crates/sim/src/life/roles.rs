@@ -4,7 +4,7 @@
 //! (liars).
 
 use fasti_core::command::EditMember;
-use fasti_core::statement::{Amend, Role, Statement};
+use fasti_replication::statement::{Amend, Role, Statement};
 
 use crate::life::Life;
 use crate::life::requests::Purpose;

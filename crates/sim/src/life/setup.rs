@@ -1,8 +1,11 @@
 //! Creates the initial network: a founder and the members that it has admitted, all with the same log on their disks.
 
-use fasti_core::entry::Signer;
-use fasti_core::statement::{Admit, Invite, Role};
-use fasti_core::{Command, Config, Core, DiskError, Input, Now, TicketId, found_at_level};
+use fasti_base::disk::DiskError;
+use fasti_base::ids::TicketId;
+use fasti_base::time::Now;
+use fasti_core::{Command, Config, Core, Input, found_at_level};
+use fasti_replication::log::entry::Signer;
+use fasti_replication::statement::{Admit, Invite, Role};
 
 use crate::life::Life;
 use crate::life::members::ticket_key;

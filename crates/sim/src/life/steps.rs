@@ -13,12 +13,15 @@ use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 
-use fasti_core::log::{self, Wanted};
-use fasti_core::message::Message;
+use fasti_base::disk::{DiskError, Write};
+use fasti_base::ids::OfficeId;
+use fasti_base::time::Instant;
 use fasti_core::outbox::{Attempt, Outcome, Tried};
-use fasti_core::reader::present;
+use fasti_core::query::present;
 use fasti_core::step::Appended;
-use fasti_core::{Config, Core, DiskError, Effect, Input, Instant, OfficeId, Write};
+use fasti_core::{Config, Core, Effect, Input};
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::{self, Wanted};
 
 use crate::life::Life;
 use crate::mutation::{Mutation, shuffle};

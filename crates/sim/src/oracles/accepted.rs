@@ -11,11 +11,11 @@
 
 use std::ops::RangeInclusive;
 
-use fasti_core::OfficeId;
-use fasti_core::approval::{Approval, content};
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{Object, PolicyState, PolicyView};
 use fasti_core::outbox::{Delivery, DeliveryState, Subscription};
-use fasti_core::statement::Statement;
+use fasti_replication::bodies::approval::{Approval, content};
+use fasti_replication::statement::Statement;
 use jiff::civil::Date;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};

@@ -3,8 +3,8 @@
 //! The run repeats these checks until they find no problem, or time is up. An office *acknowledges* its entries to the
 //! others, whose status then shows it as up to date. `at` is an office's index.
 
+use fasti_base::ids::{Digest, OfficeId};
 use fasti_core::command::StatusView;
-use fasti_core::{Digest, OfficeId};
 
 use crate::oracles::{Broken, Invariant, Oracles};
 use crate::world::World;

@@ -7,11 +7,11 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
 use fasti_core::command::{BookingState, BookingView};
-use fasti_core::message::Message;
-use fasti_core::notice::Topic;
-use fasti_core::resource::Slot;
-use fasti_core::{EntryHash, OfficeId, ResourceId};
+use fasti_replication::bodies::resource::Slot;
+use fasti_replication::gossip::message::Message;
+use fasti_replication::notice::Topic;
 
 use crate::oracles::{Broken, Invariant, Oracles};
 use crate::world::World;

@@ -11,15 +11,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use fasti_core::approval::Approval;
+use fasti_base::ids::{OfficeId, ResourceId, TicketId};
+use fasti_core::Answer;
 use fasti_core::command::{
     BookingState, BookingView, EventView, Object, PolicyState, PolicyView, ReachView,
 };
 use fasti_core::outbox::{Delivery, DeliveryState, SubscriptionId};
-use fasti_core::resource::Reservation;
-use fasti_core::row::Verdict;
-use fasti_core::statement::{Role, Statement};
-use fasti_core::{Answer, OfficeId, ResourceId, TicketId};
+use fasti_replication::bodies::approval::Approval;
+use fasti_replication::bodies::resource::Reservation;
+use fasti_replication::log::row::Verdict;
+use fasti_replication::statement::{Role, Statement};
 use serde_json::{Value, json};
 
 use crate::oracles::deliveries::Coverage;

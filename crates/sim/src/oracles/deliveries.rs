@@ -15,13 +15,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use fasti_core::collection::is_calendar;
+use fasti_base::disk::{Table, Write};
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{DeliveryStatus, DeliveryView};
 use fasti_core::outbox::{
     self, Attempt, Delivery, DeliveryState, Filter, Start, SubscriptionId, Tried,
 };
 use fasti_core::step::Appended;
-use fasti_core::{OfficeId, Table, Write};
+use fasti_events::collection::is_calendar;
 
 use crate::oracles::event_history::{
     has_changed_successor, is_booked, is_draft, is_in_fork, last_author, may_only_relocate,

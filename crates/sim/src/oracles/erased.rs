@@ -3,7 +3,7 @@
 //! An erasure covers each entry about its events, except those that descend from the erasure itself.
 
 use fasti_core::command::{ErasureState, ErasureView};
-use fasti_core::statement::Statement;
+use fasti_replication::statement::Statement;
 
 use crate::oracles::{Broken, Invariant, Oracles};
 use crate::world::World;

@@ -6,13 +6,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use fasti_core::OfficeId;
-use fasti_core::approval::Approval;
-use fasti_core::event::Leaf;
-use fasti_core::resource::Reservation;
-use fasti_core::row::Verdict;
-use fasti_core::statement::Statement;
+use fasti_base::ids::OfficeId;
 use fasti_core::step::Appended;
+use fasti_events::event::Leaf;
+use fasti_replication::bodies::approval::Approval;
+use fasti_replication::bodies::resource::Reservation;
+use fasti_replication::log::row::Verdict;
+use fasti_replication::statement::Statement;
 
 use crate::world::disk::{Disk, StoredEntry};
 

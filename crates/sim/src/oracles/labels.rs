@@ -5,12 +5,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::reader::Item;
-use fasti_core::resource::Reservation;
-use fasti_core::row::Verdict;
-use fasti_core::statement::Statement;
+use fasti_base::ids::EntryHash;
+use fasti_core::query::{Item, Reader};
 use fasti_core::step::Appended;
-use fasti_core::{EntryHash, Reader};
+use fasti_replication::bodies::resource::Reservation;
+use fasti_replication::log::row::Verdict;
+use fasti_replication::statement::Statement;
 
 use crate::world::disk::Disk;
 
@@ -53,7 +53,7 @@ struct Snapshot {
 
 impl Snapshot {
     fn read(disk: &Disk, uid: &str, is_relevant: impl FnOnce(&Item) -> bool) -> Option<Self> {
-        let item = Reader(&*disk.store).item_of(uid).ok().flatten().filter(is_relevant)?;
+        let item = Reader::office(&*disk.store).item_of(uid).ok().flatten().filter(is_relevant)?;
         let mut entries: BTreeSet<EntryHash> = BTreeSet::new();
         for row in disk.rows.iter().filter(|row| row.verdict == Verdict::Accepted) {
             let is_own = match &*row.statement {

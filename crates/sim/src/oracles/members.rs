@@ -9,10 +9,10 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_core::command::MemberView;
-use fasti_core::row::{Rejection, Verdict};
-use fasti_core::statement::{Role, Statement};
-use fasti_core::{EntryHash, OfficeId};
+use fasti_replication::log::row::{Rejection, Verdict};
+use fasti_replication::statement::{Role, Statement};
 
 use crate::oracles::stored_log::{StoredLog, forgery_ids, office_keys, removal_targets};
 use crate::oracles::{Broken, Invariant, Oracles};

@@ -14,8 +14,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_core::command::{BookingState, BookingView};
-use fasti_core::{OfficeId, ResourceId};
 
 use crate::entries::Entries;
 use crate::oracles::{Broken, Invariant, Oracles};

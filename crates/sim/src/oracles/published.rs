@@ -6,11 +6,11 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::EntryHash;
+use fasti_base::ids::EntryHash;
 use fasti_core::command::Written;
 use fasti_core::outbox::{Attempt, Filter, SubscriptionId};
-use fasti_core::policy::PolicyKind;
-use fasti_core::row::Verdict;
+use fasti_policy::PolicyKind;
+use fasti_replication::log::row::Verdict;
 
 use crate::oracles::deliveries::Coverage;
 use crate::oracles::event_history::is_draft;

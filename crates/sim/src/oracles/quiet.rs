@@ -4,7 +4,9 @@
 //! `life` calls these checks after each step, for each alarm and for each error response. `at` is the office's index.
 //! Malicious members are called liars in the code.
 
-use fasti_core::{CommandError, Effect, Load};
+use fasti_base::error::CommandError;
+use fasti_core::Effect;
+use fasti_replication::gossip::Load;
 
 use crate::oracles::stored_log::removal_targets;
 use crate::oracles::{Broken, Invariant, Oracles};

@@ -8,15 +8,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use fasti_base::disk::DiskError;
+use fasti_base::error::CommandError;
+use fasti_base::ids::EntryHash;
 use fasti_calendar::{Agenda, Series, Zone};
-use fasti_core::collection::Place;
 use fasti_core::command::{
     AgendaQuery, Attendance, BookingState, BookingView, CONFLICTS_AT_ONCE, ConflictKind, EventView,
     EventsQuery, PolicyState, Version,
 };
-use fasti_core::reader::{Item, ItemHead, News};
+use fasti_core::query::{Item, ItemHead, News, Reader};
 use fasti_core::step::Appended;
-use fasti_core::{CommandError, DiskError, EntryHash, Reader, address, event, log};
+use fasti_events::collection::Place;
+use fasti_events::{address, event};
+use fasti_replication::log;
 
 use crate::oracles::views::View;
 use crate::oracles::{Broken, Invariant, Oracles};
@@ -82,8 +86,8 @@ impl Oracles {
         }
         let limit = 1 + world.rng.below(20) as usize;
         let store = world.offices[at].disk.store.clone();
-        let found = check_listings(Reader(&*store));
-        let found = found.and_then(|()| self.follower(at).sync(Reader(&*store), limit));
+        let found = check_listings(Reader::office(&*store));
+        let found = found.and_then(|()| self.follower(at).sync(Reader::office(&*store), limit));
         self.report(at, found)
     }
 
@@ -96,7 +100,9 @@ impl Oracles {
     ) -> Result<(), Broken> {
         let store = &world.offices[at].disk.store;
         let Some(first) = appended.first() else { return Ok(()) };
-        let later = Reader(&**store).changes(first.number.saturating_sub(1), appended.len());
+        let later =
+            Reader::office(&**store).changes(first.number.saturating_sub(1), appended.len());
+        let later = later.map(|page| page.items);
         // An entry that was erased since no longer names its events or its user.
         let is_erased = |hash: &EntryHash| {
             let rows = &world.offices[at].disk.rows;
@@ -134,9 +140,9 @@ impl Oracles {
         }
         let store = world.offices[at].disk.store.clone();
         let found = check_booking_conflicts(view)
-            .and_then(|()| check_resource_rsvps(Reader(&*store), view))
-            .and_then(|()| check_approved_schedules(Reader(&*store), view))
-            .and_then(|()| self.follower(at).compare(Reader(&*store), fingerprints(view)));
+            .and_then(|()| check_resource_rsvps(Reader::office(&*store), view))
+            .and_then(|()| check_approved_schedules(Reader::office(&*store), view))
+            .and_then(|()| self.follower(at).compare(Reader::office(&*store), fingerprints(view)));
         self.report(at, found)
     }
 }
@@ -265,7 +271,7 @@ impl Follower {
         self.reset_if_renumbered(reader)?;
         let last = reader.last_number()?;
         if let Some(Snapshot { until, values: before }) = self.last_view.take() {
-            let news = reader.changes(until, usize::MAX)?;
+            let news = reader.changes(until, usize::MAX)?.items;
             let news: BTreeSet<&str> =
                 news.iter().flat_map(|change| &change.uids).map(String::as_str).collect();
             let is_announced =
@@ -290,7 +296,7 @@ fn items(reader: Reader<'_>, calendar: &str, limit: usize) -> Result<Vec<ItemHea
     let mut all: Vec<ItemHead> = Vec::new();
     loop {
         let after = all.last().map_or("", |item| &item.name).to_owned();
-        let page = reader.items(calendar, &after, limit)?;
+        let page = reader.items(calendar, &after, limit)?.items;
         if page.is_empty() {
             return Ok(all);
         }
@@ -301,11 +307,11 @@ fn items(reader: Reader<'_>, calendar: &str, limit: usize) -> Result<Vec<ItemHea
 /// Checks that the list of events, the calendars, single events and the agenda all agree.
 fn check_listings(reader: Reader<'_>) -> Result<(), Problem> {
     let query = EventsQuery { limit: LIMIT, ..EventsQuery::default() };
-    let (events, more) = reader.events(&query)?;
-    if more {
+    let page = reader.events(&query, Version::Working)?;
+    if page.next.is_some() {
         return Ok(());
     }
-    let events: Vec<EventView> = events.into_iter().map(EventView::read).collect();
+    let events: Vec<EventView> = page.items.into_iter().map(EventView::read).collect();
 
     // Each item of a calendar can be read by its name, and no event is listed twice.
     let mut placed = BTreeMap::new();
@@ -338,7 +344,7 @@ fn check_listings(reader: Reader<'_>) -> Result<(), Problem> {
     expect(placed.is_empty(), || format!("{placed:?} are in calendars, and nowhere else"))?;
 
     check_agenda(reader, &events, Version::Working)?;
-    let (effective, _) = reader.events_in(&query, Version::Effective)?;
+    let effective = reader.events(&query, Version::Effective)?.items;
     check_agenda(
         reader,
         &Vec::from_iter(effective.into_iter().map(EventView::read)),
@@ -354,7 +360,7 @@ fn check_agenda(reader: Reader<'_>, events: &[EventView], version: Version) -> R
         zone: "America/Denver".into(),
         limit: LIMIT,
     };
-    let shown = reader.agenda_in(&query, version)?;
+    let shown = reader.agenda(&query, version)?;
     let zone = Zone::iana(&query.zone);
     let moment = |text: &str| zone.as_ref()?.to_timestamp(text.parse().ok()?);
     let range = moment(&query.from).zip(moment(&query.to));

@@ -13,15 +13,15 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::approval::Approval;
+use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_core::command::{
     AsOf, OfficeEvidence, PolicyReport, ReportView, SignOffView, VersionReport,
 };
 use fasti_core::outbox::Subscription;
-use fasti_core::row::Verdict;
-use fasti_core::statement::Statement;
 use fasti_core::step::Appended;
-use fasti_core::{EntryHash, OfficeId};
+use fasti_replication::bodies::approval::Approval;
+use fasti_replication::log::row::Verdict;
+use fasti_replication::statement::Statement;
 use serde_json::{Value, json};
 
 use super::accepted;

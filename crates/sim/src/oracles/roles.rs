@@ -11,11 +11,11 @@
 use std::collections::BTreeMap;
 use std::rc::Rc;
 
-use fasti_core::OfficeId;
-use fasti_core::approval::Approval;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::StatusView;
-use fasti_core::row::{Rejection, Verdict};
-use fasti_core::statement::{Role, Statement};
+use fasti_replication::bodies::approval::Approval;
+use fasti_replication::log::row::{Rejection, Verdict};
+use fasti_replication::statement::{Role, Statement};
 
 use crate::oracles::{Broken, Invariant, Oracles};
 use crate::world::World;

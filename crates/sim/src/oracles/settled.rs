@@ -4,10 +4,10 @@
 //! offices that have that edit, and their external systems that have confirmed it. `life` calls these checks for each delivery
 //! attempt and each reach that the office with the index `at` reports (invariants 3 and 4).
 
-use fasti_core::EntryHash;
+use fasti_base::ids::EntryHash;
 use fasti_core::command::{ReachView, SystemStatus};
 use fasti_core::outbox::{Attempt, DeliveryState};
-use fasti_core::statement::Statement;
+use fasti_replication::statement::Statement;
 
 use crate::oracles::{Broken, Invariant};
 use crate::scenario::Scenario;

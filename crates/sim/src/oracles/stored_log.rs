@@ -7,10 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use fasti_core::OfficeId;
-use fasti_core::event::Leaf;
-use fasti_core::row::Verdict;
-use fasti_core::statement::Statement;
+use fasti_base::ids::OfficeId;
+use fasti_events::event::Leaf;
+use fasti_replication::log::row::Verdict;
+use fasti_replication::statement::Statement;
 
 use crate::world::disk::{EntryIndex, StoredEntry};
 use crate::world::lies::FORGED_PREFIX;

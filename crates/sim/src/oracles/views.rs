@@ -3,12 +3,13 @@
 //! Each of the [`questions`] goes to the office, and [`View::take`] stores its response. Two offices with the same entries
 //! must then have the same [`View::text`].
 
+use fasti_base::ids::ResourceId;
 use fasti_core::command::{
     BookingView, BookingsQuery, ConflictView, ConflictsQuery, EventView, EventsQuery,
     FormerMemberView, FormerMembers, Policies, PolicyView, ResourceView, Resources, Status,
     StatusView,
 };
-use fasti_core::{Answer, Command, ResourceId};
+use fasti_core::{Answer, Command};
 use serde_json::json;
 
 /// The responses so far. `status` is the first, and `after` is the last.

@@ -14,9 +14,9 @@
 
 use std::rc::Rc;
 
+use fasti_base::level::Level;
 use fasti_core::command::{EventView, StatusView};
-use fasti_core::level::Level;
-use fasti_core::statement::Statement;
+use fasti_replication::statement::Statement;
 use serde_json::{Value, json};
 
 use crate::oracles::{Broken, Invariant};

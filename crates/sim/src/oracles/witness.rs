@@ -8,11 +8,12 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use fasti_core::entry::{Run, Signature, Signer, Verifier};
-use fasti_core::message::Message;
-use fasti_core::{
-    Config, Core, DiskError, Effect, EntryHash, Input, Memory, NetworkId, Now, OfficeId,
-};
+use fasti_base::disk::{DiskError, Memory};
+use fasti_base::ids::{EntryHash, NetworkId, OfficeId};
+use fasti_base::time::Now;
+use fasti_core::{Config, Core, Effect, Input};
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log::entry::{Run, Signature, Signer, Verifier};
 use serde_json::json;
 
 use crate::memo::Memo;

@@ -9,14 +9,14 @@ use std::ops::Deref;
 use std::rc::Rc;
 use std::sync::Arc;
 
+use fasti_base::disk::{Disk as _, DiskError, Memory, Table, Write};
+use fasti_base::ids::EntryHash;
 use fasti_core::backup::{self, begin_anew};
-use fasti_core::entry::{About, LARGE_COUNTER_STEP_MAX};
-use fasti_core::ids::EntryHash;
-use fasti_core::log::{self, Entries as LocalLog};
 use fasti_core::outbox::{self, Owed, Subscription, SubscriptionId};
-use fasti_core::row::{Row, Verdict};
-use fasti_core::statement::{EDIT, SIGN_OFF, Statement};
-use fasti_core::{Disk as _, DiskError, Memory, Table, Write};
+use fasti_replication::log::entry::{About, LARGE_COUNTER_STEP_MAX};
+use fasti_replication::log::row::{Row, Verdict};
+use fasti_replication::log::{self, Entries as LocalLog};
+use fasti_replication::statement::{EDIT, SIGN_OFF, Statement};
 
 use crate::entries::Entries;
 use crate::mutation::Mutation;

@@ -1,7 +1,7 @@
 //! How a malicious member (a liar) falsifies its node's frames. It runs the real core with an admitted key, and this
 //! module stands between that core and the network. `life::liars` has the attacks that it starts itself.
 
-use fasti_core::message::Message;
+use fasti_replication::gossip::message::Message;
 
 use crate::world::links::Lane;
 use crate::world::{Happening, SECOND, World};

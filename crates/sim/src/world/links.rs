@@ -8,9 +8,9 @@
 use std::collections::BTreeSet;
 use std::rc::Rc;
 
-use fasti_core::ids::EntryHash;
-use fasti_core::message::Message;
-use fasti_core::{Input, OfficeId};
+use fasti_base::ids::{EntryHash, OfficeId};
+use fasti_core::Input;
+use fasti_replication::gossip::message::Message;
 
 use crate::world::{Happening, MILLISECOND, SECOND, World};
 

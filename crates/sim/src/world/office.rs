@@ -5,10 +5,13 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::rc::Rc;
 
-use fasti_core::entry::Signer;
-use fasti_core::row::Row;
+use fasti_base::disk::Write;
+use fasti_base::ids::{OfficeId, TicketId};
+use fasti_base::time::{Instant, Now};
 use fasti_core::step::Appended;
-use fasti_core::{Core, Effect, Input, Instant, Now, OfficeId, TicketId, Write};
+use fasti_core::{Core, Effect, Input};
+use fasti_replication::log::entry::Signer;
+use fasti_replication::log::row::Row;
 
 use crate::mutation::Trust;
 use crate::world::disk::Disk;

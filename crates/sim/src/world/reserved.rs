@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::resource::{Reservation, Slot, Terms};
-use fasti_core::row::Row;
-use fasti_core::{EntryHash, OfficeId, ResourceId};
+use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
+use fasti_replication::bodies::resource::{Reservation, Slot, Terms};
+use fasti_replication::log::row::Row;
 use sha2::{Digest as _, Sha256};
 
 use crate::entries::Entries;

@@ -10,17 +10,18 @@ use std::time::Duration;
 
 use fasti_api::testing::InMemoryServer;
 use fasti_api::{Client, Unserved};
+use fasti_base::disk::DiskError;
+use fasti_base::ids::{NetworkId, OfficeId, TicketId};
+use fasti_base::level::Level;
+use fasti_base::time::{Instant, Now};
 use fasti_core::command::{PlanRead, PolicyRange, ReadScope, Request};
-use fasti_core::entry::Signer;
-use fasti_core::level::Level;
-use fasti_core::message::Message;
-use fasti_core::query::Viewer;
-use fasti_core::statement::{Admit, Invite, Role};
-use fasti_core::{
-    Command, DiskError, Effect, Input, Instant, NetworkId, Now, OfficeId, Reply, TicketId, log,
-    reader,
-};
+use fasti_core::query::{Viewer, present};
+use fasti_core::{Command, Effect, Input, Reply};
 use fasti_delivery::Report;
+use fasti_replication::gossip::message::Message;
+use fasti_replication::log;
+use fasti_replication::log::entry::Signer;
+use fasti_replication::statement::{Admit, Invite, Role};
 use tokio::sync::oneshot;
 
 use super::node::{Node, Storage, office_id, signer};
@@ -149,7 +150,7 @@ impl Network {
             let node = self.nodes.get_mut(&office).unwrap();
             tokio::select! {
                 biased;
-                Some(request) = node.api.requests.recv() => self.command(office, request.command, request.reply),
+                Some(request) = node.api.commands.recv() => self.command(office, request.command, request.reply),
                 Some(report) = node.reports.recv() => self.report(office, report),
                 result = &mut work => return result,
             }
@@ -311,8 +312,7 @@ impl Network {
                     log::serve(rows, &wanted, chunk).unwrap();
                 }
                 Effect::Present { to, from } => {
-                    reader::present(rows, from, |message: Message| send(to, message.encode()))
-                        .unwrap();
+                    present(rows, from, |message: Message| send(to, message.encode())).unwrap();
                 }
                 Effect::Appended(changes) => drop(node.api.appended.send(changes.into())),
                 Effect::Deliver(_) | Effect::Subscriptions(_) => {

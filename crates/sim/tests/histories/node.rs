@@ -3,24 +3,27 @@
 //! `.ci/compare` takes this file and `network.rs` from the commit under test, and the other files from the older commit. Only these
 //! two name the core's items, so that renaming one does not break a comparison.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
-use std::sync::{Arc, LazyLock, Mutex};
+use std::sync::{Arc, LazyLock};
 
-use fasti_api::internal::{MemoryNetworkStore, NetworkKeeper};
+use fasti_api::Handle;
+use fasti_api::internal::{EngineEnd, MemoryNetworkStore, NetworkKeeper};
 use fasti_api::services::{
-    ByteStream, CheckStep, InvalidTarget, Pending, ServiceError, Services, Targets,
+    ByteStream, CheckStep, InvalidTarget, Pending, Reports, ServiceError, Services, Targets,
 };
-use fasti_api::{CoreEnd, Handle, Metric};
+use fasti_api::testing::{self, MemoryAccess};
+pub(crate) use fasti_base::disk::Table;
+use fasti_base::disk::{Disk, Memory, Write};
+use fasti_base::ids::{NetworkId, OfficeId};
+use fasti_base::time::Now;
 use fasti_core::command::{ReportView, SyncPreview};
-use fasti_core::entry::Signer;
-use fasti_core::notice::Presence;
 use fasti_core::outbox::{Delivery, Subscription, SubscriptionId, Target};
 use fasti_core::proof::Evidence;
-use fasti_core::query::Reader;
-use fasti_core::{Config, Core, Disk, Memory, NetworkId, Now, OfficeId, Reply, Write, backup};
-pub(crate) use fasti_core::{Table, mutation};
+use fasti_core::{Config, Core, Reply, backup};
 use fasti_delivery::{Deliverer, Reach, Report};
+use fasti_replication::log::entry::Signer;
+use fasti_replication::notice::Presence;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::{mpsc, oneshot};
@@ -31,7 +34,7 @@ pub(crate) struct Node {
     pub(crate) core: Core,
     pub(crate) storage: Arc<Storage>,
     pub(crate) handle: Handle,
-    pub(crate) api: CoreEnd,
+    pub(crate) api: EngineEnd,
     pub(crate) deliverer: Deliverer,
     pub(crate) reports: mpsc::UnboundedReceiver<Report>,
     pub(crate) callers: BTreeMap<u64, oneshot::Sender<Reply>>,
@@ -42,8 +45,7 @@ pub(crate) struct Storage {
     office: Office,
     pub(crate) rows: Arc<Memory>,
     pub(crate) network_document: MemoryNetworkStore,
-    users: Mutex<Option<Vec<u8>>>,
-    feeds: Mutex<Option<Vec<u8>>>,
+    access: Arc<MemoryAccess>,
 }
 
 pub(crate) fn signer(office: Office) -> Signer {
@@ -68,10 +70,14 @@ impl Node {
         }
         let core = Core::open(config, storage.rows.clone(), now).unwrap();
         let (deliverer, reports) =
-            Deliverer::with_observations(Reach::Any, Default::default(), storage.rows.clone());
-        let mut services = Services::from(Arc::clone(&storage) as Arc<dyn fasti_api::Node>);
-        services.targets = Arc::new(Connectors(deliverer.clone()));
-        let (handle, api) = Handle::with_services(services);
+            Deliverer::new(Reach::Any, Default::default(), storage.rows.clone());
+        // A history makes one request at a time, so the rows do not change during a read.
+        let (handle, api) = Handle::new(Services {
+            access: storage.access.clone(),
+            reports: storage.clone(),
+            targets: Arc::new(Connectors(deliverer.clone())),
+            ..testing::services(office_id(storage.office), storage.rows.clone())
+        });
         let is_caching = mutation::is_caching();
         let (keeper, network_document) =
             NetworkKeeper::new(&handle, storage.network_document.clone());
@@ -97,8 +103,7 @@ impl Storage {
             office,
             rows: Arc::default(),
             network_document: MemoryNetworkStore::default(),
-            users: Mutex::default(),
-            feeds: Mutex::default(),
+            access: Arc::default(),
         }
     }
 
@@ -109,10 +114,9 @@ impl Storage {
             let row = backup::row(table, key, row).unwrap();
             writes.extend(row.map(|row| Write { table, key: key.to_vec(), value: Some(row) }));
         });
-        let copy = Self::new(self.office);
+        let access = Arc::new(MemoryAccess::clone(&self.access));
+        let copy = Self { access, ..Self::new(self.office) };
         copy.rows.commit(&writes);
-        copy.users.lock().unwrap().clone_from(&self.users.lock().unwrap());
-        copy.feeds.lock().unwrap().clone_from(&self.feeds.lock().unwrap());
         copy
     }
 
@@ -138,67 +142,18 @@ impl Storage {
     }
 }
 
-impl fasti_api::Node for Storage {
-    fn office(&self) -> OfficeId {
-        office_id(self.office)
-    }
+/// Lets the histories turn on deliberate faults, and turn off the core's caches.
+pub(crate) mod mutation {
+    pub(crate) use fasti_base::mutation::{Mutation, make};
+    pub(crate) use fasti_core::caching::{is_caching, set_caching};
+}
 
-    fn addresses(&self) -> Vec<String> {
-        Vec::new()
-    }
-
-    fn unready(&self) -> Option<String> {
-        None
-    }
-
-    fn metrics(&self) -> Vec<Metric> {
-        Vec::new()
-    }
-
-    /// A history makes one request at a time, so the rows do not change during a read.
-    fn disk(&self) -> io::Result<Arc<dyn Disk>> {
-        Ok(self.rows.clone())
-    }
-
-    fn log_end(&self) -> u64 {
-        Reader::office(&*self.rows).last_number().unwrap()
-    }
-
-    fn cut(&self, _: BTreeSet<OfficeId>) -> bool {
-        false
-    }
-
-    fn panic_once(&self) -> bool {
-        false
-    }
-
-    fn users(&self) -> io::Result<Option<Vec<u8>>> {
-        Ok(self.users.lock().unwrap().clone())
-    }
-
-    fn keep_users(&self, users: &[u8]) -> io::Result<()> {
-        *self.users.lock().unwrap() = Some(users.to_vec());
-        Ok(())
-    }
-
-    fn feeds(&self) -> io::Result<Option<Vec<u8>>> {
-        Ok(self.feeds.lock().unwrap().clone())
-    }
-
-    fn keep_feeds(&self, feeds: &[u8]) -> io::Result<()> {
-        *self.feeds.lock().unwrap() = Some(feeds.to_vec());
-        Ok(())
-    }
-
+impl Reports for Storage {
     fn report(&self, evidence: &Evidence) -> io::Result<ReportView> {
         evidence.report(self.rows.clone()).map_err(io::Error::other)
     }
 
-    fn back_up(&self) -> Result<ByteStream, String> {
-        Err("histories use Storage::backup".into())
-    }
-
-    fn bundle(&self, _: Box<Evidence>) -> Result<ByteStream, String> {
+    fn bundle(&self, _: Box<Evidence>) -> Result<ByteStream, ServiceError> {
         Err("histories export no bundles".into())
     }
 }

@@ -6,7 +6,7 @@
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 
-use fasti_core::{Disk as _, Table, Write as Row};
+use fasti_base::disk::{Disk as _, Table, Write as Row};
 
 use super::pack::Packer;
 use super::unpack::Unpacker;
@@ -28,7 +28,7 @@ impl Snapshot {
     ///
     /// # Errors
     /// See [`BackupError`].
-    pub fn back_up_with(
+    pub fn back_up(
         &self,
         sink: impl Write,
         time: i64,
@@ -37,7 +37,7 @@ impl Snapshot {
         files: &[PathBuf],
     ) -> Result<Contents, BackupError> {
         let Meta { network, office, name } = tables::read_meta(self.txn())?;
-        let entries = u64::from(fasti_core::log::count(self)?);
+        let entries = u64::from(fasti_replication::log::count(self)?);
         let head = Head { network, office, name, entries, time, version: version.into() };
         // An older release can restore the backup until this one has written to the store.
         let format = tables::read_format(self.txn())?.unwrap_or(tables::FORMAT);

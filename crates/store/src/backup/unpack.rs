@@ -3,7 +3,7 @@
 
 use std::io::{Read, Write};
 
-use fasti_core::entry::Signer;
+use fasti_replication::log::entry::Signer;
 
 use super::hashes::Hashes;
 use super::pack::Packer;

@@ -4,7 +4,7 @@
 //! database's [`JournalId`]. A checkpoint moves the rows into the database and starts a new generation at the front of the same
 //! file, so outdated records remain behind the current ones. `journal` shows the layout.
 
-use fasti_core::{Table, Write};
+use fasti_base::disk::{Table, Write};
 use serde_bytes::Bytes;
 
 use super::position::Position;

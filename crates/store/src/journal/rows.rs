@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use fasti_core::{Table, Write};
+use fasti_base::disk::{Table, Write};
 
 /// While a reader holds a snapshot, a commit copies only the chunks that it changes.
 const CHUNK_ROWS_MAX: usize = 32;

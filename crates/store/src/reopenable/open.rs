@@ -9,7 +9,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use fasti_core::{DiskError, Write};
+use fasti_base::disk::{DiskError, Write};
 use redb::{Database, WriteTransaction};
 
 use crate::change::{Change, apply};

@@ -5,7 +5,8 @@ pub mod damage;
 pub mod disk;
 pub mod model;
 
-use fasti_core::{NetworkId, OfficeId, Table, Write};
+use fasti_base::disk::{Table, Write};
+use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_store::Meta;
 
 pub const DENVER: OfficeId = OfficeId([0xd0; 32]);

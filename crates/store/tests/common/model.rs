@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::{Disk as _, DiskError, Table, Write};
+use fasti_base::disk::{Disk as _, DiskError, Table, Write};
 use fasti_store::{CommitError, Store};
 
 #[derive(Clone, Debug, Default, PartialEq)]

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
+use fasti_base::disk::{Table, Write};
 use fasti_core::outbox::{self, Subscription};
-use fasti_core::{Table, Write};
 use fasti_store::Store;
 use fasti_tests::mocks::Responder;
 use fasti_tests::{Cluster, Node, fasti};

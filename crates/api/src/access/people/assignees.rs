@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::io;
 use std::sync::Arc;
 
-use fasti_core::address;
+use fasti_base::person::{Person, PersonRole};
 use fasti_core::query::Viewer;
-use fasti_core::{Requester, UserRole};
+use fasti_events::address;
 
 use super::{People, PeopleError, Registry, User, load};
 use crate::Handle;
@@ -69,7 +69,7 @@ impl People {
 /// The users who can act on duties.
 struct Team {
     /// By each of their current and former author names.
-    roles: Arc<BTreeMap<String, UserRole>>,
+    roles: Arc<BTreeMap<String, PersonRole>>,
     /// Whether an operator has made one of them responsible for the office's sign-offs.
     has_responsible: bool,
     has_approver: bool,
@@ -83,22 +83,23 @@ impl Team {
         Self {
             roles: Arc::new(roles.collect()),
             // Single sign-on can lower a responsible user's role.
-            has_responsible: active().any(|user| user.responsible && user.role >= UserRole::Editor),
-            has_approver: active().any(|user| user.role >= UserRole::Approver),
+            has_responsible: active()
+                .any(|user| user.responsible && user.role >= PersonRole::Editor),
+            has_approver: active().any(|user| user.role >= PersonRole::Approver),
         }
     }
 
     fn assignee(&self, user: &User) -> Assignee {
-        let role = if can_act(user) { user.role } else { UserRole::Reader };
+        let role = if can_act(user) { user.role } else { PersonRole::Reader };
 
         // Sign-offs fall to the responsible users. Without any, they fall to the approvers, and without those to everyone.
         let is_fallback = match (self.has_responsible, self.has_approver) {
             (true, _) => false,
-            (false, true) => role >= UserRole::Approver,
+            (false, true) => role >= PersonRole::Approver,
             (false, false) => true,
         };
         Assignee {
-            viewer: Viewer::from(Requester { name: user.account.author().to_owned(), role }),
+            viewer: Viewer::Person(Person { name: user.account.author().to_owned(), role }),
             authors: user.account.authors.clone(),
             roles: Arc::clone(&self.roles),
             signs_off: user.responsible || is_fallback,
@@ -108,5 +109,5 @@ impl Team {
 }
 
 fn can_act(user: &User) -> bool {
-    !user.is_disabled() && user.role >= UserRole::Staff
+    !user.is_disabled() && user.role >= PersonRole::Staff
 }

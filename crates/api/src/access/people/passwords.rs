@@ -5,7 +5,7 @@
 
 use std::io;
 
-use fasti_core::{Requester, UserRole};
+use fasti_base::person::{Person, PersonRole};
 use zeroize::Zeroizing;
 
 use super::credential::{AppPassword, CredentialError, Hash, Proof};
@@ -22,7 +22,7 @@ const GROUP: usize = 4;
 
 impl People {
     /// Checks a user's credential, and returns the role that it grants.
-    pub(crate) fn find(&self, name: &str, proof: &Proof) -> Result<Requester, CredentialError> {
+    pub(crate) fn find(&self, name: &str, proof: &Proof) -> Result<Person, CredentialError> {
         let users = self.users();
         let user = users.current.get(name).ok_or(CredentialError::Wrong)?;
         if !user.accepts(proof) || user.is_disabled() {
@@ -36,15 +36,15 @@ impl People {
         // one to approve or to operate.
         let has_other_sign_in = user.signs_on.is_some() || user.chosen.is_some();
         let is_for_apps = has_other_sign_in && matches!(proof, Proof::Password(_));
-        let role = if is_for_apps { user.role.min(UserRole::Editor) } else { user.role };
-        Ok(Requester { name: name.to_owned(), role })
+        let role = if is_for_apps { user.role.min(PersonRole::Editor) } else { user.role };
+        Ok(Person { name: name.to_owned(), role })
     }
 
     /// Replaces all of a user's passwords with a new one. Returns it, and the user's role.
     pub(crate) fn reset_password(
         &self,
         name: &str,
-    ) -> Result<(Zeroizing<String>, UserRole), PeopleError> {
+    ) -> Result<(Zeroizing<String>, PersonRole), PeopleError> {
         let mut users = self.users();
         let user = users.current.get(name).ok_or(PeopleError::Unknown)?.clone();
         if user.is_disabled() {
@@ -181,7 +181,7 @@ mod tests {
     #[test]
     fn whose_password_was_kept_in_another_way_needs_a_new_one() {
         let (_, password) = new_password(String::new()).unwrap();
-        let role = UserRole::Approver;
+        let role = PersonRole::Approver;
         let user = User::new(role, vec![password.clone()], None);
         let kept = json!({ "ann": user, "bob": { "phc": "$argon2id$", "added": 1 } }).to_string();
         let read = Registry::parse(kept.as_bytes()).unwrap().current;

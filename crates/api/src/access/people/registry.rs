@@ -9,8 +9,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use fasti_core::address;
 use fasti_core::command::Account;
+use fasti_events::address;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -9,8 +9,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::UserRole;
-use fasti_core::access::{AccessId, Suspension};
+use fasti_base::person::PersonRole;
+use fasti_core::command::{AccessId, Suspension};
 
 use super::{EACH_MAX, Hash, People, PeopleError, Registry, User, now};
 
@@ -35,7 +35,7 @@ struct UserRight {
 }
 
 impl People {
-    /// The extent of every right that a user has. See [`fasti_core::access::SetAccess::granted`].
+    /// The extent of every right that a user has. See [`fasti_core::command::SetAccess::granted`].
     pub(crate) fn granted(&self, salt: &str) -> BTreeMap<AccessId, i64> {
         items(&self.users(), salt).into_iter().map(|item| (item.id, item.extent)).collect()
     }
@@ -75,7 +75,7 @@ impl Right {
                 "disabled"
             }
             Self::Role => {
-                user.role = UserRole::Reader;
+                user.role = PersonRole::Reader;
                 user.responsible = false;
                 "gave the role reader to"
             }

@@ -7,8 +7,8 @@
 
 use std::time::Duration;
 
+use fasti_base::person::{Person, PersonRole};
 use fasti_core::command::Account;
-use fasti_core::{Requester, UserRole};
 
 use super::registry::{Office, Registry};
 use super::user::SignsOn;
@@ -30,23 +30,23 @@ impl People {
     pub(crate) fn recently_signed_on(
         &self,
         who: &Identity,
-        role: Option<UserRole>,
-    ) -> Option<Requester> {
+        role: Option<PersonRole>,
+    ) -> Option<Person> {
         let users = self.users();
         let (name, user) = by_subject(&users, &who.subject)?;
         let last = user.signs_on.as_ref()?.last;
         let is_fresh = (0..SIGNED_ON_EXACTNESS_MS).contains(&(now() - last));
         let has_same_role = role.is_none_or(|role| role == user.role);
-        (is_fresh && has_same_role).then(|| Requester { name: name.to_owned(), role: user.role })
+        (is_fresh && has_same_role).then(|| Person { name: name.to_owned(), role: user.role })
     }
 
     /// A user with the role from their last sign-in with known groups, unless that has lapsed.
-    pub(crate) fn last_verified(&self, who: &Identity) -> Option<Requester> {
+    pub(crate) fn last_verified(&self, who: &Identity) -> Option<Person> {
         let users = self.users();
         let (name, user) = by_subject(&users, &who.subject)?;
         let age = now().saturating_sub(user.signs_on.as_ref()?.last);
         let is_recent = i128::from(age) <= self.lapse.as_millis().cast_signed();
-        is_recent.then(|| Requester { name: name.to_owned(), role: user.role })
+        is_recent.then(|| Person { name: name.to_owned(), role: user.role })
     }
 
     /// Records a sign-on, and creates the user at their first. `role` is the one from their groups, if groups decide roles.
@@ -56,8 +56,8 @@ impl People {
     pub(crate) fn sign_on(
         &self,
         who: &Identity,
-        role: Option<UserRole>,
-    ) -> Result<Requester, PeopleError> {
+        role: Option<PersonRole>,
+    ) -> Result<Person, PeopleError> {
         // Only a new user needs the office's data, which is read from the disk before the lock is taken.
         let is_known = by_subject(&self.users(), &who.subject).is_some();
         let office = if is_known { None } else { Some(self.office()?) };
@@ -75,7 +75,7 @@ impl People {
 
             changed.put(User { role, signs_on, ..user });
             self.store(&mut users, changed)?;
-            return Ok(Requester { name, role });
+            return Ok(Person { name, role });
         };
 
         let role = role.unwrap_or(user.role);
@@ -85,7 +85,7 @@ impl People {
         if is_demoted {
             self.rights_reduced.send_replace(());
         }
-        Ok(Requester { name, role })
+        Ok(Person { name, role })
     }
 
     /// Removes a user who signed on without an authorized group. Returns their account, if they had one.
@@ -105,10 +105,10 @@ impl People {
     }
 
     /// The user with this author name and their current role, while they have access.
-    pub(crate) fn requester(&self, author: &str) -> Option<Requester> {
+    pub(crate) fn requester(&self, author: &str) -> Option<Person> {
         let users = self.users();
         let user = users.with_author(author).filter(|user| self.time_left(user).is_some())?;
-        Some(Requester { name: user.account.author().to_owned(), role: user.role })
+        Some(Person { name: user.account.author().to_owned(), role: user.role })
     }
 
     /// Waits until a user's account expires or their sign-on lapses. Use [`Self::removals`] for other changes.
@@ -155,7 +155,7 @@ fn first_sign_on(
         return Err(PeopleError::Disabled);
     }
 
-    let mut user = User::new(UserRole::default(), Vec::new(), None);
+    let mut user = User::new(PersonRole::default(), Vec::new(), None);
     if let Some(position) = users.removed.iter().rposition(|user| may_be_same(user, who)) {
         let former = &users.removed[position];
         user.role = user.role.min(former.role);

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::UserRole;
-use fasti_core::address;
+use fasti_base::person::PersonRole;
 use fasti_core::command::Account;
+use fasti_events::address;
 use serde::{Deserialize, Serialize};
 
 use super::{AppPassword, EACH_MAX, Proof, now};
@@ -17,7 +17,7 @@ use crate::http::json::nullable;
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "EditUserBody")]
 pub(crate) struct UserEdit {
-    pub(crate) role: Option<UserRole>,
+    pub(crate) role: Option<PersonRole>,
     /// The new name for signing in. The user keeps their events, passwords and earlier addresses.
     #[schemars(length(min = 1, max = 64))]
     pub(crate) name: Option<String>,
@@ -61,7 +61,7 @@ pub(crate) struct User {
     /// Whether single sign-on with the same subject restores this removed user.
     #[serde(default)]
     pub(super) may_return: bool,
-    pub(crate) role: UserRole,
+    pub(crate) role: PersonRole,
     /// The time of creation. All times here are Unix milliseconds.
     pub(crate) added: i64,
     pub(crate) passwords: Vec<AppPassword>,
@@ -89,7 +89,7 @@ pub(crate) struct User {
 
 impl User {
     pub(super) fn new(
-        role: UserRole,
+        role: PersonRole,
         passwords: Vec<AppPassword>,
         signs_on: Option<SignsOn>,
     ) -> Self {

@@ -129,7 +129,7 @@ impl Saved {
 
 #[cfg(test)]
 mod tests {
-    use fasti_core::UserRole;
+    use fasti_base::person::PersonRole;
 
     use super::*;
 
@@ -137,7 +137,7 @@ mod tests {
     fn downtime_counts_toward_the_idle_timeout() {
         let minutes = |count: u64| Duration::from_secs(60 * count);
         let (before, start, time) = (Sessions::new(), Instant::now(), SystemTime::now());
-        let (cookie, _) = before.begin(Whose::Operator, UserRole::Operator, start).unwrap();
+        let (cookie, _) = before.begin(Whose::Operator, PersonRole::Operator, start).unwrap();
         let is_valid_at = |restart: SystemTime| {
             let saved = Saved::of(&before, [0; 32], time, start + minutes(30));
             let (after, now) = (Sessions::new(), start + minutes(600));

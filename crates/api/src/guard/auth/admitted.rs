@@ -6,7 +6,7 @@
 
 use std::sync::{Arc, OnceLock};
 
-use fasti_core::UserRole;
+use fasti_base::person::PersonRole;
 use futures::future::BoxFuture;
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -27,7 +27,7 @@ pub(super) struct Admitted {
     /// Present for a user's password or sign-on.
     proof: Option<Proof>,
     /// The role that the route requires.
-    role: UserRole,
+    role: PersonRole,
     /// A large request's slot, which it holds until its handler returns.
     slot: OnceLock<LargePermit>,
     /// Its share of the memory for processing bodies.
@@ -36,7 +36,7 @@ pub(super) struct Admitted {
 
 impl Admitted {
     /// For a route that requires `role`.
-    pub(super) fn new(app: &ServerState, known: &Known, role: UserRole) -> Self {
+    pub(super) fn new(app: &ServerState, known: &Known, role: PersonRole) -> Self {
         let token = known.token.clone();
         let proof = known.proof.clone();
         Self { token, proof, role, ..Self::without_credentials(app, &known.caller) }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fasti_core::command::DescribeNode;
+use fasti_core::command::StatusWithoutConflicts;
 
 use crate::doctor::{self, Check};
 use crate::network_document::{Condition, NetworkDocument, SIZE_MAX, STEP_TIME_MAX};
@@ -138,7 +138,7 @@ async fn differing_offices(app: &AppState, document: &NetworkDocument) -> Vec<St
         return Vec::new();
     }
 
-    let Ok(status) = app.handle.ask(DescribeNode).await else { return Vec::new() };
+    let Ok(status) = app.handle.ask(StatusWithoutConflicts).await else { return Vec::new() };
     let members = status.members.into_iter().filter(|member| differing.contains(&member.office));
     members.map(|member| member.name).collect()
 }

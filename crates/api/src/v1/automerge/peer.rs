@@ -5,8 +5,9 @@
 
 use automerge::Automerge;
 use automerge::sync::{ChunkList, Message, State, SyncDoc as _};
-use fasti_core::command::DescribeNode;
-use fasti_core::{CommandError, OfficeId};
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_core::command::StatusWithoutConflicts;
 
 use crate::document::{self, SyncError};
 use crate::network_document::{NetworkDocument, Served, Unserved, memory};
@@ -25,7 +26,8 @@ impl SyncPeer {
     pub(crate) async fn join(app: &ServerState) -> Result<Self, SyncError> {
         let document = app.node.network_document()?.clone();
         let id = document.id().await?;
-        let office = AppState::of_node(app.clone()).handle.ask(DescribeNode).await?.office;
+        let office =
+            AppState::of_node(app.clone()).handle.ask(StatusWithoutConflicts).await?.office;
         Ok(Self { document, id, office, state: None })
     }
 

@@ -6,10 +6,11 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use fasti_core::command::MemberStatus;
-use fasti_core::policy::documents::{Document, DocumentHash};
+use fasti_base::disk::DiskError;
+use fasti_base::ids::OfficeId;
+use fasti_core::command::MemberView;
 use fasti_core::query::{DocumentReference, Reader};
-use fasti_core::{DiskError, OfficeId};
+use fasti_policy::documents::{Document, DocumentHash};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -64,10 +65,10 @@ struct MissingDocument {
 
 pub(crate) async fn read(
     app: &AppState,
-    members: &[MemberStatus],
+    members: &[MemberView],
 ) -> Result<DocumentStatus, Problem> {
     let inventory = app.handle.inventory()?;
-    let reported = |member: &MemberStatus| {
+    let reported = |member: &MemberView| {
         Some((member.office, inventory.missing_at(member.office)?, member.name.clone()))
     };
     let elsewhere = Vec::from_iter(members.iter().filter_map(reported));

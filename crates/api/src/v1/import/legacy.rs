@@ -6,9 +6,9 @@
 
 use std::ops::Range;
 
+use fasti_base::error::CommandError;
 use fasti_calendar::Zone;
 use fasti_calendar::ical::NO_UID;
-use fasti_core::CommandError;
 use fasti_core::query::Reader;
 use fasti_import::Item;
 use jiff::{Timestamp, ToSpan as _};

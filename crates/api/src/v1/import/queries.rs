@@ -4,8 +4,7 @@
 //! the file itself sends only the latter, as an [`ItemsQuery`].
 
 use fasti_calendar::Zone;
-use fasti_core::command::{ImportSource, Reason};
-use fasti_core::import::ItemContext;
+use fasti_core::command::{ImportSource, ItemContext, Reason};
 use fasti_import::dates::DateOrder;
 use fasti_import::{Mapping, Options, Subject};
 use schemars::JsonSchema;

@@ -5,8 +5,7 @@ use std::cmp::Reverse;
 
 use axum::Json;
 use axum::http::StatusCode;
-use fasti_core::command::{ImportSource, Predictions, SourceItem};
-use fasti_core::import::{ItemContext, ItemImport};
+use fasti_core::command::{ImportSource, ItemContext, ItemImport, Predictions, SourceItem};
 use fasti_core::query::Reader;
 use fasti_import::{Mapping, Message, OtherSource, Subject};
 use schemars::JsonSchema;
@@ -86,9 +85,9 @@ pub(super) async fn page(
     let user = user(app, &context);
     let calendar = context.source.calendar.clone();
     let read = move |reader: Reader<'_>| match is_first {
-        true => {
-            reader.import_samples(&context.source, &user).map_err(fasti_core::CommandError::from)
-        }
+        true => reader
+            .import_samples(&context.source, &user)
+            .map_err(fasti_base::error::CommandError::from),
         false => Ok(Vec::new()),
     };
     for sample in app.handle.read(read).await? {
@@ -135,7 +134,7 @@ async fn stored_page(
     let read = move |reader: Reader<'_>| {
         reader
             .import_source(&context.source, &user, &from, limit)
-            .map_err(fasti_core::CommandError::from)
+            .map_err(fasti_base::error::CommandError::from)
     };
     let page = app.handle.read(read).await?;
     Ok(page)

@@ -5,10 +5,11 @@
 //! about it.
 
 use fasti_calendar::merge::Incoming;
-use fasti_core::command::{Outcome, Predictions, SourceItem, SourceOutcome};
-use fasti_core::import::{ItemContext, ItemImport, ItemImported};
-use fasti_core::policy::Standing;
+use fasti_core::command::{
+    ItemContext, ItemImport, ItemImported, Outcome, Predictions, SourceItem, SourceOutcome,
+};
 use fasti_import::{Item, Message, Report, Subject};
+use fasti_policy::Standing;
 use jiff::Timestamp;
 use serde_json::Value;
 

@@ -8,13 +8,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Json;
+use fasti_base::disk::Disk;
+use fasti_base::error::CommandError;
 use fasti_core::command::{
     AgendaQuery, DatedPolicy, PeriodView, PolicyRange, ReadPlan, ReadScope, Version, Viewpoint,
 };
-use fasti_core::domain::Policy;
-use fasti_core::policy::Standing;
 use fasti_core::query::{Page, Reader};
-use fasti_core::{CommandError, Disk};
+use fasti_events::policy_terms::Policy;
+use fasti_policy::Standing;
 use serde_json::json;
 
 use super::PolicyList;

@@ -4,7 +4,7 @@
 //! covers. Later batches are given those, so that all describe the same state.
 
 use axum::Json;
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::{
     AsOf, DatedReport, Object, PolicyRange, PolicyView, ReadScope, ReportDetail, ReportQuery,
     ReportView,

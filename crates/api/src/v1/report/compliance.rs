@@ -7,7 +7,7 @@ use fasti_core::command::{
     Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, ReasonView, SignOffRecord,
     UncheckedApproval,
 };
-use fasti_core::policy::{DutyState, StandingWords};
+use fasti_policy::{DutyState, StandingWords};
 
 use super::wording::{Naming, Section, dated, reported, signer};
 use super::{periods, times};

@@ -9,7 +9,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{
     AdoptionBasis, Compliance, DatedReport, HolderView, OfficeDuties, OfficeEvidence, ReportView,
 };

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_core::command::{
     AdoptionBasis, Compliance, EvidenceView, OfficeEvidence, VersionReport, VersionTotals,
 };
-use fasti_core::policy::{DutyState, Standing};
+use fasti_policy::{DutyState, Standing};
 
 use super::progress::has_signed_off;
 use super::wording::{Section, dated, evidence_key, short_key, signer, utc};

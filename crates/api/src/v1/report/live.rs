@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::command::AsOf;
-use fasti_core::internal::{CheckReadiness, MissingSystem, PolicyReadiness};
-use fasti_core::{CommandError, OfficeId};
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_core::command::{AsOf, CheckReadiness, MissingSystem, PolicyReadiness};
 
 use super::office_notes::OfficeNotes;
 use crate::client::Client;

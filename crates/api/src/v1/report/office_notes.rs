@@ -2,12 +2,13 @@
 
 use std::sync::Arc;
 
+use fasti_base::disk::Disk;
+use fasti_base::error::CommandError;
 use fasti_core::command::{
-    AsOf, DatedReport, DescribeMembers, MemberStatus, PolicyRange, ReadPlan, ReadScope, ReportView,
+    AsOf, DatedReport, MemberView, Members, PolicyRange, ReadPlan, ReadScope, ReportView,
 };
 use fasti_core::internal::Confirmers;
 use fasti_core::proof::VerifiedLog;
-use fasti_core::{CommandError, Disk};
 use jiff::civil::Date;
 
 use crate::client::Client;
@@ -36,7 +37,7 @@ impl OfficeNotes {
         as_of: &AsOf,
         last_day: Option<Date>,
     ) -> Result<Self, CommandError> {
-        let contacts = client.ask(DescribeMembers).await?;
+        let contacts = client.ask(Members).await?;
         let as_of = as_of.clone();
         let reading = client.read_planned_in(&client.report_reads, scope(), move |plan, disk| {
             Self::from_snapshot(plan, disk, &as_of, last_day, &contacts)
@@ -74,7 +75,7 @@ impl OfficeNotes {
         disk: &Arc<dyn Disk>,
         as_of: &AsOf,
         last_day: Option<Date>,
-        contacts: &[MemberStatus],
+        contacts: &[MemberView],
     ) -> Result<Self, CommandError> {
         Ok(Self {
             unheard: plan.unheard_offices(disk, as_of, last_day, contacts)?,
@@ -93,7 +94,7 @@ pub(super) async fn read_unheard(
     if *as_of == AsOf::Now && last_day.is_none() {
         return Ok(Vec::new());
     }
-    let contacts = client.ask(DescribeMembers).await?;
+    let contacts = client.ask(Members).await?;
     let as_of = as_of.clone();
     let reading = client.read_planned(scope(), move |plan, disk| {
         plan.unheard_offices(disk, &as_of, last_day, &contacts)

@@ -1,7 +1,7 @@
 //! Prints the report and the schedule of a verified bundle, with the code that prints a node's.
 
+use fasti_base::error::CommandError;
 use fasti_calendar::Zone;
-use fasti_core::CommandError;
 use fasti_core::command::{AsOf, DatedReport};
 use fasti_core::proof::{Question, Verified, VerifiedLog};
 use jiff::Timestamp;

@@ -10,15 +10,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::Json;
 use data_encoding::BASE64URL_NOPAD;
+use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_calendar::Zone;
 use fasti_core::command::{
     AsOf, ConfirmationState, DraftSummary, Object, OfficeDuties, PolicyRange, PolicyStage,
     PolicyState, ReadScope, ReportDetail, Viewpoint,
 };
-use fasti_core::domain::{Policy, Status};
 use fasti_core::internal::plain;
-use fasti_core::policy::{DutyState, Standing};
-use fasti_core::{EntryHash, OfficeId};
+use fasti_events::policy_terms::Policy;
+use fasti_events::status::Status;
+use fasti_policy::{DutyState, Standing};
 use jiff::Timestamp;
 use jiff::civil::Date;
 use schemars::JsonSchema;

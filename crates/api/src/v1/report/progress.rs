@@ -6,12 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{
     Compliance, ConfirmationState, EvidenceView, HolderView, OfficeDuties, PeriodConfirmation,
     VersionReport,
 };
-use fasti_core::policy::{DutyState, Standing};
+use fasti_policy::{DutyState, Standing};
 use jiff::civil::Date;
 
 use super::compliance::has_duty;

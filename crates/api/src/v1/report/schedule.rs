@@ -9,13 +9,13 @@
 use std::fmt::Write as _;
 use std::ops::RangeInclusive;
 
+use fasti_base::ids::OfficeId;
 use fasti_calendar::encoding::one_line;
-use fasti_core::OfficeId;
 use fasti_core::command::{
     AdoptionBasis, AsOf, Compliance, ConfirmationState, DatedReport, HolderView, OfficeDuties,
     PeriodView, ReportView, VersionReport,
 };
-use fasti_core::policy::Standing;
+use fasti_policy::Standing;
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 

@@ -7,11 +7,13 @@ use std::mem;
 use std::sync::Arc;
 
 use axum::body::Body;
+use fasti_base::disk::Disk;
+use fasti_base::error::CommandError;
+use fasti_base::ids::EntryHash;
 use fasti_calendar::encoding::one_line;
 use fasti_core::command::{AsOf, Compliance, PolicyReport, ReadPlan, ReadScope, ReportView};
 use fasti_core::internal::{Rendering, ScheduleBatch};
 use fasti_core::proof::VerifiedLog;
-use fasti_core::{CommandError, Disk, EntryHash};
 
 use super::assembly;
 use super::csv::BYTE_ORDER_MARK;

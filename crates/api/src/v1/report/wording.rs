@@ -9,12 +9,12 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_core::command::{
     AsOf, Compliance, ErasedView, HolderView, Object, Person, PolicyRefusal, PolicyReport,
     ReportView, SignatureView, VersionReport,
 };
-use fasti_core::policy::{Effects, differences, path_label};
-use fasti_core::{EntryHash, OfficeId};
+use fasti_policy::{Effects, differences, path_label};
 use jiff::Timestamp;
 use serde_json::Value;
 

@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 
 use axum::{Extension, Json};
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{self, EditSubscription};
 use fasti_core::outbox::{self, Direction, Filter, Format, SubscriptionEdit, Target};
 use schemars::JsonSchema;

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::Offices;
 use fasti_core::names::{self, CalendarNames, NameError};
 use fasti_core::outbox::{Filter, Target, TargetKind};

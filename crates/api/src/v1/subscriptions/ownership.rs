@@ -1,7 +1,7 @@
 //! Limits a program's named API token to its own webhook and broker subscriptions, which have its name in the option
 //! `token`. These checks pass for every other caller.
 
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command;
 use fasti_core::outbox::{Target, TargetKind};
 

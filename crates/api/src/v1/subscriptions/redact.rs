@@ -1,13 +1,13 @@
 //! Hides webhook and feed URLs from users below operator. The URL is often the only credential.
 
-use fasti_core::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_core::outbox::TargetKind;
 use fasti_core::query::Viewer;
 
 /// Whether the caller may see only the origin of this URL.
 pub(crate) fn applies_to(viewer: &Viewer, url: &str) -> bool {
     TargetKind::from_scheme(url).is_some_and(|kind| kind.capabilities().has_secret_url)
-        && viewer.user_role() < UserRole::Operator
+        && viewer.role() < PersonRole::Operator
 }
 
 /// The scheme, host and port.

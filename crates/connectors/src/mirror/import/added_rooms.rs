@@ -9,10 +9,11 @@ use std::sync::Mutex;
 
 use fasti_calendar::Object;
 use fasti_core::command::CopyOwner;
-use fasti_core::domain::{Participant, Status};
 use fasti_core::outbox::{Direction, Subscription};
 use fasti_core::query::Reader;
-use fasti_core::scheduling::is_redacted;
+use fasti_events::participant::Participant;
+use fasti_events::scheduling::is_redacted;
+use fasti_events::status::Status;
 use fasti_outbound::error::DeliveryError;
 use serde_json::Value;
 

@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 
 use fasti_calendar::Object;
 use fasti_core::command::CopyOutcome;
-use fasti_core::domain::Status;
 use fasti_core::outbox::Direction;
+use fasti_events::status::Status;
 use fasti_outbound::error::{DeliveryError, ImportError};
 use fasti_outbound::import::Refusal;
 use futures::future::join_all;

@@ -5,7 +5,7 @@
 
 use fasti_calendar::Object;
 use fasti_core::command::{CopyOutcome, CopyOwner, ImportCopy, ImportEdit, Observation};
-use fasti_core::domain::Status;
+use fasti_events::status::Status;
 use fasti_outbound::import::{Refusal, ask};
 use fasti_outbound::report::Report;
 

@@ -13,15 +13,15 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::ids::EntryHash;
 use fasti_calendar::{Object, ical};
-use fasti_core::EntryHash;
 use fasti_core::command::{
     CopyField, CopyOutcome, CopyOwner, Observation, Provenance, Scheduling, Version,
 };
-use fasti_core::domain::Status;
 use fasti_core::outbox::Direction;
 use fasti_core::query::Reader;
-use fasti_core::scheduling::remove_room_labels;
+use fasti_events::scheduling::remove_room_labels;
+use fasti_events::status::Status;
 use fasti_outbound::error::ImportError;
 use fasti_outbound::import::Refusal;
 

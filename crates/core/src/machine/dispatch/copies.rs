@@ -18,14 +18,17 @@ mod original;
 mod sender;
 
 use fasti_base::actor::Actor;
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Object};
 use fasti_base::ids::Incarnation;
+use fasti_events::origin::{UNVERIFIED, is_external_meeting};
 use fasti_policy::parts;
 
 use self::original::{is_original, record_source};
 use self::sender::Sender;
 use super::Dispatcher;
-use crate::model::command::{CopyOutcome, Handled, Handler, ImportCopy, ImportEdit, Observation};
+use crate::model::command::{
+    CopyOutcome, Handled, Handler, ImportCopy, ImportEdit, Observation, Provenance,
+};
 use crate::model::systems::Subscription;
 use crate::outbox::{StepContext, SubscriptionId};
 use crate::state::calendars::copies;
@@ -38,8 +41,17 @@ use crate::write::transaction::Transaction;
 
 /// An edit from a feed or a mailbox. The response is false if the import was deferred.
 impl Handler<ImportEdit> for Dispatcher<'_> {
-    fn handle(&mut self, _: &Actor, request: ImportEdit) -> Handled<ImportEdit> {
-        let outcome = import_copy(self, request.into(), Role::Source)?;
+    fn handle(&mut self, _: &Actor, edit: ImportEdit) -> Handled<ImportEdit> {
+        let is_external_without_organizer =
+            |event: &Object| is_external_meeting(event) && !event.contains_key("replyTo");
+        let before = edit.before.as_ref().map(|(before, _)| before);
+        let observed = Observation {
+            provenance: Some(Provenance::Original),
+            became_organizer: before.is_some_and(is_external_without_organizer),
+            ..Observation::default()
+        };
+
+        let outcome = import_copy(self, ImportCopy { edit, observed }, Role::Source)?;
         Ok(outcome != CopyOutcome::Deferred)
     }
 }
@@ -47,10 +59,6 @@ impl Handler<ImportEdit> for Dispatcher<'_> {
 /// An edit from a synced calendar.
 impl Handler<ImportCopy> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, request: ImportCopy) -> Handled<ImportCopy> {
-        // The conversion removes the members in which an `ImportEdit` can carry a connector's facts. The calendar's user
-        // could have forged those, so only the request's own facts count.
-        let ImportCopy { edit, .. } = ImportCopy::from(request.edit);
-        let request = ImportCopy { edit, observed: request.observed };
         import_copy(self, request, Role::Calendar)
     }
 }
@@ -61,6 +69,12 @@ fn import_copy(
     ImportCopy { mut edit, observed }: ImportCopy,
     default_role: Role,
 ) -> Result<CopyOutcome, CommandError> {
+    // Only Fasti records which calendars are unverified. A calendar's user could have forged that member.
+    let before = edit.before.as_mut().map(|(before, _)| before);
+    for version in edit.event.iter_mut().chain(before) {
+        version.shift_remove(UNVERIFIED);
+    }
+
     let id = edit.subscription;
     let uid = &edit.uid.clone();
     let subscription = node.outbox.subscription(&id.to_string())?;

@@ -6,7 +6,7 @@ use super::Dispatcher;
 use crate::model::command::{
     CheckCalendarHold, DescribeErasures, Erase, ErasePerson, EraseUser, ErasureBacklog, Handled,
     Handler, HistoryErasureWarnings, KeepEdit, ListErasurePlan, ListRetentionPlan, PersonErasures,
-    PlanErasure, PlanRetention, PreviewRetention, ReleaseHold, RequestPersonErasure, UnlinkUser,
+    PlanErasure, PreviewRetention, ReleaseHold, RequestPersonErasure, UnlinkUser,
 };
 use crate::model::lists::{ListErasures, Page};
 use crate::query::views;
@@ -119,14 +119,6 @@ impl Handler<ReleaseHold> for Dispatcher<'_> {
 impl Handler<CheckCalendarHold> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: CheckCalendarHold) -> Handled<CheckCalendarHold> {
         holds::check_calendar(&holds::rules(self.log, self.calendars), &query.calendar)
-    }
-}
-
-impl Handler<PlanRetention> for Dispatcher<'_> {
-    fn handle(&mut self, actor: &Actor, request: PlanRetention) -> Handled<PlanRetention> {
-        let tx = &mut self.transaction(actor);
-        let (preview, page) = plan::retention(tx, request.edit, None, &request.after)?;
-        Ok((preview.plan, page.next))
     }
 }
 

@@ -1,9 +1,9 @@
-//! Requests that import one item of a file. `SourceImport` and `FileImport` are the released forms of `ItemImport`.
+//! The request that imports one item of a file.
 
 use fasti_base::actor::Actor;
 
 use super::Dispatcher;
-use crate::model::command::{FileImport, Handled, Handler, SourceImport, SourceImported};
+use crate::model::command::{Handled, Handler};
 use crate::model::{ItemImport, ItemImported};
 use crate::write::handlers::external::file_import;
 
@@ -27,17 +27,5 @@ impl Handler<ItemImport> for Dispatcher<'_> {
 
         predictions.0.push(item);
         Ok(ItemImported { predictions, ..imported })
-    }
-}
-
-impl Handler<SourceImport> for Dispatcher<'_> {
-    fn handle(&mut self, actor: &Actor, request: SourceImport) -> Handled<SourceImport> {
-        self.handle(actor, ItemImport::from(request)).map(SourceImported::from)
-    }
-}
-
-impl Handler<FileImport> for Dispatcher<'_> {
-    fn handle(&mut self, actor: &Actor, request: FileImport) -> Handled<FileImport> {
-        self.handle(actor, SourceImport::from(request)).map(Into::into)
     }
 }

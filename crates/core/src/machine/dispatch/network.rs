@@ -5,11 +5,10 @@ use fasti_replication::statement::{Admit, Invite, Remove, Succeed};
 
 use super::Dispatcher;
 use crate::machine::{introductions, topology};
-use crate::model::all_into;
 use crate::model::command::{
-    AcceptIntroduction, ActivateLevel, AddressNames, CheckAdmission, DescribeMembers, DescribeNode,
-    EditMember, FormerAddresses, FormerMembers, Handled, Handler, Introduce, Links, Members,
-    Offices, OwnKeys, ReplaceKey, SkipCatchUp, UnusedTickets,
+    AcceptIntroduction, ActivateLevel, AddressNames, CheckAdmission, EditMember, FormerAddresses,
+    FormerMembers, Handled, Handler, Introduce, Links, Members, Offices, OwnKeys, ReplaceKey,
+    SkipCatchUp, StatusWithoutConflicts, UnusedTickets,
 };
 use crate::outbox::unconfirmed;
 use crate::query::views;
@@ -96,12 +95,6 @@ impl Handler<Offices> for Dispatcher<'_> {
 
 impl Handler<Members> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, _: Members) -> Handled<Members> {
-        Ok(all_into(views::members(self.log, self.gossip, actor, self.now.wall)))
-    }
-}
-
-impl Handler<DescribeMembers> for Dispatcher<'_> {
-    fn handle(&mut self, actor: &Actor, _: DescribeMembers) -> Handled<DescribeMembers> {
         Ok(views::members(self.log, self.gossip, actor, self.now.wall))
     }
 }
@@ -132,8 +125,12 @@ impl Handler<Links> for Dispatcher<'_> {
     }
 }
 
-impl Handler<DescribeNode> for Dispatcher<'_> {
-    fn handle(&mut self, actor: &Actor, _: DescribeNode) -> Handled<DescribeNode> {
+impl Handler<StatusWithoutConflicts> for Dispatcher<'_> {
+    fn handle(
+        &mut self,
+        actor: &Actor,
+        _: StatusWithoutConflicts,
+    ) -> Handled<StatusWithoutConflicts> {
         let deliveries = unconfirmed::count(self.outbox);
         let retention = self.upkeep.retention_status(self.log, self.calendars);
         let local = (deliveries, retention);

@@ -14,12 +14,12 @@
 use fasti_base::actor::Actor;
 use fasti_base::error::invalid;
 use fasti_base::ids::EntryHash;
-use fasti_base::person::Requester;
+use fasti_base::person::Person;
 
 use super::Dispatcher;
 use crate::machine::idempotency::{self, CompletedRequest, Created, Lookup};
 use crate::model::command::{
-    Answer, ClaimKey, Command, Handled, Handler, IdempotencyKey, Outcome, ReasonOutcome,
+    Answer, ClaimKey, Command, Handled, Handler, IdempotencyKey, Outcome, Reason, ReasonOutcome,
     ReleaseKey, Reply, WrapperHandler,
 };
 use crate::query::views;
@@ -27,7 +27,7 @@ use crate::write::reason::PendingReason;
 use crate::write::watch::Watch;
 
 impl WrapperHandler for Dispatcher<'_> {
-    fn by_user(&mut self, user: Requester, command: Command) -> Reply {
+    fn by_user(&mut self, user: Person, command: Command) -> Reply {
         let account = self.calendars.people().account(&user.name);
         let actor = Actor::user(user)?.with_account(account);
         actor.require(command.user_role(), "do this")?;
@@ -72,9 +72,9 @@ impl WrapperHandler for Dispatcher<'_> {
         Ok(Answer::WithEffects(Box::new(Outcome { answer, effects, outcomes, warnings, reason })))
     }
 
-    fn with_reason(&mut self, actor: &Actor, text: String, command: Command) -> Reply {
+    fn with_reason(&mut self, actor: &Actor, reason: Reason, command: Command) -> Reply {
         // The reason goes inside the other wrappers, so that a retry repeats its warning and a dry run's copy has it.
-        let add_reason = |command| Command::WithReason(text.clone(), command);
+        let add_reason = |command| Command::WithReason(reason.clone(), command);
         match command {
             Command::Once { key, command } => self.once(actor, key, add_reason(command)),
             Command::WithEffects(command) => self.with_effects(actor, add_reason(command)),
@@ -84,7 +84,7 @@ impl WrapperHandler for Dispatcher<'_> {
             Command::WithReason(..) | Command::Reject(_) | Command::RejectChanges(_) => {
                 Err(invalid("reason", "the request already has one"))
             }
-            command => execute_with_reason(self, actor, text, command),
+            command => execute_with_reason(self, actor, reason.0, command),
         }
     }
 

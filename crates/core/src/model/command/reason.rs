@@ -5,7 +5,7 @@ use fasti_replication::bodies::approval::REASON_BYTES_MAX;
 
 /// An author's explanation, which all offices can read. The default is none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Reason(pub(super) String);
+pub struct Reason(pub(crate) String);
 
 /// A write with a [`Reason`], which is stored in its first entry about each policy.
 ///
@@ -14,7 +14,7 @@ pub struct Reason(pub(super) String);
 ///
 /// let reason = Reason::new("Repealed by Act 12")?;
 /// let request = WithEffects(reason.attach(Revoke { policy: "YSP-2024".into() }));
-/// # Ok::<(), fasti_core::CommandError>(())
+/// # Ok::<(), fasti_base::error::CommandError>(())
 /// ```
 #[derive(Clone, Debug)]
 #[non_exhaustive]

@@ -19,55 +19,64 @@ macro_rules! commands {
         $(#[doc = $doc:literal])*
         $answer:ident($answer_type:ty) for $($name:ident $(($type:ident))?),+;
     )*) => {
-        /// Every request. It is private, so that it can grow. Other crates hold it as a [`Call`].
+        /// Any request to the core. Make one with `From`.
         #[derive(Clone, Debug)]
-        #[expect(clippy::large_enum_variant, reason = "the largest request has released fields, which cannot be boxed")]
-        pub(crate) enum Command {
-            /// Runs on behalf of a user.
-            By { person: Requester, command: Box<Command> },
-            Once { key: IdempotencyKey, command: Box<Command> },
+        #[non_exhaustive]
+        #[allow(clippy::large_enum_variant, reason = "a command is moved once, to its handler")]
+        pub enum Command {
+            /// A command on behalf of a user, who is named in the entries that it writes.
+            By {
+                /// The user.
+                person: Person,
+                /// The command.
+                command: Box<Command>,
+            },
+            /// See [`Once`].
+            Once {
+                /// Identifies the command across retries.
+                key: IdempotencyKey,
+                /// The command.
+                command: Box<Command>,
+            },
+            /// See [`WithEffects`].
             WithEffects(Box<Command>),
-            WithReason(String, Box<Command>),
+            /// See [`WithReason`].
+            WithReason(Reason, Box<Command>),
+            /// See [`DryRun`].
             DryRun(Vec<Command>),
-            $($($name(type_of!($name $($type)?)),)*)*
+            $($(
+                #[allow(missing_docs, reason = "the request's type has the documentation")]
+                $name(type_of!($name $($type)?)),
+            )*)*
         }
 
-        /// Every response.
+        /// The response to any request. [`Request::from_reply`] extracts the typed one.
         #[derive(Clone, Debug)]
-        pub(crate) enum Answer {
+        #[non_exhaustive]
+        pub enum Answer {
+            /// The inner command's response, and its effects.
             WithEffects(Box<Outcome<Answer>>),
+            /// One for each command.
             DryRun(Vec<Reply>),
             $($(#[doc = $doc])* $answer($answer_type),)*
         }
 
         // The conversions of each request, and of its response.
         $($(
-            impl From<type_of!($name $($type)?)> for compat::Command {
+            impl From<type_of!($name $($type)?)> for Command {
                 fn from(request: type_of!($name $($type)?)) -> Self {
-                    request.into_call().into()
+                    Self::$name(request)
                 }
             }
 
             impl Request for type_of!($name $($type)?) {
                 type Answer = $answer_type;
 
-                fn into_call(self) -> Call {
-                    Call(Command::$name(self))
-                }
-
-                fn from_response(response: Response) -> Result<$answer_type, CommandError> {
-                    match response.0? {
+                fn from_reply(reply: Reply) -> Result<$answer_type, CommandError> {
+                    match reply? {
                         Answer::$answer(answer) => Ok(answer),
-                        _ => Err(call::unexpected_response()),
+                        _ => Err(unexpected_response()),
                     }
-                }
-
-                fn answer(answer: $answer_type) -> compat::Answer {
-                    compat::Answer::pack(Answer::$answer(answer))
-                }
-
-                fn from_reply(reply: compat::Reply) -> Result<$answer_type, CommandError> {
-                    Self::from_response(reply.into())
                 }
             }
         )*)*
@@ -82,14 +91,14 @@ macro_rules! commands {
                     Self::By { person, command } => handler.by_user(person, *command),
                     Self::Once { key, command } => handler.once(actor, key, *command),
                     Self::WithEffects(command) => handler.with_effects(actor, *command),
-                    Self::WithReason(text, command) => handler.with_reason(actor, text, *command),
+                    Self::WithReason(reason, command) => handler.with_reason(actor, reason, *command),
                     Self::DryRun(commands) => handler.dry_run(actor, commands),
                     $($(Self::$name(request) => handler.handle(actor, request).map(Answer::$answer),)*)*
                 }
             }
 
-            /// Whether it is known to change nothing.
-            fn is_query(&self) -> bool {
+            /// Whether it is known to change nothing, neither in the log nor in the node's own data.
+            pub fn is_query(&self) -> bool {
                 match self {
                     Self::By { command, .. } => command.is_query(),
                     Self::Once { .. } | Self::WithEffects(_) | Self::WithReason(..) | Self::DryRun(_) => false,
@@ -98,7 +107,7 @@ macro_rules! commands {
             }
 
             /// The office role that it requires.
-            fn right(&self) -> Right {
+            pub fn right(&self) -> Right {
                 match self {
                     Self::By { command, .. } | Self::Once { command, .. } => command.right(),
                     Self::WithEffects(command) | Self::WithReason(_, command) => command.right(),

@@ -7,7 +7,7 @@
 
 use fasti_base::disk::{Disk, DiskError, Viewer};
 use fasti_base::error::Object;
-use fasti_base::person::{PUBLIC, Person, Tag, User, UserRole};
+use fasti_base::person::{PUBLIC, Person, PersonRole, Tag, User};
 use fasti_events::address;
 use fasti_events::place::CALENDAR_UIDS;
 use fasti_policy::POLICIES;
@@ -21,9 +21,9 @@ use crate::state::present::{Access, UserInput};
 
 /// A state of the disk, as one user or the whole office sees it.
 pub struct Snapshot<'a> {
-    pub(crate) disk: &'a dyn Disk,
+    disk: &'a dyn Disk,
     /// `None` for the whole office, which sees everything.
-    pub(crate) viewer: Option<Viewer>,
+    viewer: Option<Viewer>,
 }
 
 impl<'a> Snapshot<'a> {
@@ -35,7 +35,7 @@ impl<'a> Snapshot<'a> {
         disk: &'a dyn Disk,
         viewer: &crate::query::viewer::Viewer,
     ) -> Result<Self, DiskError> {
-        Self::of_user(disk, viewer.name(), viewer.user_role() >= UserRole::Editor)
+        Self::of_user(disk, viewer.name(), viewer.role() >= PersonRole::Editor)
     }
 
     /// A reader for the snapshot's viewer.
@@ -63,7 +63,7 @@ impl<'a> Snapshot<'a> {
 
         // An office can show private events to all of its users, but never to a named token.
         let hides_private = is_token || is_private_per_user(disk)?;
-        let viewer = Viewer { user, hides_private, hides_drafts: !is_editor, only_mine: false };
+        let viewer = Viewer { user, hides_private, hides_drafts: !is_editor };
         Ok(Self { disk, viewer: Some(viewer) })
     }
 }
@@ -75,12 +75,7 @@ impl<'a> Reader<'a> {
     }
 
     pub(crate) fn new(disk: &'a dyn Disk, viewer: Option<&'a Viewer>) -> Self {
-        Self {
-            disk,
-            viewer,
-            only_mine: viewer.is_some_and(|viewer| viewer.only_mine),
-            is_export: false,
-        }
+        Self { disk, viewer, only_mine: false, is_export: false }
     }
 
     /// Limits a user to the events that they created, organize or are invited to, and the calendar of policies.

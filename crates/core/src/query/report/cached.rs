@@ -65,8 +65,6 @@ pub struct ScheduleBatch {
 impl ReadPlan {
     /// Like [`Self::dated_policies_for`], as texts.
     ///
-    /// Internal: outside the compatibility promise.
-    ///
     /// # Errors
     /// As for [`Self::dated_policies_for`].
     pub fn listed_policies(
@@ -103,8 +101,6 @@ impl ReadPlan {
 
     /// Like [`Self::dated_report_for`] with [`ReportDetail::Schedule`], as texts.
     ///
-    /// Internal: outside the compatibility promise.
-    ///
     /// # Errors
     /// As for [`Self::report`].
     pub fn schedule(
@@ -130,8 +126,6 @@ impl ReadPlan {
     }
 
     /// Every text in the caches of the list and the schedule.
-    ///
-    /// Internal: outside the compatibility promise.
     pub fn cached_texts(&self) -> Vec<String> {
         let slots =
             self.caches.iter().flat_map(|caches| [&caches.slots.list, &caches.slots.schedule]);

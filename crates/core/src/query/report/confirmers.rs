@@ -28,8 +28,6 @@ pub struct Confirmers {
 impl ReadPlan {
     /// The offices with and without confirmations, as known at a point in history. This reads the whole index of receipts.
     ///
-    /// Internal: outside the compatibility promise.
-    ///
     /// # Errors
     /// If the disk cannot be read, or `as_of` names an unknown entry.
     pub fn confirmers(

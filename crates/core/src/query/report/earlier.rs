@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use fasti_base::disk::Disk;
 use fasti_base::error::{CommandError, invalid};
-use fasti_base::person::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_events::event;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
@@ -49,7 +49,7 @@ impl ReadPlan {
             let copy = WorkingCopy::new(uid, current.creator, content);
 
             // Only editors may learn of a draft.
-            if !self.actor.has_role(UserRole::Editor)
+            if !self.actor.has_role(PersonRole::Editor)
                 && was_draft(Scope::now(log, calendars), &copy, &edits, as_of)
             {
                 let problem = format!("event {uid:?} did not exist at that time");
@@ -76,7 +76,7 @@ impl ReadPlan {
             }
             Access::Full if privacy::other_owners(log, calendars, uid).is_empty() => {}
             Access::Full => self.actor.require(
-                UserRole::Operator,
+                PersonRole::Operator,
                 "read earlier versions of another office's private event",
             )?,
         }

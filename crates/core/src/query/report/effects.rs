@@ -13,7 +13,7 @@ use std::sync::Arc;
 use fasti_base::disk::Disk;
 use fasti_base::error::{CommandError, Object};
 use fasti_base::ids::EntryHash;
-use fasti_base::person::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_policy::effects::{Comparison, Detail, Effects, Facts, effects};
 use fasti_policy::{amendments, selection};
 use fasti_replication::log::graph::Index;
@@ -96,7 +96,7 @@ impl ReadPlan {
     }
 
     fn sees_drafts(&self) -> bool {
-        self.actor.has_role(UserRole::Editor)
+        self.actor.has_role(PersonRole::Editor)
     }
 }
 

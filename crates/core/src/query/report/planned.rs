@@ -18,7 +18,7 @@ use std::sync::Arc;
 use fasti_base::disk::Disk;
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::{EntryHash, OfficeIdentity};
-use fasti_base::person::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
@@ -197,7 +197,7 @@ impl ReadPlan {
             if !is_first_part {
                 dated.report.erased.clear();
             }
-            if !self.actor.has_role(UserRole::Editor) {
+            if !self.actor.has_role(PersonRole::Editor) {
                 dated.drafts.clear();
             }
             dated.report.next = next;

@@ -13,7 +13,7 @@ use jiff::civil::Date;
 use super::Cut;
 use super::offices::{Office, Offices};
 use crate::model::read_plan::ReadPlan;
-use crate::model::{AsOf, MemberStatus};
+use crate::model::{AsOf, MemberView};
 
 /// A connected office may have been silent for this long, because an idle link carries only heartbeats.
 const HEARTBEAT_GAP_MS: i64 = 60_000;
@@ -23,8 +23,6 @@ impl ReadPlan {
     ///
     /// `contacts` are the node's. A bundle has none, so only later entries count for it.
     ///
-    /// Internal: outside the compatibility promise.
-    ///
     /// # Errors
     /// If the disk cannot be read.
     pub fn unheard_offices(
@@ -32,7 +30,7 @@ impl ReadPlan {
         disk: &Arc<dyn Disk>,
         as_of: &AsOf,
         last_day: Option<Date>,
-        contacts: &[MemberStatus],
+        contacts: &[MemberView],
     ) -> Result<Vec<String>, CommandError> {
         self.open(disk)?.finish(|log, calendars| {
             let graph = log.graph();
@@ -72,7 +70,7 @@ fn has_later_entry(graph: &Graph, office: &Office, since: i64, now: i64) -> bool
 }
 
 /// A contact does not count while the node is still fetching that office's entries.
-fn has_later_contact(contacts: &[MemberStatus], office: &Office, since: i64) -> bool {
+fn has_later_contact(contacts: &[MemberView], office: &Office, since: i64) -> bool {
     contacts.iter().filter(|member| office.has_key(&member.office)).any(|member| {
         let gap = if member.connected { HEARTBEAT_GAP_MS } else { 0 };
         !member.ahead && member.last_seen.is_some_and(|seen| seen + gap > since)

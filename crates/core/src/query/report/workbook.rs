@@ -34,8 +34,6 @@ struct StatusCells {
 impl Reader<'_> {
     /// The payloads of a policy and of its amendments. `None` if it needs [`PolicyCalendarPlan::workbook_rows`].
     ///
-    /// Internal: outside the compatibility promise.
-    ///
     /// # Errors
     /// If the disk cannot be read.
     pub fn workbook_rows(
@@ -54,8 +52,6 @@ impl Reader<'_> {
 
 impl PolicyCalendarPlan {
     /// Like [`Reader::workbook_rows`], for each of the requested policies.
-    ///
-    /// Internal: outside the compatibility promise.
     ///
     /// # Errors
     /// If the disk cannot be read.

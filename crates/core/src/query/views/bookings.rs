@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::{OfficeId, ResourceId};
-use fasti_base::person::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_booking::{Key, OPEN_MAX, ResourceBookings, Span, State, Why};
 use fasti_replication::bodies::resource::Slot;
 use fasti_replication::replica::Replica;
@@ -160,7 +160,7 @@ fn booking(
     let may = permissions::actions(
         log,
         actor,
-        [(Act::Cancel, UserRole::Staff, is_ours && is_live && event.may_change)],
+        [(Act::Cancel, PersonRole::Staff, is_ours && is_live && event.may_change)],
     );
     BookingView {
         may,

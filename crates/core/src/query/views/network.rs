@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::actor::Actor;
 use fasti_base::ids::{Digest, EntryHash, OfficeId};
-use fasti_base::person::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_replication::gossip::Gossip;
 use fasti_replication::log::graph::{Graph, Index};
 use fasti_replication::membership::roster::Member;
@@ -17,8 +17,7 @@ use fasti_replication::statement::{MEMBER_EDITS, Role};
 
 use super::{levels, systems};
 use crate::model::{
-    Act, Deliveries, FormerMemberView, KeptView, MemberStatus, NodeSummary, OfficeLinks,
-    UnusedTicket,
+    Act, Deliveries, FormerMemberView, KeptView, MemberView, OfficeLinks, StatusView, UnusedTicket,
 };
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::utc;
@@ -82,12 +81,7 @@ pub(crate) fn was_removed(log: &Replica, member: &Member) -> String {
 }
 
 /// The status of each member key. `wall` is a Unix time in milliseconds.
-pub(crate) fn members(
-    log: &Replica,
-    gossip: &Gossip,
-    actor: &Actor,
-    wall: i64,
-) -> Vec<MemberStatus> {
+pub(crate) fn members(log: &Replica, gossip: &Gossip, actor: &Actor, wall: i64) -> Vec<MemberView> {
     let is_fetching = gossip.peers().any(|peer| gossip.has_offer_from(log, &peer));
     let frontier = Frontier::of(log.graph());
 
@@ -114,7 +108,7 @@ pub(crate) fn members(
         let tzdb = presence.as_ref().and_then(Presence::tzdb).map(str::to_owned);
         let addresses = presence.map(|presence| presence.addresses).unwrap_or_default();
 
-        members.push(MemberStatus {
+        members.push(MemberView {
             may: member_actions(log, actor, is_this),
             office: *office,
             name: member.name.clone(),
@@ -145,7 +139,7 @@ pub(crate) fn members(
 }
 
 /// Whether this node would hear of new entries, and knows of none that it has yet to fetch.
-fn is_up_to_date(log: &Replica, gossip: &Gossip, members: &[MemberStatus]) -> bool {
+fn is_up_to_date(log: &Replica, gossip: &Gossip, members: &[MemberView]) -> bool {
     let is_alone = members.iter().all(|member| member.this || log.is_own_key(&member.office));
     if is_alone {
         return true;
@@ -164,7 +158,10 @@ fn member_actions(log: &Replica, actor: &Actor, is_this_office: bool) -> Option<
     permissions::actions(
         log,
         actor,
-        [(Act::Remove, UserRole::Operator, may_remove), (Act::Edit, UserRole::Operator, may_edit)],
+        [
+            (Act::Remove, PersonRole::Operator, may_remove),
+            (Act::Edit, PersonRole::Operator, may_edit),
+        ],
     )
 }
 
@@ -236,7 +233,7 @@ pub(crate) fn status(
     actor: &Actor,
     wall: i64,
     (deliveries, kept): (Deliveries, Vec<KeptView>),
-) -> NodeSummary {
+) -> StatusView {
     let members = members(log, gossip, actor, wall);
     let office = log.office();
 
@@ -250,7 +247,7 @@ pub(crate) fn status(
     };
 
     let first_key = log.origin().first_key();
-    NodeSummary {
+    StatusView {
         time_zone: calendars.directory().zone_of(&first_key).map(str::to_owned),
         time_zone_unset: calendars.directory().is_zone_unset(&first_key),
         isolated,
@@ -294,7 +291,7 @@ fn visible_rules(
     actor: &Actor,
     mut rules: Vec<KeptView>,
 ) -> Vec<KeptView> {
-    if !rules.is_empty() && !actor.has_role(UserRole::Operator) {
+    if !rules.is_empty() && !actor.has_role(PersonRole::Operator) {
         let names = HoldNames::new(log, calendars);
         rules.retain(|KeptView { calendar, event, .. }| {
             let name = calendar.clone().map(Kept::Calendar).or(event.clone().map(Kept::Event));

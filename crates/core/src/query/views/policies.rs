@@ -8,7 +8,7 @@
 
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
-use fasti_base::person::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_events::parsed::Event;
 use fasti_events::policy_terms::Policy;
 use fasti_policy::duties::may_sign;
@@ -117,7 +117,7 @@ pub(crate) fn actions(
         return None;
     }
     let Scope { log, calendars, .. } = scope;
-    let is_editor = log.may_write() && actor.has_role(UserRole::Editor);
+    let is_editor = log.may_write() && actor.has_role(PersonRole::Editor);
     let is_approver = permissions::is_approving_user(log, actor);
 
     let passes =

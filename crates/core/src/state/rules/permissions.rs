@@ -1,6 +1,6 @@
 //! What an actor at this office may do. Commands enforce these checks, and responses use them to list the available actions.
 //!
-//! There are two kinds of roles, and many actions need both: the office's [`Role`] in the network, and the user's [`UserRole`] on
+//! There are two kinds of roles, and many actions need both: the office's [`Role`] in the network, and the user's [`PersonRole`] on
 //! this node. Other offices validate only the first, because only this node knows its users.
 
 mod resolving;
@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use fasti_base::actor::Actor;
 use fasti_base::error::{CommandError, Who, invalid, only};
 use fasti_base::ids::ResourceId;
-use fasti_base::person::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_booking::Key;
 use fasti_events::place::CALENDAR_UIDS;
 use fasti_replication::replica::Replica;
@@ -29,7 +29,7 @@ use crate::state::CalendarState;
 pub(crate) fn actions<const N: usize>(
     log: &Replica,
     actor: &Actor,
-    candidates: [(Act, UserRole, bool); N],
+    candidates: [(Act, PersonRole, bool); N],
 ) -> Option<Vec<Act>> {
     if actor.is_node() {
         return None;
@@ -54,7 +54,7 @@ pub(crate) fn check_approver(
     if !log.has_role(Role::Approver) {
         return Err(only(Who::ApprovingOffices, action));
     }
-    actor.require(UserRole::Approver, action)
+    actor.require(PersonRole::Approver, action)
 }
 
 /// Whether [`check_approver`] passes.

@@ -5,7 +5,7 @@
 
 use fasti_base::actor::Actor;
 use fasti_base::error::{CommandError, Object, Who, only};
-use fasti_base::person::{User, UserRole};
+use fasti_base::person::{PersonRole, User};
 use fasti_events::meeting::Meeting;
 use fasti_events::parsed::Event;
 use fasti_events::place::{CALENDAR, is_calendar, is_name};
@@ -61,7 +61,7 @@ pub(crate) fn check_possible_draft(
     event: RequestedEvent<'_>,
 ) -> Result<(), CommandError> {
     let RequestedEvent { uid, exists, may_create } = event;
-    let is_unused = !exists && !actor.has_role(UserRole::Editor) && is_policy_uid(calendars, uid);
+    let is_unused = !exists && !actor.has_role(PersonRole::Editor) && is_policy_uid(calendars, uid);
     if !is_unused && !meetings::hides_draft(calendars, actor, uid) {
         return Ok(());
     }
@@ -128,15 +128,15 @@ fn is_official(event: &Object) -> bool {
 
 /// The staff user behind an actor. `None` for an editor, who may change any event, and an error for a reader.
 fn limited_user(log: &Replica, actor: &Actor) -> Result<Option<User>, CommandError> {
-    if actor.has_role(UserRole::Editor) {
+    if actor.has_role(PersonRole::Editor) {
         return Ok(None);
     }
-    actor.require(UserRole::Staff, "edit events")?;
+    actor.require(PersonRole::Staff, "edit events")?;
     meetings::user(log, actor)
         .map(Some)
         .ok_or_else(|| editors_only("edit events without an account"))
 }
 
 fn editors_only(action: &str) -> CommandError {
-    only(Who::from(UserRole::Editor), action)
+    only(Who::People(PersonRole::Editor), action)
 }

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
-use fasti_base::person::{Person, Tag, UserRole, is_author};
+use fasti_base::person::{Person, PersonRole, Tag, is_author};
 use fasti_events::place::is_calendar;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
@@ -45,7 +45,7 @@ pub(crate) fn undo(
 ) -> Result<(Vec<UndoOutcome>, bool), CommandError> {
     let account = tx.calendars().people().account(&request.person);
     if tx.actor().name().is_some_and(|name| !account.has_author(name)) {
-        tx.actor().require(UserRole::Operator, "undo other users' changes")?;
+        tx.actor().require(PersonRole::Operator, "undo other users' changes")?;
     }
 
     let selection = Selection {
@@ -170,7 +170,7 @@ impl Selection<'_> {
 
         // A former editor must neither end a proposal nor read a draft's title in the response.
         let is_refused = |uid: &String| {
-            !tx.actor().has_role(UserRole::Editor) && staff::is_policy_uid(tx.calendars(), uid)
+            !tx.actor().has_role(PersonRole::Editor) && staff::is_policy_uid(tx.calendars(), uid)
         };
         if uids.iter().any(is_refused) {
             omitted.insert("changes to policies");

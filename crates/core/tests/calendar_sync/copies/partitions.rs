@@ -1,8 +1,8 @@
 //! Two offices import the copies of one meeting in any order, while they may be disconnected.
 
 use fasti_core::command::{BookRequest, BookingState, BookingsQuery, NewResource, Object};
-use fasti_core::domain::Response;
-use fasti_core::resource::{Description, ResourceKind, Terms};
+use fasti_events::participant::Response;
+use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::Value;
 
 use super::{Offices, UID, copy, owner};

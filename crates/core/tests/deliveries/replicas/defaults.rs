@@ -1,7 +1,6 @@
 //! A subscription without options is a copy of the adopted schedule, whenever it begins and however it is edited.
 
-use fasti_core::command::{EditSubscription, Reach};
-use fasti_core::internal::MissingSystems;
+use fasti_core::command::{EditSubscription, MissingSystems, Reach};
 use fasti_core::outbox::SubscriptionEdit;
 
 use super::*;

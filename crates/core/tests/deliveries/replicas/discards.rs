@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use fasti_core::outbox::Filter;
-use fasti_core::policy::PolicyEvent;
-use fasti_core::statement::Remove;
+use fasti_policy::PolicyEvent;
+use fasti_replication::statement::Remove;
 use serde_json::json;
 
 use super::{CALENDAR, EFFECTIVE, Network, PLAIN, WEBHOOK, only, start, update};

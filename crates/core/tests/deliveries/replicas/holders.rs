@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::OfficeId;
-use fasti_core::command::{Cancel, Condition, DeliveriesQuery};
-use fasti_core::internal::MissingSystems;
+use fasti_base::ids::OfficeId;
+use fasti_core::command::{Cancel, Condition, DeliveriesQuery, MissingSystems};
 use fasti_core::outbox::{DeliveryState, Filter, Outcome};
 use serde_json::json;
 

@@ -1,7 +1,8 @@
 //! A policy's status names the systems that should have it and do not, because they start now or have a filter.
 
-use fasti_core::command::{EditSubscription, Reach, Replay, Replayed, SkippedSystems};
-use fasti_core::internal::MissingSystems;
+use fasti_core::command::{
+    EditSubscription, MissingSystems, Reach, Replay, Replayed, SkippedSystems,
+};
 use fasti_core::outbox::{Filter, Start, SubscriptionEdit, Target};
 use serde_json::json;
 

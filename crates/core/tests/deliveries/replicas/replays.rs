@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::command::{Erase, Replay, Replayed, Unsubscribe};
-use fasti_core::internal::CountReplay;
+use fasti_core::command::{CountReplay, Erase, Replay, Replayed, Unsubscribe};
 use fasti_core::outbox::{Delivery, Filter};
 use serde_json::json;
 

@@ -2,7 +2,7 @@
 
 use fasti_core::command::{CancelUnknown, Command, Erase, Replay, Replayed};
 use fasti_core::outbox::{Delivery, DeliveryState, Filter};
-use fasti_core::policy::PolicyEvent;
+use fasti_policy::PolicyEvent;
 use serde_json::json;
 
 use super::{

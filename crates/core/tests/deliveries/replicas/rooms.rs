@@ -3,7 +3,7 @@
 use fasti_core::Command;
 use fasti_core::command::NewResource;
 use fasti_core::outbox::Filter;
-use fasti_core::resource::{Description, ResourceKind, Terms};
+use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::json;
 
 use super::{EFFECTIVE, Network, PLAIN, WEBHOOK, approve, approved, only, publish};

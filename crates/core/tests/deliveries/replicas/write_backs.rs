@@ -5,10 +5,10 @@ mod publishers;
 mod stale;
 mod times;
 
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::{Erase, Resolve, SyncLoops, Written};
 use fasti_core::outbox::{Delivery, Filter};
-use fasti_core::policy::{PolicyEvent, published_amendments, published_fields};
+use fasti_policy::{PolicyEvent, published_amendments, published_fields};
 use serde_json::{Value, json};
 
 use super::{Network, WEBHOOK, approve, publish, reject, supersede, update, withdraw};

@@ -1,12 +1,13 @@
 //! Rooms that are booked by inviting them.
 
-use fasti_core::command::Attendance::{Accepted, Declined, Partly, Waiting};
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_core::command::Attendance::{self, Accepted, Declined, Partly, Waiting};
 use fasti_core::command::{
-    Attendance, BookingState, BookingsQuery, CancelBooking, Condition, EditResource, NewResource,
-    ResourceEdit, Resources, Rsvp, Save,
+    BookingState, BookingsQuery, CancelBooking, Condition, EditResource, NewResource, ResourceEdit,
+    Resources, Rsvp, Save,
 };
-use fasti_core::resource::{Description, ResourceKind, Terms};
-use fasti_core::{CommandError, OfficeId};
+use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 
 use super::{Apps, World, event, place};
 

@@ -1,7 +1,7 @@
 //! Each choice about a booking, a policy's versions or a fork gives what its card showed. `values::cards` has the other kinds.
 
 use fasti_core::command::{AsOf, CardChoice, CardTime, ConflictCards, Members, ReadScope};
-use fasti_core::policy::{PolicyEvent, Standing};
+use fasti_policy::{PolicyEvent, Standing};
 use jiff::civil::DateTime;
 
 use super::*;

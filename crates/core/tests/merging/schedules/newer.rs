@@ -1,8 +1,8 @@
 //! At feature level 3, the newer of two concurrent edits wins.
 
+use fasti_base::level::Level;
 use fasti_core::command::{ActivateLevel, AsOf, Condition, ConflictKind, Restore};
-use fasti_core::level::Level;
-use fasti_core::statement::{Remove, Role};
+use fasti_replication::statement::{Remove, Role};
 use serde_json::{Value, json};
 
 use super::{Offices, POLICY, SECOND, SERIES, assert_choices, second_meeting, time};

@@ -1,9 +1,9 @@
 //! A series' changed days follow its new time, whichever input moves it.
 
 use fasti_calendar::ical;
-use fasti_core::collection::Place;
 use fasti_core::command::{CopyOwner, ImportEdit, Object, Save};
 use fasti_core::outbox::{SubscriptionId, agreed};
+use fasti_events::collection::Place;
 
 use super::*;
 

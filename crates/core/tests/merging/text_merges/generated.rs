@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use fasti_core::level::Level;
+use fasti_base::level::Level;
 use fasti_events::merge::{Shape, merge_at};
 use serde_json::Value;
 

@@ -2,10 +2,10 @@
 
 use std::ops::Range;
 
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
 use fasti_core::command::{ActivateLevel, ConflictKind};
-use fasti_core::level::Level;
-use fasti_core::policy::{PolicyEvent, published_fields};
+use fasti_policy::{PolicyEvent, published_fields};
 use serde_json::{Value, json};
 
 use super::tally::{Merge, Tally, seeds};

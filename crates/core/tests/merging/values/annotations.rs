@@ -1,6 +1,6 @@
 //! The bytes that can follow a statement from level 4 on.
 
-use fasti_core::row::{Rejection, Verdict};
+use fasti_replication::log::row::{Rejection, Verdict};
 
 use super::*;
 use crate::common::mallory::Mallory;

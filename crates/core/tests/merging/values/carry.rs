@@ -1,7 +1,7 @@
 //! Amendments store whole values, so a change to an earlier period has to be carried into later ones.
 
 use fasti_core::command::{Erase, FourEyes, Policy, Undo};
-use fasti_core::statement::Role;
+use fasti_replication::statement::Role;
 
 use super::*;
 use crate::common::records::{erase_person, hold, set};

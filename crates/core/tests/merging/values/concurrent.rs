@@ -55,7 +55,7 @@ fn run(case: &Value, field: &str, is_amended: bool) -> Value {
 impl Network {
     /// A further approver office, which is isolated once it has the policy.
     fn approver(&mut self) -> OfficeId {
-        use fasti_core::statement::Role;
+        use fasti_replication::statement::Role;
         let office = self.world.join_as(self.core, 5, &[Role::Approver, Role::Office]);
         self.exchange(self.core, office);
         office

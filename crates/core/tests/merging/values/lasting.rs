@@ -1,6 +1,6 @@
 //! A text's conflict outlasts edits of other passages, and every other end of a conflict has a warning.
 
-use fasti_core::command::{Patch, Predictions, SourceImport, SourceItem};
+use fasti_core::command::{ItemImport, Patch, Predictions, SourceItem};
 
 use super::*;
 use crate::common::prose::{self, Author, Operation};
@@ -247,7 +247,7 @@ fn a_file_import_warns_exactly_if_it_ends_a_conflict() {
     for (meals, dry_run, open) in [(70, false, 1), (80, false, 1), (60, true, 1), (60, false, 0)] {
         let row = json!({"policy_id": "A", "start_date": "2023-11-01", "description": travel(meals, &[TYPO])});
         let item = Box::new(SourceItem::Policy(row.as_object().unwrap().clone()));
-        let mut request = SourceImport {
+        let mut request = ItemImport {
             item,
             dry_run,
             predictions: Predictions::default(),

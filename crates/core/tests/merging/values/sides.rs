@@ -1,7 +1,6 @@
 //! An approver settles a conflict by approving one side, and gets only the value that its card showed.
 
-use fasti_core::command::{CardChoice, FourEyes, Policy};
-use fasti_core::internal::{ApproveSide, ApprovedSide};
+use fasti_core::command::{ApproveSide, ApprovedSide, CardChoice, FourEyes, Policy};
 
 use super::lasting::{FEBRUARY, MARCH, TRAVEL, TYPO, travel};
 use super::*;

@@ -1,16 +1,19 @@
 //! Three offices and a policy from April 1 to June 30, 2030. Core and Office 3 are approvers.
 
+use fasti_base::error::CommandError;
+use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
 use fasti_calendar::ical;
-use fasti_core::collection::{CalendarObject, Place};
 use fasti_core::command::{
     ActivateLevel, Approve, Condition, Object, Person, PersonRole, Policy, PolicyView, Propose,
     PutObject, Reject, SchedulingContext, Version, Withdraw, Written,
 };
-use fasti_core::level::Level;
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, SubscriptionId, Target};
-use fasti_core::policy::PolicyEvent;
-use fasti_core::statement::Role;
-use fasti_core::{Command, CommandError, OfficeId, Reader, Reply};
+use fasti_core::query::{Reader, Snapshot, Viewer};
+use fasti_core::{Command, Reply};
+use fasti_events::collection::{CalendarObject, Place};
+use fasti_policy::PolicyEvent;
+use fasti_replication::statement::Role;
 use serde_json::{Value, json};
 
 use crate::common::World;
@@ -106,8 +109,14 @@ impl Offices {
         self.world.ask(self.all[2], Policy { policy: "YSP".into() }).unwrap()
     }
 
+    /// An office's events as a user with the reader role sees them.
+    pub(crate) fn snapshot_for(&self, office: usize, user: &str) -> Snapshot<'_> {
+        let person = Person { name: user.into(), role: PersonRole::Reader };
+        Snapshot::new(self.reader(office).disk(), &Viewer::Person(person)).unwrap()
+    }
+
     pub(crate) fn reader(&self, office: usize) -> Reader<'_> {
-        Reader(&*self.world.offices[&self.all[office]].disk.0)
+        Reader::office(&*self.world.offices[&self.all[office]].disk.0)
     }
 
     pub(crate) fn working_copy(&mut self) -> Object {
@@ -127,10 +136,10 @@ impl Offices {
                 Some(&expected)
             );
             assert_eq!(reader.item_told(UID).unwrap().unwrap().event, expected.event);
-            let heads = reader.items("policies", "", 100).unwrap();
+            let heads = reader.items("policies", "", 100).unwrap().items;
             assert!(heads.iter().any(|head| head.etag == expected.etag));
             let listed = reader.event_in(UID, Version::Effective).unwrap().unwrap();
-            assert_eq!(fasti_core::collection::content(&listed.event), expected.event);
+            assert_eq!(fasti_events::collection::content(&listed.event), expected.event);
         }
         self.world.settle();
         expected.event

@@ -3,7 +3,7 @@
 use fasti_core::command::{
     BookRequest, BookingState, BookingsQuery, Condition, NewResource, Object, Split,
 };
-use fasti_core::resource::{Description, ResourceKind, Terms};
+use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::json;
 
 use super::offices::Offices;

@@ -1,8 +1,8 @@
 //! An erasure never puts terms in force, by any route.
 
 use fasti_core::command::{HistoryErasureWarnings, KeepEdit, KeepReason, Policy, Propose};
-use fasti_core::retention::Kept;
-use fasti_core::statement::Role;
+use fasti_replication::bodies::retention::Kept;
+use fasti_replication::statement::Role;
 
 use super::*;
 use crate::common::records::erase_person;
@@ -31,7 +31,7 @@ impl Network {
     /// The limit is 50 until `raise` or `submit` sets it to 5000.
     fn after(history: &str, has_timelines: bool) -> Self {
         let (mut world, ids) = World::of(2);
-        let level = fasti_core::level::Level(if has_timelines { 3 } else { 2 });
+        let level = fasti_base::level::Level(if has_timelines { 3 } else { 2 });
         world.ask(ids[0], fasti_core::command::ActivateLevel { level, force: true }).unwrap();
         let mut network = Self { world, core: ids[0], branch: ids[1] };
         network.subscribe("crm", r#"{"format":"plain","effective":true}"#);

@@ -4,7 +4,7 @@ use fasti_core::Input;
 use fasti_core::command::{
     ApproveChanges, Command, Person, PersonRole, Policy, PolicyView, RejectChanges, Request,
 };
-use fasti_core::statement::Role;
+use fasti_replication::statement::Role;
 
 use super::*;
 

@@ -1,7 +1,9 @@
 //! The receipts for amendments and endings, as an outsider reads them from a bundle.
 
-use fasti_core::command::{ConfirmationState, PeriodConfirmation, PeriodSubject, Revoke};
-use fasti_core::internal::{MissingSystems, mailed};
+use fasti_core::command::{
+    ConfirmationState, MissingSystems, PeriodConfirmation, PeriodSubject, Revoke,
+};
+use fasti_core::internal::mailed;
 use fasti_core::outbox::subscriptions;
 use jiff::{Timestamp, ToSpan as _};
 
@@ -155,7 +157,7 @@ fn upgrade_from_0_7(world: &mut World, office: OfficeId) {
     let disk = &world.offices[&office].disk;
     for subscription in subscriptions(&*disk.0).unwrap() {
         let key = [b"progress/", &subscription.id.0.to_be_bytes()[..], b"a"].concat();
-        disk.0.commit(&[fasti_core::Write { table: Table::Meta, key, value: None }]);
+        disk.0.commit(&[fasti_base::disk::Write { table: Table::Meta, key, value: None }]);
     }
     disk.forget("periods-checked");
     world.restart(office);

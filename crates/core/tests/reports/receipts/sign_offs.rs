@@ -136,7 +136,9 @@ fn erasing_a_person_reaches_sign_off_notes() {
     world.settle();
     sign_off(&mut world, second, None, "Ask Kim Lee").unwrap();
     world.settle();
-    let found = Reader(&*world.offices[&core].disk.0).find_person("Kim Lee").unwrap();
+    let found = Reader::office(&*world.offices[&core].disk.0)
+        .find_person(&Subject::named("Kim Lee"))
+        .unwrap();
     let request = ErasePerson {
         names: found.names,
         uids: found.uids,

@@ -1,12 +1,12 @@
 //! A calendar shows a room only for the meeting that has it.
 
+use fasti_base::disk::{Table, Write};
 use fasti_calendar::ical;
 use fasti_core::command::{
     CancelBooking, CopyOwner, ImportCopy, ImportEdit, Object, Observation, Policy, Provenance,
     RoomClashes,
 };
 use fasti_core::outbox::{Filter, SubscriptionId, agreed};
-use fasti_core::{Table, Write};
 use serde_json::{Value, json};
 
 use super::{HALL, NONE, Offices, offices};

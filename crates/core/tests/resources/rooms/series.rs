@@ -1,7 +1,9 @@
 //! Edits of a booked series, in an app or in the organizer's synced calendar.
 
 use fasti_calendar::ical;
-use fasti_core::command::{CopyOwner, ImportEdit};
+use fasti_core::command::{
+    CopyOutcome, CopyOwner, ImportCopy, ImportEdit, Observation, Provenance, Scheduling,
+};
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, SubscriptionId, Target, agreed};
 
 use super::{HALL, Offices, offices, weekly};
@@ -28,8 +30,7 @@ fn component(uid: &str, start: &str, lines: &str) -> String {
 fn save(offices: &mut Offices, source: Option<SubscriptionId>, uid: &str, components: &str) {
     let text = format!("BEGIN:VCALENDAR\n{components}END:VCALENDAR\n");
     let Some(subscription) = source else { return offices.put_text(1, uid, &text) };
-    let mut event = ical::read(text.as_bytes()).events.remove(0).1;
-    event.insert("fasti:keepsResponses".into(), true.into());
+    let event = ical::read(text.as_bytes()).events.remove(0).1;
     let office = offices.all[1];
     let last = agreed(&*offices.world.offices[&office].disk.0, subscription, uid).unwrap();
     let edit = ImportEdit {
@@ -41,7 +42,11 @@ fn save(offices: &mut Offices, source: Option<SubscriptionId>, uid: &str, compon
         calendar: None,
         owner: CopyOwner::Organizer,
     };
-    assert!(offices.world.ask(office, edit).unwrap());
+    let mut observed = Observation::default();
+    observed.scheduling = Scheduling::Server;
+    observed.provenance = Some(Provenance::Original);
+    let outcome = offices.world.ask(office, ImportCopy { edit, observed }).unwrap();
+    assert_eq!(outcome, CopyOutcome::Decided);
     offices.world.deliver();
 }
 

@@ -133,7 +133,7 @@ fn users(dir: &Path) -> anyhow::Result<Vec<User>> {
 }
 
 fn caller(record: &Record) -> String {
-    match (&record.person, record.user_role) {
+    match (&record.person, record.role) {
         (Some(name), Some(role)) if Person::token_name(name).is_none() => {
             format!("{name} ({})", word(role))
         }

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::bail;
 use fasti_api::doctor::{self, Check, CheckStatus};
-use fasti_core::entry::Signer;
+use fasti_replication::log::entry::Signer;
 use fasti_runtime::folder::documents::{self, Verified};
 use fasti_runtime::folder::{self, host, keys};
 use fasti_store::{CACHE_BYTES, OpenError, Store};

@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, ensure};
 use fasti_api::path_segment;
 use fasti_core::command::{DatedPolicy, Object};
-use fasti_core::policy::documents::{DOCUMENT_BYTES_MAX, Document};
+use fasti_policy::documents::{DOCUMENT_BYTES_MAX, Document};
 use fasti_runtime::folder::unfinished::Unfinished;
 use jiff::civil::Date;
 use serde::Deserialize;

@@ -5,7 +5,7 @@
 
 use std::path::Path;
 
-use fasti_core::ticket::Ticket;
+use fasti_replication::membership::ticket::Ticket;
 use fasti_runtime::embed::Recovered;
 use fasti_runtime::program::Joined;
 use serde_json::json;

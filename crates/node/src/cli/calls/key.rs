@@ -12,10 +12,10 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
-use fasti_core::OfficeId;
-use fasti_core::command::{MemberStatus, NodeSummary};
-use fasti_core::entry::Signer;
-use fasti_core::statement::{KeyRequest, Succeed};
+use fasti_base::ids::OfficeId;
+use fasti_core::command::{MemberView, StatusView};
+use fasti_replication::log::entry::Signer;
+use fasti_replication::statement::{KeyRequest, Succeed};
 use fasti_runtime::folder::keys::{self, NEXT, SUCCESSOR};
 use fasti_runtime::folder::{self, replacement};
 use fasti_store::Store;
@@ -34,8 +34,8 @@ pub(crate) fn rotate(dir: &Path, client: &Client, json: bool) -> anyhow::Result<
     }
     let seed = keys::find_or_draw_as(dir, NEXT)?;
     let signer = Signer::from_seed(&seed);
-    let status = || client.fetch::<NodeSummary>("/v1/status");
-    let NodeSummary { office: old, network, members, .. } = status()?;
+    let status = || client.fetch::<StatusView>("/v1/status");
+    let StatusView { office: old, network, members, .. } = status()?;
     let new = signer.office();
     // A repeated command finds the new key recorded already.
     if members.iter().all(|member| member.office != new) {
@@ -134,7 +134,7 @@ fn own_key(dir: &Path) -> anyhow::Result<OfficeId> {
 }
 
 /// Whether another member has acknowledged all of this node's entries, or there is no other member.
-fn has_reached_peer(members: &[MemberStatus], new: OfficeId) -> bool {
+fn has_reached_peer(members: &[MemberView], new: OfficeId) -> bool {
     let mut others =
         members.iter().filter(|member| !member.this && member.office != new).peekable();
     others.peek().is_none() || others.any(|member| member.acknowledged)

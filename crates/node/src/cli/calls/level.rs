@@ -3,8 +3,8 @@
 //! A level is a set of features that a network may use. Each node *supports* the levels of its release, and an admin makes one
 //! *active* for all, permanently.
 
-use fasti_core::CommandError;
-use fasti_core::level::{Level, LevelView, OfficeLevel};
+use fasti_base::error::CommandError;
+use fasti_base::level::{Level, LevelView, OfficeLevel};
 use serde::Deserialize;
 use serde_json::json;
 

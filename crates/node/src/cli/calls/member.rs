@@ -2,8 +2,8 @@
 
 use anyhow::Context as _;
 use fasti_api::doctor::duplicate_names_in_use;
-use fasti_core::command::{FormerMemberView, MemberStatus};
-use fasti_core::statement::Role;
+use fasti_core::command::{FormerMemberView, MemberView};
+use fasti_replication::statement::Role;
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::json;
@@ -55,7 +55,7 @@ fn edit(client: &Client, args: &EditMemberArgs, json: bool) -> anyhow::Result<St
     let approver = (args.approver || args.no_approver).then_some(args.approver);
     let change = json!({ "name": args.name, "role": args.role, "approver": approver });
     let response = client.patch(&format!("/v1/members/{office}"), &change)?;
-    render_write(&response, json, |member: MemberStatus| {
+    render_write(&response, json, |member: MemberView| {
         format!("{}: {}\n", clean(&member.name), roles(&member.roles))
     })
 }
@@ -100,7 +100,7 @@ fn former(client: &Client, json: bool) -> anyhow::Result<String> {
 }
 
 fn remove(client: &Client, who: &str, yes: bool, json: bool) -> anyhow::Result<String> {
-    let MemberStatus { office, name, .. } = find(client, who)?;
+    let MemberView { office, name, .. } = find(client, who)?;
     office::warn_if_admin(client, office)?;
     if !yes {
         let affected = office::preview_removal(client, office, false)?;
@@ -123,13 +123,13 @@ fn remove(client: &Client, who: &str, yes: bool, json: bool) -> anyhow::Result<S
 }
 
 /// All members.
-pub(crate) fn all(client: &Client) -> anyhow::Result<Vec<MemberStatus>> {
+pub(crate) fn all(client: &Client) -> anyhow::Result<Vec<MemberView>> {
     let Members { members } = client.fetch("/v1/members")?;
     Ok(members)
 }
 
 /// The member with this name or ID prefix. An office has two keys during a rotation, and its earlier keys name it too.
-pub(crate) fn find(client: &Client, who: &str) -> anyhow::Result<MemberStatus> {
+pub(crate) fn find(client: &Client, who: &str) -> anyhow::Result<MemberView> {
     let members = all(client)?;
     let mut keys = fasti_core::names::offices(
         members.iter().map(|member| (member.office, &*member.name)),
@@ -150,7 +150,7 @@ pub(crate) fn counted(count: u64, one: &str, many: &str) -> String {
 }
 
 /// The table of members, with warnings about names and keys that are used twice.
-pub(crate) fn roster(members: &[MemberStatus]) -> String {
+pub(crate) fn roster(members: &[MemberView]) -> String {
     let now = Timestamp::now();
     let names = ["NAME", "ROLES", "CONNECTION", "SYNC", "LAST SEEN", "VERSION", "OFFICE"];
     let is_lagging = members.iter().any(|member| member.connected && member.ahead);
@@ -175,19 +175,19 @@ pub(super) fn roles(roles: &[Role]) -> String {
 }
 
 /// How a member's entries compare with this node's. `is_lagging` means that this node has entries to fetch.
-fn sync_state(member: &MemberStatus, is_lagging: bool) -> Cell {
+fn sync_state(member: &MemberView, is_lagging: bool) -> Cell {
     match member {
-        MemberStatus { this: true, .. } if is_lagging => styled("catching up", YELLOW),
-        MemberStatus { this: true, up_to_date: false, .. } => styled("unknown", YELLOW),
-        MemberStatus { ahead: true, .. } => cell("ahead of this node"),
-        MemberStatus { connected: true, acknowledged: true, .. } => styled("up to date", GREEN),
-        MemberStatus { unused_key: true, .. } => cell(""),
-        MemberStatus { behind: 0, .. } => styled("unknown", YELLOW),
-        MemberStatus { behind, .. } => styled(format!("{behind} behind"), YELLOW),
+        MemberView { this: true, .. } if is_lagging => styled("catching up", YELLOW),
+        MemberView { this: true, up_to_date: false, .. } => styled("unknown", YELLOW),
+        MemberView { ahead: true, .. } => cell("ahead of this node"),
+        MemberView { connected: true, acknowledged: true, .. } => styled("up to date", GREEN),
+        MemberView { unused_key: true, .. } => cell(""),
+        MemberView { behind: 0, .. } => styled("unknown", YELLOW),
+        MemberView { behind, .. } => styled(format!("{behind} behind"), YELLOW),
     }
 }
 
-fn row(member: &MemberStatus, is_lagging: bool, now: Timestamp) -> [Cell; 7] {
+fn row(member: &MemberView, is_lagging: bool, now: Timestamp) -> [Cell; 7] {
     let connection = match (member.this, member.connected) {
         (true, _) => cell("this node"),
         (false, _) if member.stalled => styled("stalling", RED),

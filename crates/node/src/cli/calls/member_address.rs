@@ -1,7 +1,7 @@
 //! `fasti member address`: tells this node where to dial another office.
 
 use anyhow::anyhow;
-use fasti_core::command::MemberStatus;
+use fasti_core::command::MemberView;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -23,7 +23,7 @@ struct Addresses {
 /// `member` is the result of looking up the first argument, which may instead be an address.
 pub(crate) fn call(
     client: &Client,
-    member: anyhow::Result<MemberStatus>,
+    member: anyhow::Result<MemberView>,
     args: MemberAddressArgs,
     json: bool,
 ) -> anyhow::Result<String> {

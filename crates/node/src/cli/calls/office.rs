@@ -5,9 +5,9 @@
 use std::fmt::Write as _;
 
 use anyhow::{Context as _, bail};
-use fasti_core::OfficeId;
-use fasti_core::command::{KeyView, MemberStatus, OfficeView};
-use fasti_core::statement::{KeyRequest, Role};
+use fasti_base::ids::OfficeId;
+use fasti_core::command::{KeyView, MemberView, OfficeView};
+use fasti_replication::statement::{KeyRequest, Role};
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::json;
@@ -103,7 +103,7 @@ pub(super) fn replace_key(
 
 /// Warns before an admin's key is revoked.
 pub(super) fn warn_if_admin(client: &Client, key: OfficeId) -> anyhow::Result<()> {
-    let Members::<MemberStatus> { members } = client.fetch("/v1/members")?;
+    let Members::<MemberView> { members } = client.fetch("/v1/members")?;
     let member = members.iter().find(|member| member.office == key);
     if let Some(office) = member.filter(|member| member.roles.contains(&Role::Admin)) {
         anstream::eprintln!(

@@ -5,7 +5,7 @@ mod publish;
 
 use fasti_api::path_segment;
 use fasti_core::command::{ConflictKind, DatedPolicy, PolicySettingsView, PolicyView, TermsView};
-use fasti_core::policy::Standing;
+use fasti_policy::Standing;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Value, json};

@@ -13,8 +13,7 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, bail};
 use fasti_api::Record;
-use fasti_core::UserRole;
-use fasti_core::command::PersonRole;
+use fasti_base::person::PersonRole;
 use fasti_runtime::folder::audit::AuditLog;
 use fasti_runtime::folder::documents::{self, Verified};
 use fasti_runtime::folder::{self, damaged, keys, trial};
@@ -83,7 +82,7 @@ fn run(dir: &Path, dry_run: bool) -> anyhow::Result<Report> {
     let salvaged = Store::salvage(dir, &salvage)?.context(UNREPAIRABLE)?;
     report.corrected_pages = salvaged.corrected_pages;
     let result = if salvaged.is_complete() && opens(&salvaged.store, &key).is_ok() {
-        report.entries = fasti_core::log::count(&salvaged.store)?.into();
+        report.entries = fasti_replication::log::count(&salvaged.store)?.into();
         report.add_all(Loss::Documents, documents.lacking(&salvaged.store)?);
         salvage
     } else {
@@ -186,7 +185,6 @@ fn record_in_audit_log(dir: &Path, now: Timestamp, destination: &Path) {
         time: now.strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string(),
         person: None,
         role: Some(PersonRole::Operator),
-        user_role: Some(UserRole::Operator),
         from: "local".into(),
         request: "fasti repair".into(),
         did: format!("repaired the database; the report is in {}", destination.display()),

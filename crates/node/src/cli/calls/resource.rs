@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use fasti_api::path_segment;
 use fasti_core::command::FreeView;
-use fasti_core::resource::Terms;
+use fasti_replication::bodies::resource::Terms;
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};

@@ -3,7 +3,7 @@
 //! `fasti resource` lists them. `fasti booking` needs the zone, because an all-day booking covers the day where the room is.
 
 use fasti_core::command::OwnerView;
-use fasti_core::resource::Terms;
+use fasti_replication::bodies::resource::Terms;
 use serde::Deserialize;
 
 use crate::args::Zone;

@@ -8,7 +8,7 @@ mod reach;
 mod response;
 
 use fasti_api::Backups;
-use fasti_core::command::{Deliveries, MemberStatus, NodeSummary, PrivateVisibility};
+use fasti_core::command::{Deliveries, MemberView, PrivateVisibility, StatusView};
 use jiff::Timestamp;
 
 use self::automerge::AutomergeStatus;
@@ -41,7 +41,7 @@ pub(crate) fn status(client: &Client, json: bool) -> anyhow::Result<String> {
 }
 
 /// The card's rows, in order. Most appear only if something needs attention.
-fn facts(node: &NodeSummary, services: &Services) -> Vec<Fact> {
+fn facts(node: &StatusView, services: &Services) -> Vec<Fact> {
     let mut facts = identity(node);
     facts.extend(services.automerge.iter().flat_map(AutomergeStatus::facts));
     facts.extend(overview(node));
@@ -56,7 +56,7 @@ fn facts(node: &NodeSummary, services: &Services) -> Vec<Fact> {
     facts
 }
 
-fn identity(node: &NodeSummary) -> Vec<Fact> {
+fn identity(node: &StatusView) -> Vec<Fact> {
     vec![
         ("office", cell(node.office.to_string())),
         ("network", cell(node.network.to_string())),
@@ -64,7 +64,7 @@ fn identity(node: &NodeSummary) -> Vec<Fact> {
     ]
 }
 
-fn overview(node: &NodeSummary) -> Vec<Fact> {
+fn overview(node: &StatusView) -> Vec<Fact> {
     let events = counted(node.events, "event", "events");
     let entries = counted(node.entries, "entry", "entries");
     let Deliveries { pending, dead } = node.deliveries;
@@ -76,7 +76,7 @@ fn overview(node: &NodeSummary) -> Vec<Fact> {
 }
 
 /// The contact with the other offices, and the versions that they have.
-fn network(node: &NodeSummary) -> Vec<Fact> {
+fn network(node: &StatusView) -> Vec<Fact> {
     let mut facts = Vec::new();
     if let Some(warning) = isolation(node) {
         facts.push(("contact", styled(warning + ": fasti doctor", RED)));
@@ -105,7 +105,7 @@ fn network(node: &NodeSummary) -> Vec<Fact> {
 }
 
 /// A warning if no other office is reachable.
-fn isolation(node: &NodeSummary) -> Option<String> {
+fn isolation(node: &StatusView) -> Option<String> {
     if !node.isolated {
         return None;
     }
@@ -118,9 +118,9 @@ fn isolation(node: &NodeSummary) -> Option<String> {
 }
 
 /// This node's time zone database version, and the offices that have another.
-fn time_zones(members: &[MemberStatus]) -> Option<Cell> {
+fn time_zones(members: &[MemberView]) -> Option<Cell> {
     let own = members.iter().find(|member| member.this)?.tzdb.as_deref()?;
-    let differs = |member: &&MemberStatus| member.tzdb.as_deref().is_some_and(|tzdb| tzdb != own);
+    let differs = |member: &&MemberView| member.tzdb.as_deref().is_some_and(|tzdb| tzdb != own);
     Some(match members.iter().filter(differs).count() as u64 {
         0 => cell(own),
         count => {
@@ -130,7 +130,7 @@ fn time_zones(members: &[MemberStatus]) -> Option<Cell> {
     })
 }
 
-fn privacy(node: &NodeSummary) -> Option<Fact> {
+fn privacy(node: &StatusView) -> Option<Fact> {
     let text = "all users and subscriptions here see private events; to limit them to their owners and \
                 invitees: fasti user privacy user";
     let is_open = node.private_visibility == PrivateVisibility::Office;
@@ -138,7 +138,7 @@ fn privacy(node: &NodeSummary) -> Option<Fact> {
 }
 
 /// The work that remains until the node shows the same data as the others.
-fn catching_up(node: &NodeSummary, services: &Services) -> Vec<Fact> {
+fn catching_up(node: &StatusView, services: &Services) -> Vec<Fact> {
     let mut facts = Vec::new();
     if services.catching_up {
         let has_admission = node.members.iter().any(|member| member.this);
@@ -169,7 +169,7 @@ fn catching_up(node: &NodeSummary, services: &Services) -> Vec<Fact> {
 }
 
 /// Whether this node's clock differs from the other offices', or else which of theirs do.
-fn clocks(node: &NodeSummary) -> Vec<Fact> {
+fn clocks(node: &StatusView) -> Vec<Fact> {
     let Some(clock) = node.clock else { return Vec::new() };
     if !clock.off {
         let differences = node.clock_differences().into_iter();
@@ -205,7 +205,7 @@ fn readiness(services: &Services) -> Option<Fact> {
 }
 
 /// The counters that are zero on a healthy node.
-fn problems(node: &NodeSummary) -> Vec<Fact> {
+fn problems(node: &StatusView) -> Vec<Fact> {
     let counters = [
         ("conflicts", node.to_decide, YELLOW, "need a decision: fasti conflicts"),
         ("deferred", node.deferred, RED, "entries need a newer version: upgrade this node"),

@@ -4,7 +4,7 @@ mod responses;
 
 use anyhow::{Context as _, ensure};
 use fasti_api::path_segment;
-use fasti_core::address::in_uri;
+use fasti_events::address::in_uri;
 use serde_json::{Value, json};
 
 use self::responses::{ChangedUser, Credentials, HandOver, NewPassword, Revocation, User, Users};

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use anyhow::{Context as _, bail};
 use fasti_api::{BundleReport, ScheduleOptions, bundle_schedule};
-use fasti_core::NetworkId;
+use fasti_base::ids::NetworkId;
 use fasti_core::command::AsOf;
 use fasti_core::proof::{Question, ReceiptProof, Verified, VerifiedLog};
 use fasti_store::open_bundle;

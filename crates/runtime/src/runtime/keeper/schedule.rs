@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;

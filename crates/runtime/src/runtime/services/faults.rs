@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use fasti_api::services::Faults;
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_net as net;
 
 use crate::logging;

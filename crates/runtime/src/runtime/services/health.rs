@@ -12,7 +12,7 @@ use std::time::Duration;
 use fasti_api::services::{
     BackgroundFacts, BackupRecord, BackupSource as _, Backups, Health, HostFacts, Metric,
 };
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_net as net;
 
 use super::background::Background;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use fasti_api::services::Network;
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_net as net;
 use tokio::sync::watch;
 

@@ -11,9 +11,10 @@ use fasti_api::Client;
 use fasti_api::services::{
     ANY_OFFICE, PeerAddressError, PeerAddresses, ServiceError, StaticAddresses,
 };
+use fasti_base::disk::DiskError;
+use fasti_base::ids::OfficeId;
 use fasti_core::command::{OfficeView, Offices};
-use fasti_core::{DiskError, OfficeId};
-use fasti_net::{self as net, Multiaddr};
+use fasti_net::Multiaddr;
 use fasti_store::Store;
 use tokio::sync::Notify;
 
@@ -28,7 +29,7 @@ type ByOffice = BTreeMap<OfficeId, Vec<Multiaddr>>;
 
 pub(crate) struct AddressBook {
     store: Arc<Store>,
-    net: net::Handle,
+    net: fasti_net::Handle,
     entries: Mutex<Entries>,
     /// Serializes writes, so that readers of `entries` never wait for the disk.
     writing: Mutex<()>,
@@ -63,7 +64,7 @@ impl Entries {
 }
 
 impl AddressBook {
-    pub(super) fn open(store: Arc<Store>, net: net::Handle) -> Result<Self, DiskError> {
+    pub(super) fn open(store: Arc<Store>, net: fasti_net::Handle) -> Result<Self, DiskError> {
         let stored = store.setting(settings::PEER_ADDRESSES)?.map_or(Ok(ByOffice::new()), decode);
         let stored = stored.unwrap_or_else(|error| {
             logging::warn!(%error, "the stored peer addresses are damaged; set them again");
@@ -99,7 +100,7 @@ impl AddressBook {
     }
 
     /// Dials these keys where they answered, while they are members.
-    pub(crate) fn set_found(&self, keys: &BTreeMap<Multiaddr, net::Key>) {
+    pub(crate) fn set_found(&self, keys: &BTreeMap<Multiaddr, fasti_net::Key>) {
         let mut found = ByOffice::new();
         for (address, key) in keys {
             found.entry(OfficeId(key.0)).or_default().push(address.clone());
@@ -157,7 +158,9 @@ impl AddressBook {
             entries.stored.iter().chain(&entries.configured).chain(&entries.found)
         {
             for key in entries.keys_of(office) {
-                all.entry(net::Key(key.0)).or_default().extend(addresses.iter().map(without_key));
+                all.entry(fasti_net::Key(key.0))
+                    .or_default()
+                    .extend(addresses.iter().map(without_key));
             }
         }
         self.net.static_addresses(all);
@@ -250,10 +253,11 @@ fn without_key(address: &Multiaddr) -> Multiaddr {
 
 /// Parses an address for the office with these keys. If it ends in `/p2p/ID`, that must be one of them.
 fn parse(text: &str, keys: &[OfficeId]) -> Result<Multiaddr, ServiceError> {
-    let address = net::parse_address(text)?;
+    let address = fasti_net::parse_address(text)?;
     let named = text.rsplit_once("/p2p/").and_then(|(_, peer)| peer.parse().ok());
-    let is_own_key = |key: net::Key| keys.contains(&OfficeId(key.0));
-    let names_other_key = named.is_some_and(|peer| !net::key_of(&peer).is_some_and(is_own_key));
+    let is_own_key = |key: fasti_net::Key| keys.contains(&OfficeId(key.0));
+    let names_other_key =
+        named.is_some_and(|peer| !fasti_net::key_of(&peer).is_some_and(is_own_key));
     if names_other_key && keys != [ANY_OFFICE] {
         return Err(format!("{address} ends in the ID of another office").into());
     }

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use fasti_api::services::{AccessStore, Storage};
+use fasti_base::disk::{Disk, DiskError};
 use fasti_core::query::Reader;
 use fasti_core::step::Appended;
-use fasti_core::{Disk, DiskError};
 use fasti_store::Store;
 
 use super::health::Monitor;

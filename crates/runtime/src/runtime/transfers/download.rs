@@ -9,8 +9,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fasti_api::{DocumentInventory, IncomingDocument};
-use fasti_core::policy::documents::{DOCUMENT_BYTES_MAX, DocumentHash};
-use fasti_net::{self as net, Key};
+use fasti_net::Key;
+use fasti_policy::documents::{DOCUMENT_BYTES_MAX, DocumentHash};
 use tokio::sync::mpsc;
 use tokio::time::timeout;
 
@@ -50,7 +50,7 @@ pub(super) enum Outcome {
 
 pub(super) struct Download {
     inventory: Arc<DocumentInventory>,
-    net: net::Handle,
+    net: fasti_net::Handle,
     peer: Key,
     hash: DocumentHash,
     /// The size that a policy states. Only a short chunk ends the document.
@@ -72,7 +72,7 @@ pub(super) struct Download {
 impl Download {
     pub(super) async fn new(
         inventory: &Arc<DocumentInventory>,
-        net: &net::Handle,
+        net: &fasti_net::Handle,
         peer: Key,
         (size, hash): (u64, DocumentHash),
     ) -> io::Result<Self> {

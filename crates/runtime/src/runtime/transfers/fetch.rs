@@ -10,8 +10,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fasti_api::{Client, DocumentInventory, Holdings, MissingDocuments};
-use fasti_core::policy::documents::DocumentHash;
-use fasti_net::{self as net, Key};
+use fasti_net::Key;
+use fasti_policy::documents::DocumentHash;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{sleep, timeout};
 
@@ -33,7 +33,7 @@ const ROUND: Duration = Duration::from_secs(60);
 pub(super) struct Fetcher {
     inventory: Arc<DocumentInventory>,
     client: Client,
-    net: net::Handle,
+    net: fasti_net::Handle,
     events: mpsc::Receiver<(Key, PeerEvent)>,
     /// Changes when a peer may have a missing document.
     news: watch::Receiver<()>,
@@ -62,7 +62,7 @@ impl Fetcher {
     pub(super) fn new(
         inventory: Arc<DocumentInventory>,
         client: Client,
-        net: net::Handle,
+        net: fasti_net::Handle,
         events: mpsc::Receiver<(Key, PeerEvent)>,
         news: watch::Receiver<()>,
     ) -> Self {

@@ -4,9 +4,9 @@ use std::time::{Duration, Instant};
 
 use fasti_api::internal::HeadsReport;
 use fasti_api::{Client, NetworkDocument, NetworkState, NetworkStatus};
-use fasti_core::command::DescribeNode;
-use fasti_core::level::Level;
-use fasti_net::{self as net, Key};
+use fasti_base::level::Level;
+use fasti_core::command::StatusWithoutConflicts;
+use fasti_net::Key;
 
 use super::message::Message;
 
@@ -25,7 +25,7 @@ struct Sent {
 }
 
 /// Runs until the node stops.
-pub(super) async fn report(document: NetworkDocument, client: Client, net: net::Handle) {
+pub(super) async fn report(document: NetworkDocument, client: Client, net: fasti_net::Handle) {
     let mut last: Option<Sent> = None;
     loop {
         tokio::time::sleep(POLL).await;
@@ -39,7 +39,7 @@ pub(super) async fn report(document: NetworkDocument, client: Client, net: net::
             continue;
         }
 
-        let Ok(node) = client.ask(DescribeNode).await else { continue };
+        let Ok(node) = client.ask(StatusWithoutConflicts).await else { continue };
         let Some(report) = HeadsReport::new(&status, node.frontier, node.entries) else { continue };
         document.note_own_heads(report);
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use fasti_api::MissingDocuments;
 use fasti_api::internal::HeadsReport;
-use fasti_core::policy::documents::DocumentHash;
-use fasti_net::{self as net, Key};
+use fasti_net::Key;
+use fasti_policy::documents::DocumentHash;
 use serde::{Deserialize, Serialize};
 
 /// In place of the wire version, which begins the core's frames.
@@ -56,7 +56,7 @@ impl Message {
     }
 
     /// Returns whether it was queued on the sync lane.
-    pub(super) async fn send(self, net: &net::Handle, peer: Key) -> bool {
+    pub(super) async fn send(self, net: &fasti_net::Handle, peer: Key) -> bool {
         matches!(tokio::time::timeout(TIMEOUT, net.sync(peer, self.encode())).await, Ok(Ok(())))
     }
 }

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::CommandError;
 use fasti_base::ids::ResourceId;
-use fasti_base::person::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_booking::ResourceBookings;
 use fasti_events::address;
 use fasti_replication::statement::Role;
@@ -51,9 +51,9 @@ fn resource_view(
         log,
         actor,
         [
-            (Act::Edit, UserRole::Editor, is_own),
-            (Act::Assign, UserRole::Operator, is_own || log.has_role(Role::Admin)),
-            (Act::Book, UserRole::Staff, true),
+            (Act::Edit, PersonRole::Editor, is_own),
+            (Act::Assign, PersonRole::Operator, is_own || log.has_role(Role::Admin)),
+            (Act::Book, PersonRole::Staff, true),
         ],
     );
 

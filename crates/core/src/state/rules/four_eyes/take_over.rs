@@ -12,7 +12,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::actor::{Actor, is_user_name};
-use fasti_base::person::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_replication::log::graph::Index;
 
 use super::{applies, authors, is_among, unreviewed};
@@ -36,7 +36,7 @@ pub(crate) fn mark(mut salt: [u8; 16]) -> [u8; 16] {
 pub(crate) fn offered(record: &PolicyRecord<'_>, actor: &Actor) -> BTreeSet<Index> {
     let scope = record.scope;
     let rejections = Vec::from_iter(rejections_in(&record.statements));
-    let may_take_over = actor.has_role(UserRole::Editor) && actor.name().is_some_and(is_reader);
+    let may_take_over = actor.has_role(PersonRole::Editor) && actor.name().is_some_and(is_reader);
     // Rejecting a change to an approved policy reverts it, which already leaves no authors.
     let needs_take_over = !rejections.is_empty() && record.stage() != PolicyStage::Approved;
     if !may_take_over || !needs_take_over || !applies(scope, actor) {

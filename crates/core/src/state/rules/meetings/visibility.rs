@@ -8,7 +8,7 @@
 
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
-use fasti_base::person::{PUBLIC, User, UserRole};
+use fasti_base::person::{PUBLIC, PersonRole, User};
 use fasti_events::meeting::Meeting;
 use fasti_events::place::CALENDAR_UIDS;
 use fasti_events::privacy::Privacy;
@@ -57,7 +57,7 @@ pub(crate) fn access(log: &Replica, calendars: &CalendarState, actor: &Actor, ui
 
 /// Whether an event is a draft policy and the actor is not an editor.
 pub(crate) fn hides_draft(calendars: &CalendarState, actor: &Actor, uid: &str) -> bool {
-    !actor.has_role(UserRole::Editor) && calendars.projection().is_draft(uid)
+    !actor.has_role(PersonRole::Editor) && calendars.projection().is_draft(uid)
 }
 
 /// Whether other users' private events are hidden from an actor.

@@ -5,7 +5,7 @@
 
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
-use fasti_base::person::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_replication::replica::Replica;
 use serde_json::Value;
 
@@ -23,7 +23,7 @@ pub(crate) fn check_decision(
     conflict: &Conflict,
     choice: &Value,
 ) -> Result<(), CommandError> {
-    actor.require(UserRole::Staff, "resolve this conflict")?;
+    actor.require(PersonRole::Staff, "resolve this conflict")?;
     check_event(log, calendars, actor, conflict)?;
 
     let choice = choice.as_str().unwrap_or_default();
@@ -60,7 +60,7 @@ pub(crate) fn check_decision(
         }
         // One office's key signed two different histories.
         Conflict::Fork { .. } => {
-            actor.require(UserRole::Operator, "manage offices")?;
+            actor.require(PersonRole::Operator, "manage offices")?;
             check_admin(log, "resolve a forked office's conflict")
         }
     }

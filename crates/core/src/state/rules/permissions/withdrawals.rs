@@ -10,7 +10,7 @@
 
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
-use fasti_base::person::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 
@@ -30,7 +30,7 @@ pub(crate) fn withdraws_as_proposer(
     let is_own = |at: &Index| {
         let proposer = log.person_of(*at).unwrap_or_default();
         // An approver who did not propose it acts as an approver.
-        let is_proposer = !actor.has_role(UserRole::Approver) || actor.wrote(&proposer);
+        let is_proposer = !actor.has_role(PersonRole::Approver) || actor.wrote(&proposer);
         is_by_this_office(log, policy, *at) && is_proposer
     };
     log.levels().active() >= REJECTIONS.level && policy.proposals.iter().any(is_own)
@@ -55,7 +55,7 @@ pub(crate) fn check_withdrawal(
         )));
     }
     if withdraws_as_proposer(log, calendars, actor, uid) {
-        return actor.require(UserRole::Editor, "retract proposals");
+        return actor.require(PersonRole::Editor, "retract proposals");
     }
 
     let has_own_proposal = policy.proposals.iter().any(|at| is_by_this_office(log, policy, *at));
@@ -69,7 +69,7 @@ pub(crate) fn check_withdrawal(
         .iter()
         .any(|at| matches!(policy.accepted[at].kind, StatementKind::Superseded(_)));
     if is_approved || is_superseded {
-        actor.require(UserRole::Approver, "revoke policies")?;
+        actor.require(PersonRole::Approver, "revoke policies")?;
     }
 
     if !is_approved && policy.proposals.is_empty() {

@@ -4,7 +4,7 @@
 //! the IDs that this matches: see `rules::hold_aliases`.
 
 use fasti_base::error::CommandError;
-use fasti_base::person::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_events::place::is_calendar;
 use fasti_policy::parts;
 
@@ -98,7 +98,7 @@ pub(crate) fn erasure(
     tx: &Transaction<'_>,
     request: &PlanErasure,
 ) -> Result<ListedPlan, CommandError> {
-    tx.actor().require(UserRole::Operator, "erase events")?;
+    tx.actor().require(PersonRole::Operator, "erase events")?;
     permissions::check_erasure(tx.log(), tx.calendars(), &request.uids)?;
     let mut plan = ListedPlan::default();
     for uid in &request.uids {

@@ -8,7 +8,7 @@
 //! Dry runs use it too.
 
 use fasti_base::error::{CommandError, invalid};
-use fasti_base::person::UserRole;
+use fasti_base::person::PersonRole;
 
 use super::hold_edits::{self, HoldChange, Holds, stored};
 use crate::model::{KeepEdit, ReleaseHold};
@@ -57,7 +57,7 @@ pub(super) fn resolve(
     only: Option<&String>,
 ) -> Result<Resolution, CommandError> {
     check_admin(tx.log(), "set retention periods")?;
-    tx.actor().require(UserRole::Operator, "set retention periods")?;
+    tx.actor().require(PersonRole::Operator, "set retention periods")?;
 
     // In `months` and `hold`, `None` leaves the rule as it is, and `Some(None)` removes it.
     let KeepEdit { what: name, months, hold } = edit;

@@ -4,7 +4,7 @@
 
 use fasti_base::error::{CommandError, Who, invalid, only};
 use fasti_base::ids::{OfficeId, ResourceId, is_name};
-use fasti_base::person::UserRole;
+use fasti_base::person::PersonRole;
 use fasti_replication::bodies::resource::{
     Assign, BUFFER_MAX, CAPACITY_MAX, Define, Describe, Description, Reservation, Terms,
 };
@@ -102,7 +102,7 @@ fn check_transfer(
     new_owner: &OfficeId,
 ) -> Result<(), CommandError> {
     let log = tx.log();
-    tx.actor().require(UserRole::Operator, "change a resource's owner")?;
+    tx.actor().require(PersonRole::Operator, "change a resource's owner")?;
     check_owner(log, new_owner)?;
 
     if *owner != log.origin().first_key() && !log.has_role(Role::Admin) {

@@ -1,9 +1,9 @@
 //! Queued write-backs whose node has no record of their delivery.
 
-use fasti_core::CommandError;
+use fasti_base::error::CommandError;
 use fasti_core::command::{EditSubscription, Erase, Unsubscribe};
 use fasti_core::outbox::{Delivery, Filter, SubscriptionEdit, Target};
-use fasti_core::policy::PolicyEvent;
+use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 

@@ -1,9 +1,10 @@
 //! A publisher token's changes while another office's change is pending.
 
+use fasti_base::error::CommandError;
+use fasti_core::Command;
 use fasti_core::command::{Person, PersonRole, Request as _, Written};
 use fasti_core::outbox::{Delivery, Filter};
-use fasti_core::policy::PolicyEvent;
-use fasti_core::{Command, CommandError};
+use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
 
 use super::{Network, TWO_WAY, WEBHOOK, approve, publish, update};

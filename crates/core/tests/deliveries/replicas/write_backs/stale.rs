@@ -1,7 +1,7 @@
 //! Records that return to an earlier value, although nobody edited it.
 
 use fasti_core::command::{Command, Person, PersonRole};
-use fasti_core::policy::PolicyEvent;
+use fasti_policy::PolicyEvent;
 use serde_json::json;
 
 use super::{approve, delivered, update};

@@ -1,9 +1,9 @@
 //! The sender's time, and the outcome of each change.
 
+use fasti_base::disk::{Disk as _, Table};
 use fasti_core::command::{Erase, Outcome, WithEffects, Written};
 use fasti_core::outbox::Delivery;
-use fasti_core::policy::PolicyEvent;
-use fasti_core::{Disk as _, Table};
+use fasti_policy::PolicyEvent;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use fasti_api::path_segment;
 use fasti_core::command::{ConflictKind, DatedPolicy, Object, PolicyView};
-use fasti_core::policy::differences;
+use fasti_policy::differences;
 
 use super::card::marked;
 use super::listed::Conflict;

@@ -39,7 +39,7 @@ fn add_sides(
     path: &str,
     sides: &[Side],
 ) -> anyhow::Result<()> {
-    let mut keys = fasti_core::event::keys(path);
+    let mut keys = fasti_events::event::keys(path);
     let Some(last) = keys.next_back() else { return Ok(()) };
     let mut at = ROOT;
     for key in std::iter::once(uid.to_owned()).chain(keys) {

@@ -8,8 +8,9 @@ use std::fmt::Write as _;
 use anyhow::bail;
 use fasti_calendar::{Diagnostic, Zone, diagnose, repair};
 use fasti_core::command::Object;
-use fasti_core::domain::{Participant, Status};
-use fasti_core::scheduling::INVITE;
+use fasti_events::participant::Participant;
+use fasti_events::scheduling::INVITE;
+use fasti_events::status::Status;
 use serde::Serialize;
 use serde_json::{Value, json};
 

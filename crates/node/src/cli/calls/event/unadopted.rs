@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use fasti_api::path_segment;
 use fasti_core::command::{DatedPolicy, PolicyStage};
-use fasti_core::policy::Standing;
+use fasti_policy::Standing;
 
 use crate::cli::calls::member::counted;
 use crate::cli::client::{Client, Refused, read};

@@ -4,8 +4,8 @@
 
 use std::fmt::Write as _;
 
-use fasti_core::policy::PolicyEffect;
 use fasti_import::{Message, Report};
+use fasti_policy::PolicyEffect;
 use serde_json::{Value, json};
 
 use super::{Job, reading};

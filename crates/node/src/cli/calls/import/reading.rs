@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::policy::{Standing, StandingWords};
 use fasti_import::{Continued, Report, SheetReading, typed_name};
+use fasti_policy::{Standing, StandingWords};
 use serde_json::json;
 
 use crate::cli::print::{self, clean};

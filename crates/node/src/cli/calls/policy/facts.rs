@@ -5,7 +5,7 @@
 use fasti_core::command::{
     DatedPolicy, PolicyStage, PolicyView, SignatureView, StageView, TermsView,
 };
-use fasti_core::policy::Standing;
+use fasti_policy::Standing;
 use serde_json::Value;
 
 use crate::cli::calls::term_changes::{change_lines, pending_changes};

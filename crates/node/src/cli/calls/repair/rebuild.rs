@@ -8,9 +8,13 @@ use std::io::{BufWriter, Write as _};
 use std::path::Path;
 use std::sync::Arc;
 
-use fasti_core::entry::Signer;
+use fasti_base::disk::{DiskError, Table};
+use fasti_base::ids::{NetworkId, OfficeId};
+use fasti_base::time::{Instant, Now};
 use fasti_core::repair::Repair;
-use fasti_core::{Config, DiskError, Instant, NetworkId, Now, OfficeId, Table, log, outbox};
+use fasti_core::{Config, outbox};
+use fasti_replication::log;
+use fasti_replication::log::entry::Signer;
 use fasti_runtime::folder::documents::Verified;
 use fasti_runtime::folder::{self, damaged, settings};
 use fasti_store::{Meta, Salvaged, Store};

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 
 use anyhow::Context as _;
 use fasti_api::Record;
-use fasti_core::UserRole;
-use fasti_core::command::PersonRole;
-use fasti_core::{OfficeId, outbox};
+use fasti_base::ids::OfficeId;
+use fasti_base::person::PersonRole;
+use fasti_core::outbox;
 use fasti_runtime::folder::settings;
 use fasti_store::{Contents, Store};
 use jiff::Timestamp;
@@ -95,7 +95,6 @@ impl BackupContents {
             time: Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S%.3fZ").to_string(),
             person: None,
             role: Some(PersonRole::Operator),
-            user_role: Some(UserRole::Operator),
             from: "local".into(),
             request: "fasti restore".into(),
             did: format!(

@@ -4,9 +4,8 @@
 use std::fmt::Write as _;
 
 use fasti_api::path_segment;
-use fasti_core::OfficeId;
-use fasti_core::command::{DatedPolicy, SkippedSystem, SystemStatus};
-use fasti_core::internal::MissingSystem;
+use fasti_base::ids::OfficeId;
+use fasti_core::command::{DatedPolicy, MissingSystem, SkippedSystem, SystemStatus};
 use serde::Deserialize;
 
 use super::isolation;

@@ -1,7 +1,7 @@
 //! The response of `GET /v1/status`.
 
 use fasti_api::Backups;
-use fasti_core::command::NodeSummary;
+use fasti_core::command::StatusView;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -12,7 +12,7 @@ use crate::cli::client::read;
 
 pub(super) struct Status {
     /// The facts that the node's core knows. Its `systems` are empty: see the next field.
-    pub(super) node: NodeSummary,
+    pub(super) node: StatusView,
     pub(super) systems: Systems,
     pub(super) services: Services,
 }
@@ -36,7 +36,7 @@ pub(super) struct Services {
 
 impl Status {
     pub(super) fn read(response: &Value) -> anyhow::Result<Self> {
-        // `NodeSummary` would refuse a system whose state only a later release knows.
+        // `StatusView` would refuse a system whose state only a later release knows.
         let mut summary = response.clone();
         if let Some(systems) = summary.get_mut("systems") {
             *systems = json!([]);

@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use fasti_api::path_segment;
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_core::outbox::SystemState;
 use serde::Deserialize;
 use serde::de::IgnoredAny;

@@ -2,7 +2,7 @@
 //!
 //! A delivery counts as pending until it is confirmed or dead.
 
-use fasti_core::OfficeId;
+use fasti_base::ids::OfficeId;
 use fasti_core::outbox::SystemState;
 use jiff::Timestamp;
 use serde::Deserialize;

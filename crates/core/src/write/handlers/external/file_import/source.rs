@@ -9,7 +9,7 @@
 
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
-use fasti_base::person::{Requester, Tag, User, UserRole};
+use fasti_base::person::{Person, PersonRole, Tag, User};
 use fasti_calendar::ical::fingerprint;
 use fasti_policy as policy;
 
@@ -182,9 +182,9 @@ pub(super) fn other_office(tx: &Transaction<'_>, uid: &str) -> Option<String> {
 /// The user who owns the imported events: the one whom an operator names, or else the sender of the request.
 fn importing_actor(tx: &Transaction<'_>, context: &ItemContext) -> Result<Actor, CommandError> {
     let Some(name) = &context.owner else { return Ok(tx.actor().clone()) };
-    tx.actor().require(UserRole::Operator, "import for another user")?;
+    tx.actor().require(PersonRole::Operator, "import for another user")?;
 
-    let owner = Actor::user(Requester { name: name.clone(), role: UserRole::Editor })?;
+    let owner = Actor::user(Person { name: name.clone(), role: PersonRole::Editor })?;
     Ok(owner.with_account(tx.calendars().people().account(name)))
 }
 
