@@ -162,7 +162,7 @@ fn a_discarded_change_awaits_no_approval() {
     let (ann, kim) = (office.add("ann", "editor"), office.add("kim", "approver"));
     let get = |path: &str| office.ok(&format!("GET /v1/{path}"), Value::Null);
     office.publish("P", json!({ "start_date": "2020-01-01", "fee": 1 }));
-    for state in ["draft", "approved"] {
+    for state in ["published", "approved"] {
         // The second round submits the same change again.
         for _ in 0..2 {
             ann.publish("P", json!({ "fee": 2, "fasti:review": "proposal" }));

@@ -316,6 +316,12 @@ impl Timeline {
         self.covers(office, day.min(self.last.unwrap_or(day)))
     }
 
+    /// Whether the policy has started by this day. It starts on its first day, or else when it is reinstated.
+    pub fn has_started(&self, day: Date) -> bool {
+        let mut starts = [&self.first].into_iter().chain(self.cancellations.keys());
+        starts.any(|on| (self.first..=day).contains(on) && !self.is_canceled(*on))
+    }
+
     /// Whether the policy was canceled by this day, and not reinstated.
     pub fn is_canceled(&self, day: Date) -> bool {
         self.cancellations.range(..=day).next_back().is_some_and(|(_, is_canceled)| *is_canceled)
@@ -367,11 +373,7 @@ impl Timeline {
 
     /// Whether this policy displaces its predecessors. One that was canceled after it started still does.
     fn replaces(&self, office: &OfficeIdentity, day: Date) -> bool {
-        // It starts on its first day, or when it is reinstated.
-        let mut starts = [&self.first].into_iter().chain(self.cancellations.keys());
-        let has_started =
-            starts.any(|on| (self.first..=day).contains(on) && !self.is_canceled(*on));
-        has_started && self.covers(office, day) && !self.is_suspended(office, day)
+        self.has_started(day) && self.covers(office, day) && !self.is_suspended(office, day)
     }
 
     /// Whether an office has the same standing on every day in both timelines. It can be false although it does.

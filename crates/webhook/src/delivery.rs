@@ -88,7 +88,7 @@ impl State {
 /// The approval status of a policy.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Approval {
-    /// `draft`, `proposed`, `approved`, `rejected`, `superseded` or `withdrawn`.
+    /// `draft`, `proposed`, `published`, `approved`, `rejected`, `superseded` or `withdrawn`.
     pub state: String,
     /// Whether a change to the adopted version awaits approval.
     #[serde(default)]

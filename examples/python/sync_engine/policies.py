@@ -106,7 +106,13 @@ class Policy:
     policy_id: str
     uid: str
     state: Literal[
-        "draft", "proposed", "approved", "rejected", "superseded", "withdrawn"
+        "draft",
+        "proposed",
+        "published",
+        "approved",
+        "rejected",
+        "superseded",
+        "withdrawn",
     ]
     etag: str
     version: str

@@ -192,7 +192,7 @@ fn output_names_options_and_terms_instead_of_stored_fields() {
     }
     run(node, &format!("{start} --start 2024-04-01"));
     assert_prints(node, "policy list", "published");
-    assert_prints(node, "policy show A --json", "\"state\": \"draft\"");
+    assert_prints(node, "policy show A --json", "\"state\": \"published\"");
 
     run(node, "policy four-eyes off");
     run(node, "policy approve A");

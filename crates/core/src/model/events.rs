@@ -259,20 +259,24 @@ pub struct ApprovalStatus {
     pub disputed: bool,
 }
 
-/// The last proposal or decision about a policy, or about a change to it. For the policy itself, read its `stage`.
+/// Whether a policy is adopted, and how. A proposal or a rejection of a change to an adopted policy leaves it as it is.
+// Rows store a variant by its position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
+#[non_exhaustive]
 pub enum PolicyState {
-    /// Never proposed or approved.
+    /// Not adopted, and never proposed.
     Draft,
     /// Waiting for approval.
     Proposed,
     /// Signed by an approver.
     Approved,
-    /// Another policy was approved in its place.
+    /// A successor has started. The standing says at which offices it applies.
     Superseded,
-    /// The proposal or approval was withdrawn.
+    /// The policy was revoked, or its first proposal was retracted.
     Withdrawn,
-    /// An approver rejected the proposal, and no version is approved. A published policy outlasts a rejected change.
+    /// An approver rejected the first proposal.
     Rejected,
+    /// Adopted by its publication, without approval.
+    Published,
 }

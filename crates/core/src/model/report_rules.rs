@@ -58,6 +58,8 @@ pub(crate) struct ReportRules {
     /// After 0.8: the report names silent offices and those without confirmations once, and counts only sign-offs that were
     /// requested or given.
     pub(crate) has_office_notes: bool,
+    /// After 0.8: a policy's state can be `published`, and is `superseded` only once a successor has started.
+    pub(crate) has_adopted_states: bool,
 }
 
 /// The differences between two contents that do not make a new version.
@@ -86,6 +88,7 @@ impl ReportRules {
         has_periods: true,
         omits_events: true,
         has_office_notes: true,
+        has_adopted_states: true,
     };
 
     /// The rules for a bundle with this version.
@@ -112,6 +115,7 @@ impl ReportRules {
             has_periods: has_tag(PERIODS_TAG),
             omits_events: has_tag(POLICIES_TAG),
             has_office_notes: has_tag(POLICIES_TAG),
+            has_adopted_states: has_tag(POLICIES_TAG),
         }
     }
 

@@ -28,7 +28,6 @@ use super::delivery::{room_notes, summary};
 use super::interest::Interest;
 use super::plan::Digests;
 use super::row::{Holding, NotBinding, Ruling};
-use crate::model::PolicyState;
 use crate::model::systems::DeliveryState;
 use crate::state::approvals;
 use crate::state::present::RoomNotes;
@@ -205,7 +204,7 @@ fn describe_decision(current: &Current<'_>, interest: Interest<'_>) -> Option<St
         return Some(current.cutoff(interest)?.to_string());
     }
 
-    if view.is_some_and(|view| view.state == PolicyState::Superseded) {
+    if record.has_successor() {
         return Some("superseded".into());
     }
     if record.lifecycle.is_withdrawn() {

@@ -15,6 +15,7 @@ mod proposals;
 mod replays;
 mod restores;
 mod rooms;
+mod states;
 mod write_backs;
 
 use fasti_base::disk::{Table, Write};

@@ -17,6 +17,9 @@ use fasti_replication::bodies::approval::{self, Approval, Approve, Propose, With
 use fasti_replication::statement::{Invite, Role, Statement};
 use serde_json::json;
 
+/// In seconds. By then, every policy in these tests has started.
+const YEAR: u64 = 365 * 24 * 60 * 60;
+
 /// The founder, who is an approver, and one more approver and one office that isn't.
 fn world() -> (World, [OfficeId; 3]) {
     let (mut world, founder) = World::new();
@@ -84,7 +87,7 @@ fn agreed(world: &mut World, all: &[OfficeId]) -> PolicyView {
 fn a_policy_lives_from_draft_to_approval_and_a_change_shows_everywhere() {
     let (mut world, all) = world();
     let [founder, second, office] = all;
-    assert_eq!(policy(&mut world, second).state, PolicyState::Draft);
+    assert_eq!(policy(&mut world, second).state, PolicyState::Published);
     propose(&mut world, office).unwrap();
     let proposed = agreed(&mut world, &all);
     assert_eq!(proposed.state, PolicyState::Proposed);
@@ -124,7 +127,7 @@ fn only_what_was_seen_is_approved() {
     let reply = world
         .ask(founder, command::Approve { policy: "A".into(), supersedes: Vec::new(), condition });
     assert!(matches!(reply, Err(CommandError::Precondition { .. })), "{reply:?}");
-    assert_eq!(policy(&mut world, founder).state, PolicyState::Draft);
+    assert_eq!(policy(&mut world, founder).state, PolicyState::Published);
 }
 
 #[test]
@@ -160,6 +163,7 @@ fn a_policy_takes_the_place_of_another() {
     world.ask(second, b).unwrap();
     world.settle();
     approve(&mut world, founder, &["B"]).unwrap();
+    world.sleep(YEAR);
     world.settle();
     let b = world.ask(office, Policy { policy: "B".into() }).unwrap();
     assert_eq!((b.state, b.superseded_by.as_deref()), (PolicyState::Superseded, Some("A")));
@@ -185,6 +189,7 @@ fn a_policy_that_two_take_the_place_of_says_the_same_everywhere() {
     }
     world.link(founder, second);
     world.link(founder, office);
+    world.sleep(YEAR);
     assert_eq!(agreed(&mut world, &all).state, PolicyState::Superseded);
 }
 

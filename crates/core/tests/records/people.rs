@@ -207,7 +207,7 @@ fn approvals_holds_and_free_text_remain_and_are_reported() {
         erase_person(&mut world, admin, "Kim Lee", &["policy-YSP"], false).approvals,
         ["policy-YSP"]
     );
-    assert_eq!(state(&mut world), PolicyState::Draft);
+    assert_eq!(state(&mut world), PolicyState::Published);
 }
 
 #[test]

@@ -89,11 +89,12 @@ fn a_snapshot_agrees_with_the_core_in_every_approval_state() {
     let states: Vec<_> = policies.iter().map(|view| (view.policy.as_str(), view.state)).collect();
     let expected = [
         ("agenda", PolicyState::Proposed),
-        ("A", PolicyState::Superseded),
+        // Its successor starts in 2036.
+        ("A", PolicyState::Approved),
         ("B", PolicyState::Proposed),
         ("C", PolicyState::Approved),
         ("D", PolicyState::Withdrawn),
-        ("E", PolicyState::Draft),
+        ("E", PolicyState::Published),
         ("F", PolicyState::Approved),
     ];
     assert_eq!(states, expected);

@@ -79,7 +79,7 @@ fn a_report_says_what_was_approved_when_by_whom_and_who_had_it() {
     assert_eq!(by_name(&away, &now), (false, false));
 
     let before = report(&mut world, founder, AsOf::Time(drafted));
-    assert_eq!(only(&before).policy.state, PolicyState::Draft);
+    assert_eq!(only(&before).policy.state, PolicyState::Published);
     assert!(only(&before).policy.content.contains_key("description"));
     let then = report(&mut world, founder, AsOf::Time(approved));
     assert_eq!(
@@ -143,7 +143,7 @@ fn one_office_whose_clock_is_wrong_moves_nobody_elses_dates() {
         for _ in 0..2 {
             let state =
                 |world: &mut World, at| only(&report(world, founder, AsOf::Time(at))).policy.state;
-            assert_eq!(state(&mut world, drafted), PolicyState::Draft, "{off}");
+            assert_eq!(state(&mut world, drafted), PolicyState::Published, "{off}");
             assert_eq!(state(&mut world, approved), PolicyState::Approved, "{off}");
             let now = report(&mut world, founder, AsOf::Now);
             let by = &only(&now).policy.approved[0].by[0];
@@ -195,7 +195,7 @@ fn a_clock_that_was_reset_once_moves_no_approval_into_the_past() {
     world.sleep(86_400);
     world.put(id, "other", json!({"title": "y", "start": "2027-01-04T09:00:00"}));
     let report = report(&mut world, id, AsOf::Time(drafted));
-    assert_eq!(only(&report).policy.state, PolicyState::Draft);
+    assert_eq!(only(&report).policy.state, PolicyState::Published);
     // Who has it is said of what nobody approved as well.
     assert!(only(&report).holders.iter().all(|it| it.since.is_some()));
 }

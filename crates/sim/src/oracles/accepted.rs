@@ -173,6 +173,8 @@ pub(super) fn outdated(
     let follows_approvals = filter.approved || subscription.target.shows_effective();
     // `None` means that the callback must have a cancellation, or no call at all. An early return means no check.
     let expected = match policy.state {
+        // Its successor has not started.
+        _ if policy.superseded_by.is_some() && !policy.disputed => return None,
         PolicyState::Approved if follows_approvals => Some(&policy.approved[0].content),
         PolicyState::Superseded => return None,
         PolicyState::Rejected => None,

@@ -245,7 +245,15 @@ impl Oracles {
         } else {
             vec![DeliveryState::Settled, DeliveryState::Tentative]
         };
-        let approval = policy.filter(|policy| policy.state != PolicyState::Draft).map(|policy| {
+        let is_reviewed = |policy: &&PolicyView| match policy.state {
+            PolicyState::Draft => false,
+            PolicyState::Published => {
+                let has_requests = !policy.proposed.is_empty() || !policy.rejected.is_empty();
+                has_requests || policy.superseded_by.is_some()
+            }
+            _ => true,
+        };
+        let approval = policy.filter(is_reviewed).map(|policy| {
             let mut approval = json!({ "state": policy.state, "changed": policy.changed });
             if policy.disputed {
                 approval["disputed"] = json!(true);
@@ -308,8 +316,10 @@ fn runs_until_successor(policy: &PolicyView, copy: &Delivery, is_called_off: boo
     /// Simulated policies start in April 2024 at the latest.
     const MAY_2024: i64 = 1_714_521_600_000;
     let has_end = json!(copy.payload)["end_date"].as_str().is_some_and(|last| last < "2024-05");
-    policy.state == PolicyState::Superseded
-        && json!(copy.approval)["state"] == "superseded"
+    let is_contested = policy.disputed && policy.state != PolicyState::Superseded;
+    policy.superseded_by.is_some()
+        && !is_contested
+        && json!(copy.approval)["superseded_by"].is_string()
         && (has_end || is_called_off)
         && copy.made < MAY_2024
 }

@@ -53,7 +53,7 @@ function withoutBookedRoom(event: CalendarEvent): CalendarEvent {
   return locations?.['1']?.['fasti:booked'] === true && Object.keys(locations).length === 1 ? rest : event;
 }
 
-/** The node labels only a first proposal. `approval.state` is also `proposed` for a change to a published policy. */
+/** The node labels only a first proposal. */
 export const isFirstProposal = ({ event, approval }: View): boolean => approval !== undefined && event.title?.includes('[Proposed] ') === true;
 
 /** The label before the title, in the reader's language. */
@@ -70,10 +70,9 @@ export function contentOf(view: View): CalendarEvent {
   const { description = '', ...event } = shown;
   if (labelOf(view) !== '') event.title = (event.title ?? '').replace(LABEL, '');
   const { approval } = view;
-  const hasNotes = approval !== undefined && (approval.state !== 'approved' || approval.changed || approval.disputed);
   // The node lists only addresses from these members.
   const sources = isPolicy(event) ? JSON.stringify([event['fasti:policy']?.payload, event.links]) : '';
   const isAdded = (links: string) => links.trim().split('\n').every((line) => sources.includes(JSON.stringify(line.slice('Link: '.length))));
-  const text = (hasNotes ? description.replace(NOTES, '') : description).replace(LINKS, (links) => (isAdded(links) ? '' : links));
+  const text = (approval !== undefined ? description.replace(NOTES, '') : description).replace(LINKS, (links) => (isAdded(links) ? '' : links));
   return text === '' ? event : { ...event, description: text };
 }

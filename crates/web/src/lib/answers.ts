@@ -3196,6 +3196,8 @@ export interface components {
         /** @description A policy on the report's day. The lists of offices contain indexes into the page's `offices`. */
         OverviewPolicy: {
             policy: string;
+            /** @description Whether a proposal awaits a decision. */
+            proposed: boolean;
             title: string;
             state: components["schemas"]["PolicyState"];
             /** @description What approvers have decided. */
@@ -3874,7 +3876,7 @@ export interface components {
          *     - `rejected`: An approver rejected the proposal, and no version is approved. A published policy outlasts a rejected change.
          * @enum {string}
          */
-        PolicyState: "draft" | "proposed" | "approved" | "superseded" | "withdrawn" | "rejected";
+        PolicyState: "draft" | "proposed" | "approved" | "superseded" | "withdrawn" | "rejected" | "published";
         /** @description The terms of a policy for one office on one day. */
         PolicyTerms: {
             /** @description The publisher's policy ID, or the event's UID. */

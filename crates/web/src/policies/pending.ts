@@ -44,7 +44,7 @@ export const authorsOf = (policy: Policy): Signature[] => [...(policy.changed_by
 export const awaitsDecision = (policy: Policy): boolean => policy.changed || policy.disputed || proposersOf(policy).length > 0;
 
 /** Approving an unchanged predecessor would silently undo its replacement. A discarded draft must be restored first. */
-const isSettled = (policy: Policy) => (policy.state === 'superseded' && !awaitsDecision(policy)) || (policy.terms?.standing === 'draft' && policy.content.status === 'cancelled' && !awaitsDecision(policy));
+const isSettled = (policy: Policy) => (policy.superseded_by !== null && !awaitsDecision(policy)) || (policy.terms?.standing === 'draft' && policy.content.status === 'cancelled' && !awaitsDecision(policy));
 
 export const mayApprove = (policy: Policy): boolean => Boolean(policy.may?.includes('approve')) && !isSettled(policy);
 export const mayPropose = (policy: Policy): boolean => Boolean(policy.may?.includes('propose')) && !isSettled(policy) && policy.proposed.length === 0;

@@ -112,7 +112,7 @@ export function matches(row: Row, filter: Filter, office: string, reader = offic
     case 'overdue': return some(({ bits }) => (bits & OVERDUE) !== 0);
     case 'missing': return some(({ bits, standing }) => !(bits & RECEIVED) && standing !== 'not_applicable');
     case 'unsigned': return some(({ bits }) => (bits & (OPEN | OVERDUE)) !== 0);
-    case 'pending': return row.state === 'proposed' || row.change_pending;
+    case 'pending': return row.proposed || row.change_pending;
   }
 }
 

@@ -9,10 +9,11 @@ use crate::compatibility::upgrade::does;
 
 /// Each policy's ID and final state.
 pub(crate) const POLICIES: [(&str, &str); 5] = [
-    ("PUBLISHED", "draft"),
+    ("PUBLISHED", "published"),
     ("APPROVED", "approved"),
     ("WITHDRAWN", "withdrawn"),
-    ("SUPERSEDED", "superseded"),
+    // Its successor starts in 2090.
+    ("SUPERSEDED", "approved"),
     ("SUCCESSOR", "approved"),
 ];
 

@@ -93,6 +93,8 @@ pub(crate) struct OverviewPolicy {
     policy: String,
     title: String,
     state: PolicyState,
+    /// Whether a proposal awaits a decision.
+    proposed: bool,
     /// What approvers have decided.
     #[schemars(with = "PolicyStage")]
     stage: Option<PolicyStage>,
@@ -299,6 +301,7 @@ impl Overview {
             policy: view.policy.clone(),
             title: compliance.title.clone(),
             state: view.state,
+            proposed: !view.proposed.is_empty(),
             stage: compliance.stage,
             change_pending: compliance.change_pending,
             standing: compliance.standing,

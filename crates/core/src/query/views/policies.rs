@@ -80,7 +80,9 @@ pub(crate) fn openings(record: &PolicyRecord<'_>, actor: &Actor) -> Openings {
     let Scope { log, calendars, .. } = record.scope;
     let view = record.view();
     let is_public = permissions::check_public(calendars, &record.uid).is_ok();
-    let is_settled = view.state == PolicyState::Approved && !view.changed && !view.disputed;
+    // Approving a predecessor again undoes its supersession.
+    let is_approved = view.state == PolicyState::Approved && !record.has_successor();
+    let is_settled = is_approved && !view.changed && !view.disputed;
     let is_policy =
         Policy::of(&view.content).is_some() || policies::has_approvals(calendars, &record.uid);
 

@@ -189,10 +189,12 @@ pub(super) fn add_missing(
     uids.extend(calendars.approvals().policies().map(|(uid, _)| uid.clone()));
     let policies = uids.iter().filter(|uid| !parts::is_part(uid));
     let mut missing = outdated(log, calendars, records, policies);
-    missing.retain(|_, versions| {
+    missing.retain(|uid, versions| {
         let Some((_, effective)) = versions else { return false };
+        let has_successor = PolicyRecord::now(log, calendars, uid).has_successor();
         effective.approval.is_none_or(|status| {
-            status.state == PolicyState::Approved && !status.changed && !status.disputed
+            let is_open = status.changed || status.disputed;
+            status.state == PolicyState::Approved && !is_open && !has_successor
         })
     });
     for (uid, versions) in missing.clone() {

@@ -313,6 +313,9 @@ fn days_of_change(record: &PolicyRecord<'_>, office: &OfficeIdentity) -> BTreeSe
         .filter(|day| !shown.cancellations.contains_key(day))
         .collect();
 
+    // The policy's state changes with a successor's start, even if that is for other offices.
+    days.extend(shown.successors.iter().map(|successor| successor.timeline.first));
+
     // Subscribers to the working copy also follow its amendments.
     for timeline in [shown, record.working_timeline()] {
         days.extend(timeline.amendments.iter().filter(|day| **day > timeline.first));
@@ -347,7 +350,7 @@ fn stamp_decisions(
         advance_updated(event, last_statement);
     }
 
-    let is_approved = record.view().state == PolicyState::Approved;
+    let is_approved = record.stage() == PolicyStage::Approved && !record.has_successor();
     let last_approval = record.statements.approvals().map(time_of).max().unwrap_or_default();
     for (_, part) in parts {
         if is_approved {

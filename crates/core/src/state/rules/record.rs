@@ -347,6 +347,11 @@ impl PolicyRecord<'_> {
         if is_simply_published { None } else { Some(self.view()) }
     }
 
+    /// Whether an approver has named a successor, even if it has not started. One that is contested does not count.
+    pub(crate) fn has_successor(&self) -> bool {
+        approval::has_successor(self)
+    }
+
     /// The pending changes, and the edits that await a decision.
     pub(crate) fn pending(&self) -> &Pending {
         self.cache.pending.get_or_init(|| Pending::of(self))

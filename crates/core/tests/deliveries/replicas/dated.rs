@@ -7,10 +7,10 @@ use jiff::{Timestamp, ToSpan as _};
 use super::*;
 use crate::common::records::{heal, isolate};
 
-const DAY: u64 = 24 * 60 * 60;
+pub(super) const DAY: u64 = 24 * 60 * 60;
 
 impl Network {
-    fn day_after_tomorrow(&self) -> String {
+    pub(super) fn day_after_tomorrow(&self) -> String {
         let now = Timestamp::from_millisecond(self.world.wall()).unwrap();
         (TimeZone::UTC.to_datetime(now).date() + 2.days()).to_string()
     }

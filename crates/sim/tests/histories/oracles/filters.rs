@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::{Fault, Findings, Rule};
@@ -39,8 +38,6 @@ struct Gone {
     policy: Value,
     /// False if it has that state only because a proposal was retracted.
     is_refused: bool,
-    /// For a published policy that is not revoked, the Unix second at which a change was last rejected.
-    change_rejected: Option<i64>,
 }
 
 impl Gone {
@@ -49,28 +46,14 @@ impl Gone {
         ["", "withdrawn", "rejected"].contains(&text(&policy["state"])).then(|| {
             let reports = Snapshot::take(world, Office::Core).policies;
             let refusals = reports.get(id).map(|report| items(&report["compliance"]["refusals"]));
-            let is_published = reports.get(id).is_some_and(|report| {
-                let compliance = &report["compliance"];
-                compliance["basis"] == "published" && compliance["revoked"].is_null()
-            });
-            let change_rejected = refusals
-                .filter(|_| is_published && policy["state"] == "rejected")
-                .and_then(|all| Some(all.last()?["by"]["time"].as_i64()? / 1000));
-            Self { policy, is_refused: refusals.is_none_or(|all| !all.is_empty()), change_rejected }
+            Self { policy, is_refused: refusals.is_none_or(|all| !all.is_empty()) }
         })
     }
 
     /// Whether a live record is stale, given that the twin's is not live. A filter can omit the working copy's
     /// cancellation, which is an edit, but no approver's decision.
     fn is_missed(&self, webhook: &Webhook, record: &Record) -> bool {
-        let has_state = |sent: &Record| sent.data()["approval"]["state"] == self.policy["state"];
-        // Retracting a later proposal brings back the state `rejected`, without a new decision.
-        let has_rejection = |sent: &Record| {
-            let queued: Timestamp = text(&sent.body["time"]).parse().unwrap();
-            has_state(sent) && self.change_rejected.is_some_and(|at| at <= queued.as_second())
-        };
-        let all = &webhook.records[text(&record.data()["uid"])];
-        let has_heard = has_state(record) || all.iter().any(has_rejection);
+        let has_heard = record.data()["approval"]["state"] == self.policy["state"];
         webhook.version != Version::Working
             || self.policy["content"]["status"] != "cancelled"
             || self.is_refused && !has_heard

@@ -143,8 +143,9 @@ pub(crate) fn check_rivals(
     if policy["stage"] == "approved" {
         return findings.compare_sets(RIVALS, &subject, &BTreeSet::new(), rivals);
     }
-    let was_reviewed = policy["state"] != "draft" || policy["changed"] == true;
-    if policy["stage"] != "published" || was_reviewed {
+    let has_requests = ["proposed", "rejected"].iter().any(|list| !items(&policy[list]).is_empty());
+    let was_reviewed = has_requests || policy["changed"] == true;
+    if policy["state"] != "published" || !policy["superseded_by"].is_null() || was_reviewed {
         return;
     }
 

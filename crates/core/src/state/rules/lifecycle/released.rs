@@ -1,7 +1,7 @@
 //! Converts the private stage into the public enums and fields that released versions of the API and reports have.
 //!
 //! - `stage` is what approvers have decided.
-//! - `state` is an older field, which mixes the stage with the latest proposal and with successors.
+//! - `state` is the stage in other words, until a successor starts.
 //! - `basis` is how the version in a report was adopted: by publishing, by approval, or not yet.
 //! - `standing` is whether the policy binds an office on a day. The stage decides only its values `draft` and `cancelled`.
 //!
@@ -15,6 +15,8 @@ use crate::model::{AdoptionBasis, PolicyStage, PolicyState};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Succession {
     None,
+    /// No successor has started, so the policy still applies.
+    Scheduled,
     Superseded,
     /// The successor's approval is concurrent with an approval of this policy.
     Contested,
@@ -46,27 +48,32 @@ pub(crate) fn stage(lifecycle: &Lifecycle) -> PolicyStage {
     }
 }
 
-/// The field `state`. It is older than the stage, and also tells of successors and of proposed changes.
+/// The field `state`.
 pub(crate) fn state(
     lifecycle: &Lifecycle,
     succession: Succession,
     last_act: LastAct,
+    rules: ReportRules,
 ) -> PolicyState {
+    let stage = stage(lifecycle);
+    let is_adopted = matches!(stage, PolicyStage::Published | PolicyStage::Approved);
     match succession {
-        Succession::Superseded => return PolicyState::Superseded,
+        Succession::Scheduled if is_adopted && rules.has_adopted_states => {}
+        Succession::Scheduled | Succession::Superseded => return PolicyState::Superseded,
         // Denver approved a correction while Boston approved a successor. Neither saw the other's decision, so the policy
         // stays approved until the dispute is settled.
         Succession::Contested | Succession::None => {}
     }
 
-    match stage(lifecycle) {
+    match stage {
         PolicyStage::Approved => PolicyState::Approved,
         PolicyStage::Rejected => PolicyState::Rejected,
+        // In a report bundle of release 0.8 or earlier, a published policy has the state of its last act.
+        PolicyStage::Published if rules.has_adopted_states => PolicyState::Published,
         PolicyStage::Draft
         | PolicyStage::Proposed
         | PolicyStage::Published
         | PolicyStage::Revoked => match last_act {
-            // `state` has no word for a published policy: its `draft` means only that nothing is proposed or decided.
             LastAct::None => PolicyState::Draft,
             LastAct::Proposal => PolicyState::Proposed,
             LastAct::Rejection => PolicyState::Rejected,

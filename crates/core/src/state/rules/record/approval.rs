@@ -52,7 +52,7 @@ pub(super) fn describe(record: &PolicyRecord<'_>) -> PolicyView {
         etag: etag.to_owned(),
         content: object(&content),
         version,
-        state: released::state(&record.lifecycle, succession, last_act),
+        state: released::state(&record.lifecycle, succession, last_act, record.scope.rules),
         changed,
         changed_by: if changed { authorship::pending_authors(record) } else { Vec::new() },
         rejected: rejections(log, &record.statements),
@@ -135,7 +135,7 @@ struct Successor {
     succession: Succession,
 }
 
-/// `None` unless the policy is superseded.
+/// `None` unless a successor was approved.
 fn successor(record: &PolicyRecord<'_>) -> Option<Successor> {
     let statements = &*record.statements;
     let has_approval = statements.approvals().next().is_some();
@@ -147,7 +147,7 @@ fn successor(record: &PolicyRecord<'_>) -> Option<Successor> {
 
     // Concurrent successors arrive in any order, so the earliest timestamp wins.
     if let Some((_, uid)) = supersessions.min_by_key(|(at, _)| record.scope.time_order(*at)) {
-        let succession = if has_approval { Succession::Contested } else { Succession::Superseded };
+        let succession = if has_approval { Succession::Contested } else { progress(record) };
         return Some(Successor { uid: uid.clone(), succession });
     }
     if !has_approval {
@@ -157,7 +157,19 @@ fn successor(record: &PolicyRecord<'_>) -> Option<Successor> {
     // The 2024 policy is superseded, and a correction to it is approved later. That approval is now the only current decision,
     // but the successor still applies.
     let uid = succession::successors(record.scope, &record.uid).into_iter().next()?;
-    Some(Successor { uid, succession: Succession::Superseded })
+    Some(Successor { uid, succession: progress(record) })
+}
+
+/// See [`PolicyRecord::has_successor`].
+pub(super) fn has_successor(record: &PolicyRecord<'_>) -> bool {
+    successor(record).is_some_and(|found| found.succession != Succession::Contested)
+}
+
+/// How far an uncontested succession has come.
+fn progress(record: &PolicyRecord<'_>) -> Succession {
+    let successors = &record.timeline().successors;
+    let has_started = successors.iter().any(|later| later.timeline.has_started(record.today));
+    if has_started { Succession::Superseded } else { Succession::Scheduled }
 }
 
 /// The last act on a policy that has no open proposal.
