@@ -138,7 +138,6 @@ routes! {
     EDITOR   post   "/v1/policies/{id}/propose"        policies::{propose, PROPOSE};
     APPROVER post   "/v1/policies/{id}/approve"        policies::{approve, APPROVE};
     APPROVER post   "/v1/policies/{id}/reject"         policies::{reject, REJECT};
-    EDITOR   post   "/v1/policies/{id}/withdraw"       policies::{withdraw, WITHDRAW};
     EDITOR   post   "/v1/policies/{id}/retract"        policies::{retract, RETRACT};
     EDITOR   post   "/v1/policies/{id}/reinstate"      policies::{reinstate, REINSTATE};
     APPROVER post   "/v1/policies/{id}/revoke"         policies::{revoke, REVOKE};

@@ -8,7 +8,7 @@ use crate::common::{agent, json, send};
 const JSON: (&str, &str) = ("content-type", "application/json");
 
 /// The places in which the manual offers a flag.
-const SUPPORTED: [(&str, &str, &str); 31] = [
+const SUPPORTED: [(&str, &str, &str); 30] = [
     ("/v1/publish", "query", "dry_run"),
     ("/v1/events", "query", "dry_run"),
     ("/v1/events/{uid}", "query", "dry_run"),
@@ -19,7 +19,6 @@ const SUPPORTED: [(&str, &str, &str); 31] = [
     ("/v1/policies/{id}/propose", "query", "dry_run"),
     ("/v1/policies/{id}/approve", "query", "dry_run"),
     ("/v1/policies/{id}/reject", "query", "dry_run"),
-    ("/v1/policies/{id}/withdraw", "query", "dry_run"),
     ("/v1/policies/{id}/retract", "query", "dry_run"),
     ("/v1/policies/{id}/reinstate", "query", "dry_run"),
     ("/v1/policies/{id}/revoke", "query", "dry_run"),

@@ -58,7 +58,7 @@ fn every_write_returns_the_effects_that_its_dry_run_predicts() {
         ("POST /v1/policies/A/approve", json!({}), "revoked -> in force"),
         ("POST /v1/publish", publication("A", json!({ "limit": 80 })), "50 -> 80 (if approved)"),
         ("POST /v1/policies/A/approve", json!({}), "limit: 50 -> 80"),
-        ("POST /v1/policies/A/withdraw", json!({}), "in force -> revoked"),
+        ("POST /v1/policies/A/revoke", json!({}), "in force -> revoked"),
         ("POST /v1/erasures", erase, "limit: 80 -> none"),
     ];
     for (request, body, effect) in writes {

@@ -64,7 +64,7 @@ fn every_write_and_decision_records_its_reason_once_or_says_why_not() {
             (&bob, "PATCH /v1/events/policy-A?reason=WHY", json!({ "title": "Lunch" })),
             (&bob, "POST /v1/undo", undo),
             (&ann, "POST /v1/publish", pending(80)),
-            (&ann, "POST /v1/policies/A/withdraw?reason=WHY", none.clone()),
+            (&ann, "POST /v1/policies/A/retract?reason=WHY", none.clone()),
             (&kim, "POST /v1/policies/A/revoke?reason=WHY", none),
         ];
         let mut expected = Vec::new();

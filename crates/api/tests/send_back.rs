@@ -171,10 +171,11 @@ fn a_retraction_that_leaves_a_change_pending_says_so_to_its_author_and_the_appro
     assert!(ended["warnings"].is_null() && ben.duties().is_empty(), "{ended}");
     ben.ok("POST /v1/policies/P/approve", json!({}));
 
-    for (fine, action) in ["retract", "withdraw"].into_iter().enumerate() {
+    // A second proposal clears the first retraction.
+    for fine in [0, 1] {
         propose(&ana, json!({ "fine": fine }));
         assert!(ben.get("/v1/policies/P")["retracted_by"].is_null());
-        let answer = ana.ok(&format!("POST /v1/policies/P/{action}"), json!({}));
+        let answer = ana.ok("POST /v1/policies/P/retract", json!({}));
         assert!(answer["warnings"].to_string().contains("still awaits approval"), "{answer}");
 
         assert_eq!(ben.get("/v1/policies/P")["retracted_by"]["person"], "ana");

@@ -106,7 +106,7 @@ test('a withdrawn policy shows its approved text', async () => {
   await publish('ENDED', { description: 'Pay $50.' });
   await core.approve('ENDED');
   await publish('ENDED', { description: 'Pay $900.' }, 'policy_update');
-  await core.post('/v1/policies/ENDED/withdraw', {});
+  await core.post('/v1/policies/ENDED/revoke', {});
   await core.logIn();
   for (const view of ['policies/ENDED', 'report/now/ENDED']) {
     await core.go(view);

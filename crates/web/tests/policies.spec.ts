@@ -248,7 +248,7 @@ test('the calendar reads every page of bookings, and follows policies without lo
   await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'OPEN', title: 'Open gyms', start_date: day } });
   await core.approve('OPEN');
   await expect(shownAt(denver, /Open gyms/)).toBeVisible();
-  await core.post('/v1/policies/OPEN/withdraw', {});
+  await core.post('/v1/policies/OPEN/revoke', {});
   await expect(shownAt(denver, /Open gyms/)).toHaveCount(0);
   expect(lists).toEqual([]);
 });

@@ -387,15 +387,6 @@ class SyncEngine:
         body = {"reason": reason, **self._selection(policy_id, only)}
         return self._decide(policy_id, "reject", body, if_match, dry_run)
 
-    def withdraw(
-        self, policy_id: str, *, dry_run: bool = False, reason: str | None = None
-    ) -> Policy:
-        """Retracts the caller's open proposal, if there is one.
-
-        Otherwise it ends the approval, and calendars show the policy as canceled.
-        """
-        return self._decide(policy_id, "withdraw", {}, None, dry_run, reason)
-
     def retract(
         self, policy_id: str, *, dry_run: bool = False, reason: str | None = None
     ) -> Policy:
@@ -577,7 +568,7 @@ class SyncEngine:
         dry_run: bool,
         reason: str | None = None,
     ) -> Policy:
-        # Decisions have no idempotency key. Withdrawing twice would end the approval.
+        # Decisions have no idempotency key, so a retry could decide on another user's later work.
         path = _write_path(f"{_path(policy_id)}/{action}", dry_run, reason)
         headers = _precondition(if_match)
         return Policy.from_json(

@@ -378,7 +378,7 @@ class PolicyTest(NodeTest):
         rejected = engine.reject("D/1", "No budget", if_match=changed.etag)
         self.assertEqual((rejected.pending, rejected.content["title"]), (False, "Old"))
         self.assertEqual([item.reason for item in rejected.rejections], ["No budget"])
-        self.assertEqual(engine.withdraw("D/1").state, "withdrawn")
+        self.assertEqual(engine.revoke("D/1").state, "withdrawn")
         self.assertEqual(engine.effective_version("D/1")["status"], "cancelled")
 
     def test_pending_changes_are_decided_separately(self):
@@ -409,7 +409,7 @@ class PolicyTest(NodeTest):
         self.engine.approve("S2", supersedes=["S1"])
         self.assertEqual(self.engine.policy("S1").state, "superseded")
 
-    def test_a_lost_response_does_not_repeat_a_withdrawal(self):
+    def test_a_lost_response_does_not_repeat_a_retraction(self):
         self.engine.publish_event("policy_start", start("W"))
         self.engine.approve("W")
         self.change("W", "New")
@@ -423,7 +423,7 @@ class PolicyTest(NodeTest):
 
         url = self.serve(HTTPServer(("127.0.0.1", 0), Proxy))
         with self.assertRaisesRegex(NodeUnavailableError, "may or may not"):
-            SyncEngine(url=url, token=NODE["token"]).withdraw("W")
+            SyncEngine(url=url, token=NODE["token"]).retract("W")
         self.assertEqual(self.engine.policy("W").state, "approved")
         self.assertEqual(json.loads(call("GET", "/v1/policies/W"))["proposed"], [])
 

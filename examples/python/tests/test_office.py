@@ -223,11 +223,11 @@ class OfficeTest(unittest.TestCase):
         core.approve("C", supersedes=["B"])
         self.expect("B", (-10, 29))
 
-        # A withdrawal, and a new approval.
+        # A revocation, and a new approval.
         self.publish("D", -5, 50)
         core.approve("D")
         self.expect("D", (-5, 50))
-        core.withdraw("D")
+        core.revoke("D")
         self.expect("D", None, status="cancelled")
         core.approve("D")
         self.expect("D", (-5, 50))

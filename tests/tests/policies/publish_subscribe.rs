@@ -210,7 +210,7 @@ fn real_policy_ids_work_at_another_office_in_every_output() {
         says(core.dir(), &["policy", "approve", id]);
     }
     says(core.dir(), &["policy", "approve", IDS[1], "--supersedes", IDS[0]]);
-    says(core.dir(), &["policy", "withdraw", IDS[2]]);
+    says(core.dir(), &["policy", "revoke", IDS[2]]);
     cluster.wait_until_equal().unwrap();
     let read = |args: &[&str]| -> Value {
         serde_json::from_str(&says(denver.dir(), &[args, &["--json"]].concat())).unwrap()

@@ -50,7 +50,7 @@ fn a_report_and_its_bundle_keep_removals_rejections_and_withdrawals() {
         "approve A",
         "publish policy_update --policy A --from 2026-01-01 --title Third",
         "reject A --reason Unfunded",
-        "withdraw A",
+        "revoke A",
         "approve A",
     ] {
         run(ohio, &format!("policy {command}"));

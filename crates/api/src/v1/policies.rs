@@ -7,7 +7,6 @@
 //! | `retract` | Editor | Ends this office's proposal without a decision |
 //! | `reinstate` | Editor | Undoes another user's retraction or discard |
 //! | `revoke` | Approver | Ends an adopted policy from today on |
-//! | `withdraw` | Either | Retracts for the proposer, and otherwise revokes |
 //!
 //! The core checks each decision. [`Mode`] says whether it is a dry run, and [`Did`] is its record for the audit log. A
 //! [`DatedPolicy`] is a policy with the terms that bind an office on one day.
@@ -18,7 +17,7 @@ use axum::{Extension, Json};
 use fasti_core::command::{
     Approve, ApproveChanges, DatedPolicy, FourEyes, Outcome, PendingCollisions, PolicyRange,
     PolicyState, PolicyView, Propose, ReadPlan, ReadScope, ReasonOutcome, Reinstate, Reject,
-    RejectChanges, Request, RetractProposal, Revoke, Withdraw,
+    RejectChanges, Request, RetractProposal, Revoke,
 };
 use fasti_core::internal::{ListedPolicy, Rendering};
 use fasti_core::query::Page;
@@ -276,20 +275,6 @@ pub(crate) async fn four_eyes(
     let what = if setting.on { "every policy requires" } else { "no policy requires" };
     let done = audit::did(format!("changed the four-eyes rule: {what} a second approver"));
     Ok((done, NoContent))
-}
-
-pub(crate) const WITHDRAW: Doc = Doc::new("withdrawPolicy", "Retract a proposal, or else revoke the policy")
-    .details("A proposer retracts only the proposal. For any other approver, this ends the approval and cancels the policy in calendars. Prefer `retract` or `revoke`, which each do one of these.")
-    .path(POLICY)
-    .errors(&[404, 412, 413]);
-
-pub(crate) async fn withdraw(
-    app: AppState,
-    Explained(mode, reason): Explained,
-    Id(policy): Id,
-) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
-    let done = mode.did(format!("withdrew policy {policy:?}"));
-    Ok((done, decide(&app, mode, reason.attach(Withdraw { policy })).await?))
 }
 
 pub(crate) const RETRACT: Doc = Doc::new("retractProposal", "End this office's proposal")

@@ -181,7 +181,7 @@ commands! {
     // Policies and reports.
 
     /// The policy's current state.
-    Policy(PolicyView) for Propose, Approve, Withdraw, Reject, Policy, RetractProposal, Revoke,
+    Policy(PolicyView) for Propose, Approve, Reject, Policy, RetractProposal, Revoke,
         ApproveChanges, RejectChanges, Reinstate;
     /// The entries, and the number of erasures.
     DraftEntries(DraftEntries) for FindDraftEntries;

@@ -27,11 +27,6 @@ requests! {
         /// The precondition on the policy's event.
         condition: Condition,
     } for Approver;
-    /// Withdraw a proposal or an approval; for approvers and the proposer.
-    Withdraw {
-        /// The policy ID, or an event's UID.
-        policy: String,
-    } for Office;
     /// Refuse a proposal, or revert a pending change to the approved version.
     Reject {
         /// The policy ID, or an event's UID.
@@ -92,7 +87,7 @@ pub struct PolicyView {
     pub state: PolicyState,
     /// Whether a change to the adopted version awaits approval.
     pub changed: bool,
-    /// Whether approvers made conflicting concurrent decisions. Approve or withdraw again to settle it.
+    /// Whether approvers made conflicting concurrent decisions. Approve or revoke again to settle it.
     pub disputed: bool,
     /// The approved version. There are several only in a dispute.
     pub approved: Vec<ApprovalView>,

@@ -41,7 +41,7 @@ pub enum Act {
     Propose,
     /// Approve the current version.
     Approve,
-    /// Withdraw a proposal or an approval.
+    /// Retract a proposal, or revoke the policy.
     Withdraw,
     /// Reject a proposal or a pending change.
     Reject,

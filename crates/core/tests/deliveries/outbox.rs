@@ -13,8 +13,8 @@ use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_core::command::{
     self, Approve, BookRequest, DeliveriesQuery, DeliveryStatus, DeliveryView, EditSubscription,
-    NewResource, Reach, Replay, Replayed, SubscriptionView, Subscriptions, SystemStatus,
-    Unsubscribe, Withdraw,
+    NewResource, Reach, Replay, Replayed, Revoke, SubscriptionView, Subscriptions, SystemStatus,
+    Unsubscribe,
 };
 use fasti_core::outbox::{
     Attempt, DeliveryState, Filter, NewSubscription, Outcome, Secret, Start, SubscriptionEdit,
@@ -400,7 +400,7 @@ fn who_wants_what_is_approved_is_told_that_and_nothing_else() {
     replay(&mut world, denver, "ledger", Replayed::Event("policy-YSP".into()));
     let again = confirm_all(&mut world, denver);
     assert_eq!(again[0].delivery.event["title"], "YSP");
-    world.ask(denver, Withdraw { policy: "YSP".into() }).unwrap();
+    world.ask(denver, Revoke { policy: "YSP".into() }).unwrap();
     assert_eq!(told(&confirm_all(&mut world, denver)), [("policy-YSP", DeliveryState::Cancelled)]);
 }
 

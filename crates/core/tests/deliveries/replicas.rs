@@ -21,7 +21,7 @@ mod write_backs;
 use fasti_base::disk::{Table, Write};
 use fasti_base::ids::OfficeId;
 use fasti_core::Command;
-use fasti_core::command::{Approve, Condition, Propose, Reject, Withdraw};
+use fasti_core::command::{Approve, Condition, Propose, Reject, Revoke};
 use fasti_core::outbox::{
     Delivery, DeliveryState, Filter, NewSubscription, Secret, Start, Target, confirmed_after,
     subscriptions,
@@ -124,8 +124,8 @@ fn reject() -> Command {
     Reject { policy: "A".into(), reason: "No".into(), condition: Condition::Always }.into()
 }
 
-fn withdraw() -> Command {
-    Withdraw { policy: "A".into() }.into()
+fn revoke() -> Command {
+    Revoke { policy: "A".into() }.into()
 }
 
 fn supersede(day: &str) -> [Command; 2] {
@@ -158,7 +158,7 @@ fn every_plain_callback_hears_of_a_withdrawal_and_a_reapproval() {
             network.run([start(), update(json!({"budget": 1})), approve()]);
             network.world.restart(network.branch);
             assert_eq!(
-                network.calls([withdraw()]),
+                network.calls([revoke()]),
                 call("policy_cancel", json!({"budget": 1, "fasti:status": "cancelled"}))
             );
             assert_eq!(network.calls([approve()]), call("policy_start", json!({"budget": 1})));
@@ -170,7 +170,7 @@ fn every_plain_callback_hears_of_a_withdrawal_and_a_reapproval() {
 fn a_withdrawal_follows_a_start_that_is_still_in_flight() {
     let mut network = Network::with(WEBHOOK, EFFECTIVE, only("policy_start"));
     network.write([start(), approve()]);
-    let calls = network.calls([withdraw()]);
+    let calls = network.calls([revoke()]);
     assert_eq!((&calls[0][0], &calls[1][0]), (&json!("policy_start"), &json!("policy_cancel")));
 }
 

@@ -5,7 +5,7 @@ use fasti_base::ids::OfficeId;
 use fasti_core::Command;
 use fasti_core::command::{
     Approve, Cancel, Condition, DeliveriesQuery, DeliveryStatus, Discard, Erase, Person,
-    PersonRole, Propose, Put, Reach, Replay, Replayed, Resolve, Withdraw,
+    PersonRole, Propose, Put, Reach, Replay, Replayed, Resolve, Revoke,
 };
 use fasti_core::outbox::{
     Delivery, DeliveryState, Filter, NewSubscription, Outcome, Secret, Start, Target,
@@ -258,7 +258,7 @@ fn approved_subscriptions_never_get_unapproved_content() {
             "{got:?}"
         );
 
-        let withdrawn = run(&mut world, denver, [Withdraw { policy: "YSP".into() }.into()]);
+        let withdrawn = run(&mut world, denver, [Revoke { policy: "YSP".into() }.into()]);
         assert_eq!(
             (withdrawn[0].kind.as_str(), withdrawn[0].state),
             ("policy_cancel", DeliveryState::Cancelled)
@@ -281,7 +281,7 @@ fn an_approval_delivers_the_start_that_it_covers() {
     subscribe(&mut world, denver, CLOUD_EVENTS, filter, Start::Now);
     assert_eq!(kinds(&run(&mut world, denver, [approve()])), ["policy_start"]);
     assert_eq!(run(&mut world, denver, [retitle("Newer"), approve()]), []);
-    let withdrawn = run(&mut world, denver, [Withdraw { policy: "YSP".into() }.into()]);
+    let withdrawn = run(&mut world, denver, [Revoke { policy: "YSP".into() }.into()]);
     assert_eq!(withdrawn[0].state, DeliveryState::Cancelled);
 }
 

@@ -12,7 +12,7 @@ use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_core::command::{
     AgendaQuery, Approve, BookRequest, BookingState, BookingView, BookingsQuery, Cancel, Condition,
-    ConflictKind, ConflictView, NewResource, Resolve, Withdraw, Written,
+    ConflictKind, ConflictView, NewResource, Resolve, Revoke, Written,
 };
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::{Value, json};
@@ -355,7 +355,7 @@ fn dispute(withdraws: bool) -> (World, [OfficeId; 2]) {
     world.patch(founder, "policy-A", json!({"title": "one"}));
     approve(&mut world, founder);
     if withdraws {
-        world.ask(second, Withdraw { policy: "A".into() }).unwrap();
+        world.ask(second, Revoke { policy: "A".into() }).unwrap();
     } else {
         world.patch(second, "policy-A", json!({"color": "red"}));
         approve(&mut world, second);

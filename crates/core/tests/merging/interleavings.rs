@@ -11,7 +11,7 @@ use fasti_core::Command;
 use fasti_core::command::{
     Approve, AsOf, BookRequest, BookingsQuery, Cancel, CancelBooking, Condition, ConflictsQuery,
     EventsQuery, NewResource, Patch, Policies, Propose, Put, ReportQuery, Reported, Resolve,
-    Resources, Withdraw,
+    Resources, RetractProposal, Revoke,
 };
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use fasti_replication::statement::{Invite, Role};
@@ -95,7 +95,8 @@ fn command(world: &mut World, rng: &mut Rng, at: OfficeId) -> Command {
         10 => Command::CancelBooking(CancelBooking { uid, resource: None }),
         11 => Command::Propose(Propose { policy, condition }),
         12 => Command::Approve(Approve { policy, supersedes: Vec::new(), condition }),
-        13 if rng.roll(3) == 0 => Command::Withdraw(Withdraw { policy }),
+        13 if rng.roll(6) == 0 => RetractProposal { policy }.into(),
+        13 if rng.roll(5) == 0 => Revoke { policy }.into(),
         _ => {
             let conflicts = world.conflicts(at);
             if conflicts.is_empty() {

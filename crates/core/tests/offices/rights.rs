@@ -17,7 +17,7 @@ use fasti_core::command::{
     Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject, ReleaseHold,
     ReplaceKey, Request as _, RequestPersonErasure, Resolve, ResourceEdit, Restore,
     RetractProposal, RetractSignOff, Revoke, Right, Save, SchedulingContext, SignOff, SourceItem,
-    Undo, UndoWithEffects, Withdraw,
+    Undo, UndoWithEffects,
 };
 use fasti_core::outbox::SubscriptionId;
 use fasti_core::query::ListErasures;
@@ -137,7 +137,6 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         Erase { uids: BTreeSet::from(["a".into()]), keep: false }.into(),
         Propose { policy: policy.clone(), condition: condition.clone() }.into(),
         Approve { policy, supersedes: Vec::new(), condition }.into(),
-        Withdraw { policy: none() }.into(),
         RetractProposal { policy: none() }.into(),
         fasti_core::command::Reinstate { policy: none() }.into(),
         Revoke { policy: none() }.into(),

@@ -7,7 +7,7 @@ use fasti_base::level::Level;
 use fasti_core::Input;
 use fasti_core::command::{
     ActivateLevel, Approve, AsOf, Condition, EditMember, FourEyes, Members, Policy, PolicyState,
-    Propose, ReceiptProofQuery, ReportQuery, ReportView, Reported, Withdraw,
+    Propose, ReceiptProofQuery, ReportQuery, ReportView, Reported, Revoke,
 };
 use fasti_core::query::Reader;
 use fasti_replication::gossip::message::Message;
@@ -180,7 +180,7 @@ fn a_demoted_proposers_concurrent_withdrawal_does_not_end_an_approval() {
     approve(&mut world, founder).unwrap();
     world.settle();
     isolate(&mut world, &all);
-    world.ask(approver, Withdraw { policy: "A".into() }).unwrap();
+    world.ask(approver, Revoke { policy: "A".into() }).unwrap();
     assert_eq!(state(&mut world, approver), PolicyState::Withdrawn);
     set_approver(&mut world, founder, approver, false);
     heal(&mut world, &all);

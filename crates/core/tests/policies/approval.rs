@@ -65,8 +65,12 @@ fn approve(
     world.ask(at, command::Approve { policy: "A".into(), supersedes, condition })
 }
 
-fn withdraw(world: &mut World, at: OfficeId) -> Result<PolicyView, CommandError> {
-    world.ask(at, command::Withdraw { policy: "A".into() })
+fn retract(world: &mut World, at: OfficeId) -> Result<PolicyView, CommandError> {
+    world.ask(at, command::RetractProposal { policy: "A".into() })
+}
+
+fn revoke(world: &mut World, at: OfficeId) -> Result<PolicyView, CommandError> {
+    world.ask(at, command::Revoke { policy: "A".into() })
 }
 
 /// All say the same of the policy, however they came to know it.
@@ -131,19 +135,19 @@ fn only_what_was_seen_is_approved() {
 }
 
 #[test]
-fn what_was_proposed_or_approved_can_be_withdrawn() {
+fn a_proposal_can_be_retracted_and_an_approval_revoked() {
     let (mut world, all) = world();
     let [founder, _, office] = all;
-    assert!(withdraw(&mut world, founder).is_err(), "there is nothing to withdraw");
+    assert!(retract(&mut world, founder).is_err(), "there is nothing to retract");
     propose(&mut world, office).unwrap();
     world.settle();
-    withdraw(&mut world, office).unwrap();
-    assert_eq!(agreed(&mut world, &all).state, PolicyState::Withdrawn);
+    retract(&mut world, office).unwrap();
+    assert_eq!(agreed(&mut world, &all).state, PolicyState::Published);
     propose(&mut world, founder).unwrap();
     approve(&mut world, founder, &[]).unwrap();
     world.settle();
-    // It has proposed before, and may withdraw that; but not here what an approver approved.
-    withdraw(&mut world, founder).unwrap();
+    assert!(retract(&mut world, founder).is_err(), "the approval has ended the proposal");
+    revoke(&mut world, founder).unwrap();
     assert_eq!(agreed(&mut world, &all).state, PolicyState::Withdrawn);
     approve(&mut world, founder, &[]).unwrap();
     assert_eq!(agreed(&mut world, &all).state, PolicyState::Approved);
@@ -234,13 +238,13 @@ fn an_approval_and_a_withdrawal_at_once_are_disputed() {
     world.cut(founder, office);
     world.patch(office, "policy-A", json!({"title": "Theirs"}));
     world.settle();
-    withdraw(&mut world, founder).unwrap();
+    revoke(&mut world, founder).unwrap();
     approve(&mut world, second, &[]).unwrap();
     world.link(founder, second);
     world.link(founder, office);
     let view = agreed(&mut world, &all);
     assert_eq!((view.state, view.disputed), (PolicyState::Approved, true));
-    withdraw(&mut world, second).unwrap();
+    revoke(&mut world, second).unwrap();
     let view = agreed(&mut world, &all);
     assert_eq!((view.state, view.disputed), (PolicyState::Withdrawn, false));
 }
@@ -303,7 +307,8 @@ fn only_people_who_are_approvers_approve_and_end_approvals() {
     let (mut world, [founder, _, office]) = world();
     let (policy, condition) = ("A".to_owned(), Condition::Always);
     let propose: Command = command::Propose { policy: policy.clone(), condition }.into();
-    let withdraw: Command = command::Withdraw { policy }.into();
+    let retract: Command = command::RetractProposal { policy: policy.clone() }.into();
+    let revoke: Command = command::Revoke { policy }.into();
     let approver = |command: &Command| by("Ann", PersonRole::Approver, command.clone());
     let editor = |command: &Command| by("Bob", PersonRole::Editor, command.clone());
     let refused = |world: &mut World, command: &Command| {
@@ -313,7 +318,7 @@ fn only_people_who_are_approvers_approve_and_end_approvals() {
         assert!(is_for_approvers, "{error}");
     };
     // Editors ask for it, and take that back.
-    for command in [&propose, &withdraw, &propose] {
+    for command in [&propose, &retract, &propose] {
         let reader = by("Eve", PersonRole::Reader, command.clone());
         assert!(matches!(world.ask(founder, reader), Err(CommandError::Only { .. })));
         world.ask(founder, editor(command)).unwrap();
@@ -324,13 +329,13 @@ fn only_people_who_are_approvers_approve_and_end_approvals() {
     assert!(world.ask(office, approver(&approve)).is_err());
     let Ok(Answer::Policy(approved)) = world.ask(founder, approver(&approve)) else { panic!() };
     assert_eq!(approved.approved[0].by[0].person.as_deref(), Some("Ann"));
-    refused(&mut world, &withdraw);
+    refused(&mut world, &revoke);
 
     // Nor is there a way around, by what the list of conflicts offers.
     world.patch(founder, "policy-A", json!({ "title": "Ann's own" }));
     let conflict = world.conflicts(founder)[0].id.clone();
     refused(&mut world, &Resolve { conflict, keep: json!("approve") }.into());
-    world.ask(founder, approver(&withdraw)).unwrap();
+    world.ask(founder, approver(&revoke)).unwrap();
 }
 
 #[test]
@@ -413,9 +418,9 @@ fn an_office_that_is_no_approver_ends_no_approval_by_a_proposal() {
     propose(&mut world, office).unwrap();
     propose(&mut world, second).unwrap();
     world.settle();
-    let taken_back = withdraw(&mut world, office).unwrap();
+    let taken_back = retract(&mut world, office).unwrap();
     assert_eq!((taken_back.state, taken_back.proposed.len()), (PolicyState::Approved, 1));
-    assert!(matches!(withdraw(&mut world, office), Err(CommandError::Only { .. })));
+    assert!(matches!(revoke(&mut world, office), Err(CommandError::Only { .. })));
     assert_eq!(agreed(&mut world, &[founder, second, office]).state, PolicyState::Approved);
 }
 

@@ -6,8 +6,8 @@ mod series;
 
 use fasti_base::error::CommandError;
 use fasti_core::command::{
-    AgendaQuery, Approve, AsOf, Condition, DeleteObject, ImportEdit, Patch, PersonRole,
-    PolicyState, Reject, ReportQuery, Reported, Version, Withdraw,
+    AgendaQuery, Approve, Condition, DeleteObject, ImportEdit, Patch, PersonRole, PolicyState,
+    Reject, Revoke, Version,
 };
 use fasti_core::outbox::{DeliveryState, Filter};
 use fasti_core::query::{News, Reader};
@@ -40,7 +40,7 @@ fn a_proposal_is_tentative_until_its_proposer_withdraws_it() {
         let shown = offices.shown();
         assert_eq!(shown["title"], "[Proposed] Youth sports");
         assert_eq!(shown["status"], "tentative");
-        offices.by(office, "bob", role, offices::withdraw()).unwrap();
+        offices.by(office, "bob", role, offices::retract()).unwrap();
         let shown = offices.shown();
         assert_eq!(
             (&shown["title"], &shown["status"]),
@@ -50,15 +50,15 @@ fn a_proposal_is_tentative_until_its_proposer_withdraws_it() {
 }
 
 #[test]
-fn a_proposers_withdrawal_never_ends_an_approval() {
+fn a_retraction_never_ends_an_approval() {
     let mut offices = Offices::approved();
     offices.publish("policy_update", json!({"title": "Other"})).unwrap();
     let core = offices.all[0];
     offices.by(core, "ann", PersonRole::Approver, offices::propose()).unwrap();
-    offices.by(core, "ann", PersonRole::Approver, offices::withdraw()).unwrap();
+    offices.by(core, "ann", PersonRole::Approver, offices::retract()).unwrap();
     assert_eq!(offices.policy().state, PolicyState::Approved);
     assert_eq!(offices.shown()["status"], "confirmed");
-    offices.by(core, "ann", PersonRole::Approver, offices::withdraw()).unwrap();
+    offices.by(core, "ann", PersonRole::Approver, offices::revoke()).unwrap();
     assert_eq!(offices.shown()["status"], "cancelled");
 }
 
@@ -146,7 +146,7 @@ fn a_withdrawal_stays_one_beside_the_rejection_of_a_change() {
     let [core, denver, boston] = offices.all;
     offices.world.cut(boston, core);
     offices.world.cut(boston, denver);
-    offices.by(core, "ann", PersonRole::Approver, offices::withdraw()).unwrap();
+    offices.by(core, "ann", PersonRole::Approver, offices::revoke()).unwrap();
     offices.by(boston, "cy", PersonRole::Approver, offices::reject("No")).unwrap();
     offices.world.link(boston, core);
     assert_eq!(offices.shown()["description"], "[Fasti] Revoked by an approver.");
@@ -262,7 +262,7 @@ fn a_rejected_first_proposal_is_canceled_until_it_is_proposed_again() {
     );
     offices.by(denver, "bob", PersonRole::Editor, offices::propose()).unwrap();
     assert_eq!(offices.shown()["status"], "tentative");
-    offices.by(denver, "bob", PersonRole::Editor, offices::withdraw()).unwrap();
+    offices.by(denver, "bob", PersonRole::Editor, offices::retract()).unwrap();
     assert_eq!(offices.shown()["status"], "cancelled");
 }
 
@@ -282,7 +282,7 @@ fn concurrent_approval_and_rejection_is_a_labeled_dispute() {
 
 #[test]
 fn a_disputed_policy_that_is_superseded_ends_as_it_was_approved() {
-    for decision in [offices::reject("No"), offices::withdraw()] {
+    for decision in [offices::reject("No"), offices::revoke()] {
         let mut offices = Offices::new();
         let [core, denver, boston] = offices.all;
         offices.by(denver, "bob", PersonRole::Editor, offices::propose()).unwrap();
@@ -395,18 +395,6 @@ fn a_store_without_effective_versions_gets_them_without_delivering_published_pol
 }
 
 #[test]
-fn the_report_and_calendars_agree_after_a_proposer_withdraws_at_level_1() {
-    let mut offices = Offices::before_activation();
-    let [core, denver, _] = offices.all;
-    offices.by(core, "bob", PersonRole::Editor, offices::propose()).unwrap();
-    offices.by(core, "bob", PersonRole::Editor, offices::withdraw()).unwrap();
-    assert_eq!(offices.shown()["status"], "confirmed");
-    let query = ReportQuery { policy: Some("YSP".into()), as_of: AsOf::Now, after: None };
-    let Reported::Report(report) = offices.world.ask(denver, query).unwrap() else { panic!() };
-    assert!(report.policies[0].versions.iter().any(|version| version.current));
-}
-
-#[test]
 fn a_superseded_policy_ends_by_the_successor_that_calendars_show() {
     for (shown, withdrawn, end) in
         [("2030-05-01", "2030-06-01", "2030-04-30"), ("2030-06-01", "2030-05-01", "2030-05-31")]
@@ -419,7 +407,7 @@ fn a_superseded_policy_ends_by_the_successor_that_calendars_show() {
         offices.world.cut(boston, denver);
         let (supersedes, condition) = (Vec::new(), Condition::Always);
         offices.world.ask(boston, Approve { policy: "NEW".into(), supersedes, condition }).unwrap();
-        offices.world.ask(boston, Withdraw { policy: "NEW".into() }).unwrap();
+        offices.world.ask(boston, Revoke { policy: "NEW".into() }).unwrap();
         offices.publish("policy_start", successor(shown)).unwrap();
         offices.approve("NEW", &["YSP"]);
         offices.world.link(boston, core);

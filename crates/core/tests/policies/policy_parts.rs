@@ -9,7 +9,7 @@ use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::{Value, json};
 
 use crate::common::systems::confirm_all;
-use crate::policies::effective::offices::{Offices, UID, reject, withdraw};
+use crate::policies::effective::offices::{Offices, UID, reject, revoke};
 
 fn meeting(rule: &str) -> Value {
     json!({"time": "09:00", "timeZone": "America/Denver", "duration": "PT1H", "rule": rule, "title": "Sync"})
@@ -70,7 +70,7 @@ fn parts_appear_everywhere_and_change_only_with_approval() {
     offices.publish("policy_end", json!({"end_date": "2030-04-16"})).unwrap();
     offices.approve("YSP", &[]);
     assert_eq!(parts(&offices, 2), ["04-03T15:00 Sync confirmed"]);
-    offices.by(offices.all[0], "ann", PersonRole::Approver, withdraw()).unwrap();
+    offices.by(offices.all[0], "ann", PersonRole::Approver, revoke()).unwrap();
     assert_eq!(parts(&offices, 2), ["04-03T15:00 Sync cancelled"]);
 }
 
@@ -150,7 +150,7 @@ fn the_rooms_owner_books_the_approved_meetings() {
     assert_eq!(booked(&mut offices), mondays);
     offices.approve("YSP", &[]);
     assert_eq!(booked(&mut offices), ["2024-01-05T09:00:00", "2024-01-12T09:00:00"]);
-    offices.by(offices.all[0], "ann", PersonRole::Approver, withdraw()).unwrap();
+    offices.by(offices.all[0], "ann", PersonRole::Approver, revoke()).unwrap();
     assert_eq!(booked(&mut offices), [""; 0]);
 }
 

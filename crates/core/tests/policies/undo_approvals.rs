@@ -6,7 +6,7 @@ use fasti_base::ids::OfficeId;
 use fasti_core::Command;
 use fasti_core::command::{
     Approve, Condition, Patch, Person, PersonRole, Policy, PolicyState, PolicyView, Propose,
-    Reject, Request, Undo, UndoneView, Withdraw,
+    Request, RetractProposal, Undo, UndoneView,
 };
 use serde_json::json;
 
@@ -116,15 +116,11 @@ fn undoing_a_successors_approval_reinstates_its_predecessor() {
 }
 
 #[test]
-fn withdrawing_a_replaced_proposal_does_not_cancel_the_policy() {
+fn retracting_a_replaced_proposal_does_not_cancel_the_policy() {
     let mut offices = Offices::new();
     offices.propose("ann", "Second");
     offices.propose("ed", "Third");
-    let withdraw = Withdraw { policy: "A".into() };
-    let error = offices.ask("ann", withdraw.clone()).unwrap_err();
-    assert!(error.to_string().contains("already ended"), "{error}");
+    let error = offices.ask("ann", RetractProposal { policy: "A".into() }).unwrap_err();
+    assert!(error.to_string().contains("no open proposal"), "{error}");
     assert_eq!(offices.assert_first_version_in_force().proposed.len(), 1);
-    let reject = Reject { policy: "A".into(), reason: "No".into(), condition: Condition::Always };
-    offices.ask("ann", reject).unwrap();
-    assert_eq!(offices.ask("ann", withdraw).unwrap().state, PolicyState::Withdrawn);
 }

@@ -9,7 +9,7 @@ use fasti_base::ids::OfficeId;
 use fasti_core::Command;
 use fasti_core::command::{
     Act, Approve, AsOf, Condition, ConflictsQuery, Erase, Person, PersonRole, PlanRead, Policies,
-    PolicyRange, PolicyState, Propose, Put, ReadScope, Request, Resolve, SignOff, Withdraw,
+    PolicyRange, PolicyState, Propose, Put, ReadScope, Request, Resolve, Revoke, SignOff,
 };
 use fasti_core::query::{Batch, ListConflicts, Reader};
 use fasti_replication::statement::Remove;
@@ -78,7 +78,7 @@ fn a_snapshot_agrees_with_the_core_in_every_approval_state() {
         approve(&mut world, admin, id, &[]);
     }
     approve(&mut world, admin, "F", &["A"]);
-    world.ask(admin, Withdraw { policy: "D".into() }).unwrap();
+    world.ask(admin, Revoke { policy: "D".into() }).unwrap();
     world.patch(third, "policy-C", json!({ "title": "Changed" }));
     world.ask(admin, Erase { uids: ["policy-G".to_owned()].into(), keep: false }).unwrap();
     world.settle();

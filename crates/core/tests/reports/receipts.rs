@@ -14,7 +14,7 @@ use fasti_base::level::Level;
 use fasti_core::command::{
     Act, Approve, AsOf, Condition, Erase, ErasePerson, EvidenceQuery, OfficeEvidence, Person,
     PersonRole, Policy, PolicyReport, Propose, ReceiptProofQuery, ReportQuery, ReportView,
-    Reported, SignOff, SignOffView, VersionReport, Withdraw,
+    Reported, Revoke, SignOff, SignOffView, VersionReport,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Outcome, Secret, Start, Target};
 use fasti_core::proof::{

@@ -20,7 +20,7 @@ use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::{Value, json};
 
 use crate::common::systems::confirm_all;
-use crate::policies::effective::offices::{Offices, withdraw};
+use crate::policies::effective::offices::{Offices, revoke};
 
 const HALL: &str = "ATTENDEE:mailto:hall@fasti.invalid";
 const NONE: [&str; 0] = [];
@@ -126,7 +126,7 @@ fn an_office_books_its_own_room_for_a_policys_meeting() {
     offices.world.ask(offices.all[0], CancelBooking { uid: "YSP".into(), resource: None }).unwrap();
     assert_eq!(places(&offices), json!([null, null, "Annex"]));
 
-    offices.by(offices.all[0], "ann", PersonRole::Approver, withdraw()).unwrap();
+    offices.by(offices.all[0], "ann", PersonRole::Approver, revoke()).unwrap();
     assert_eq!(offices.held("YSP"), NONE);
     offices.world.restart(offices.all[2]);
     offices.world.link(offices.all[2], offices.all[1]);

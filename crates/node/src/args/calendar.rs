@@ -91,17 +91,6 @@ pub enum PolicyCall {
         #[arg(long, value_name = "CHANGE")]
         only: Vec<String>,
     },
-    /// Retract your proposal or, as an approver without one, revoke the policy; prefer `retract` or `revoke`
-    Withdraw {
-        /// The policy ID, such as YSP-2024
-        policy: String,
-        /// Show the effects and warnings, and change nothing
-        #[arg(long)]
-        dry_run: bool,
-        /// The reason.
-        #[command(flatten)]
-        reason: ReasonArgs,
-    },
     /// Record that this office has implemented a policy
     SignOff(SignOffArgs),
     /// Turn the four-eyes rule on or off for the network; requires an admin office

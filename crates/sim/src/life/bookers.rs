@@ -12,7 +12,7 @@ use fasti_base::level::Level;
 use fasti_calendar::ical;
 use fasti_core::command::{
     ApprovalView, Approve, BookRequest, CancelBooking, Condition, EditResource, NewResource,
-    PolicyView, Propose, Reject, ResourceEdit, ResourceView, Save, Withdraw,
+    PolicyView, Propose, Reject, ResourceEdit, ResourceView, RetractProposal, Revoke, Save,
 };
 use fasti_core::{Answer, Command, Reply};
 use fasti_events::collection::Place;
@@ -214,7 +214,7 @@ impl Life {
         self.edit_resource(at, resource, ResourceEdit { owner: to, ..ResourceEdit::default() })
     }
 
-    /// At a random office, proposes, approves, rejects or withdraws a policy.
+    /// At a random office, proposes, approves, rejects or revokes a policy, or retracts its proposal.
     pub(crate) fn decide(&mut self) -> Result<(), Broken> {
         if !self.world.injects_faults {
             return Ok(());
@@ -241,7 +241,8 @@ impl Life {
             8 if self.world.scenario.level > Level::BASE => {
                 Command::Reject(Reject { policy, reason: "Not yet".into(), condition })
             }
-            _ => Command::Withdraw(Withdraw { policy }),
+            _ if self.world.rng.chance(0.5) => RetractProposal { policy }.into(),
+            _ => Revoke { policy }.into(),
         };
         self.request(at, Purpose::Decision, command)
     }

@@ -9,7 +9,7 @@ export interface components {
          *
          *     - `propose`: Request approval.
          *     - `approve`: Approve the current version.
-         *     - `withdraw`: Withdraw a proposal or an approval.
+         *     - `withdraw`: Retract a proposal, or revoke the policy.
          *     - `reject`: Reject a proposal or a pending change.
          *     - `sign-off`: Record that this office has implemented the policy.
          *     - `edit`: Change its properties.
@@ -215,7 +215,7 @@ export interface components {
             state: components["schemas"]["PolicyState"];
             /** @description Whether a change to the adopted version awaits approval. */
             changed: boolean;
-            /** @description Whether approvers made conflicting concurrent decisions. Approve or withdraw again to settle it. */
+            /** @description Whether approvers made conflicting concurrent decisions. Approve or revoke again to settle it. */
             disputed: boolean;
             /** @description The approved version. There are several only in a dispute. */
             approved: components["schemas"]["Approval"][];
@@ -3568,7 +3568,7 @@ export interface components {
             state: components["schemas"]["PolicyState"];
             /** @description Whether a change to the adopted version awaits approval. */
             changed: boolean;
-            /** @description Whether approvers made conflicting concurrent decisions. Approve or withdraw again to settle it. */
+            /** @description Whether approvers made conflicting concurrent decisions. Approve or revoke again to settle it. */
             disputed: boolean;
             /** @description The approved version. There are several only in a dispute. */
             approved: components["schemas"]["Approval"][];
@@ -3770,7 +3770,7 @@ export interface components {
             state: components["schemas"]["PolicyState"];
             /** @description Whether a change to the adopted version awaits approval. */
             changed: boolean;
-            /** @description Whether approvers made conflicting concurrent decisions. Approve or withdraw again to settle it. */
+            /** @description Whether approvers made conflicting concurrent decisions. Approve or revoke again to settle it. */
             disputed: boolean;
             /** @description The approved version. There are several only in a dispute. */
             approved: components["schemas"]["Approval"][];

@@ -43,7 +43,7 @@ pub(crate) fn publish_and_decide(cluster: &Cluster) {
         "approve APPROVED",
         "approve WITHDRAWN",
         "approve SUPERSEDED",
-        "withdraw WITHDRAWN",
+        "revoke WITHDRAWN",
         "approve SUCCESSOR --supersedes SUPERSEDED",
     ] {
         does(approver, &format!("policy {decision}"));

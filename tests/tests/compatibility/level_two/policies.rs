@@ -80,7 +80,7 @@ fn record_this_release_policies() {
     step(&cluster, 1, &[&update[..], &["--start", "2090-05-01"]].concat());
     step(&cluster, 0, &["policy", "reject", "YSP", "--reason", "Too late"]);
     step(&cluster, 0, &["policy", "propose", "YSP"]);
-    step(&cluster, 0, &["policy", "withdraw", "YSP"]);
+    step(&cluster, 0, &["policy", "revoke", "YSP"]);
 
     let (denver, root) = (&cluster.nodes[1], cluster.root().to_owned());
     let proof = || denver.api().bytes("/v1/report?policy=YSP&format=receipts");

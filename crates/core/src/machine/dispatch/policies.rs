@@ -10,7 +10,7 @@ use crate::model::approver_duties::{IsDeadlocked, MayApprove, RetractedBy};
 use crate::model::command::{
     AnswerRequests, Approve, ApproveChanges, AwaitsApproval, EditPolicySettings, EditTerms,
     FourEyes, Handled, Handler, Policy, PolicySettings, Propose, Reinstate, Reject, RejectChanges,
-    RetractProposal, RetractSignOff, Revoke, SignOff, Withdraw,
+    RetractProposal, RetractSignOff, Revoke, SignOff,
 };
 use crate::outbox::skipped;
 use crate::query::views;
@@ -79,13 +79,6 @@ impl Handler<RejectChanges> for Dispatcher<'_> {
         let only = Selection { names: &request.only, gossip: self.gossip };
         approvals::reject(&mut self.transaction(actor), &request.reject, Some(only))?;
         views::policies::one(self.log, self.calendars, actor, &request.reject.policy)
-    }
-}
-
-impl Handler<Withdraw> for Dispatcher<'_> {
-    fn handle(&mut self, actor: &Actor, request: Withdraw) -> Handled<Withdraw> {
-        approvals::withdraw(&mut self.transaction(actor), &request.policy)?;
-        views::policies::one(self.log, self.calendars, actor, &request.policy)
     }
 }
 

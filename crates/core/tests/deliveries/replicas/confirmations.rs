@@ -76,7 +76,7 @@ fn a_reapproval_needs_a_new_confirmation() {
     let mut network = Network::with(WEBHOOK, PLAIN, approved());
     network.run([start(), approve()]);
     assert_eq!(network.counts(), (1, 1, 1));
-    network.run([withdraw()]);
+    network.run([revoke()]);
     network.write([approve()]);
     network.respond(|_| refused());
     assert_eq!(network.counts(), (0, 0, 1));

@@ -11,7 +11,7 @@ use fasti_core::outbox::{Delivery, Filter};
 use fasti_policy::{PolicyEvent, published_amendments, published_fields};
 use serde_json::{Value, json};
 
-use super::{Network, WEBHOOK, approve, publish, reject, supersede, update, withdraw};
+use super::{Network, WEBHOOK, approve, publish, reject, revoke, supersede, update};
 use crate::common::records::{heal, isolate, stores};
 
 const TWO_WAY: &str = r#"{"format":"plain","effective":true,"two_way":true}"#;
@@ -77,7 +77,7 @@ fn an_echo_of_any_delivery_writes_nothing() {
     all.extend(network.run([publish("policy_start", json!({"budget": 1}))]));
     all.extend(network.run([update(json!({"fasti:offices": ["Core"]}))]));
     all.extend(network.run([update(json!({"fasti:offices": null})), approve()]));
-    all.extend(network.run([withdraw()]));
+    all.extend(network.run([revoke()]));
     all.extend(network.run([approve()]));
     all.extend(network.run(supersede("2090-07-01")));
     network.world.settle();
@@ -199,7 +199,7 @@ fn only_a_changed_type_cancels_or_reinstates() {
 fn reinstating_a_revoked_policy_is_pending_and_redelivers_the_cancellation() {
     let (mut network, _) = delivered(json!({}));
     network.run([approve()]);
-    let revoked = network.run([withdraw()]).remove(0);
+    let revoked = network.run([revoke()]).remove(0);
     assert!(network.send("policy_start", &revoked, json!({})).unwrap().pending);
     assert_eq!(network.run([]).remove(0).kind, "policy_cancel");
 }

@@ -171,7 +171,7 @@ fn each_choice_about_a_dispute_gives_what_it_showed() {
             write_term(world, core, None);
             approve(world, core);
             if withdraws {
-                world.ask(boston, Withdraw { policy: "A".into() }).unwrap();
+                world.ask(boston, Revoke { policy: "A".into() }).unwrap();
             } else {
                 write_term(world, boston, None);
                 approve(world, boston);

@@ -6,7 +6,7 @@ use fasti_base::level::Level;
 use fasti_calendar::ical;
 use fasti_core::command::{
     ActivateLevel, Approve, Condition, Object, Person, PersonRole, Policy, PolicyView, Propose,
-    PutObject, Reject, SchedulingContext, Version, Withdraw, Written,
+    PutObject, Reject, RetractProposal, Revoke, SchedulingContext, Version, Written,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, SubscriptionId, Target};
 use fasti_core::query::{Reader, Snapshot, Viewer};
@@ -195,8 +195,12 @@ pub(crate) fn propose() -> Command {
     Propose { policy: "YSP".into(), condition: Condition::Always }.into()
 }
 
-pub(crate) fn withdraw() -> Command {
-    Withdraw { policy: "YSP".into() }.into()
+pub(crate) fn retract() -> Command {
+    RetractProposal { policy: "YSP".into() }.into()
+}
+
+pub(crate) fn revoke() -> Command {
+    Revoke { policy: "YSP".into() }.into()
 }
 
 pub(crate) fn reject(reason: &str) -> Command {

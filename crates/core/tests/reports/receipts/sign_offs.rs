@@ -83,7 +83,7 @@ fn a_sign_off_is_for_one_version_and_the_first_one_stands() {
     let versions = report(&mut world, core, AsOf::Now).versions;
     assert_eq!(Vec::from_iter(versions.iter().map(|version| version.totals.signed_off)), [2, 0]);
 
-    world.ask(core, Withdraw { policy: "A".into() }).unwrap();
+    world.ask(core, Revoke { policy: "A".into() }).unwrap();
     assert!(
         sign_off(&mut world, core, None, "")
             .unwrap_err()

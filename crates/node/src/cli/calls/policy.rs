@@ -50,9 +50,6 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
             let body = limit_to_changes(client, &args.policy, &only, json!({ "reason": reason }))?;
             shown(&send_decision(client, "reject", &args, None, &body)?, json)
         }
-        PolicyCall::Withdraw { policy, dry_run, reason } => {
-            end("withdraw", policy, dry_run, reason)
-        }
         PolicyCall::Retract { policy, dry_run, reason } => end("retract", policy, dry_run, reason),
         PolicyCall::Reinstate { policy, dry_run, reason } => {
             end("reinstate", policy, dry_run, reason)

@@ -1,4 +1,4 @@
-//! Who may *withdraw* a policy. The one request has two meanings:
+//! Who may *withdraw* a policy. A conflict's choice `withdraw`, and the action of that name, have two meanings:
 //!
 //! - A proposer's withdrawal is a retraction, which ends only this office's proposals.
 //! - An approver's withdrawal is a revocation, which ends all proposals and the policy itself.

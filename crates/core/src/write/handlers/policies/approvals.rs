@@ -1,4 +1,4 @@
-//! Commands that propose, approve and withdraw policies.
+//! Commands that propose, approve and revoke policies, and retract proposals.
 //!
 //! An approval contains the content that it approves, so it can be shown and proved after any edit.
 //!
@@ -141,7 +141,7 @@ pub(crate) fn sign_version(
     sign(tx, uid, approved, superseded, before)
 }
 
-/// Retracts the actor's proposal if they have one, and otherwise revokes the policy.
+/// A conflict's choice `withdraw`. It retracts the actor's proposal if they have one, and otherwise revokes the policy.
 pub(crate) fn withdraw(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
     let uid = policies::find(tx.log(), tx.calendars(), id)?.uid;
     check_withdrawal(tx.log(), tx.calendars(), tx.actor(), &uid)?;
