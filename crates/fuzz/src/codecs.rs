@@ -4,7 +4,7 @@ use std::fmt::Debug;
 
 use data_encoding::BASE64URL_NOPAD;
 use fasti_replication::gossip::message::Message;
-use fasti_replication::membership::join::{JoinAnswer, JoinRequest, JoinRequestV2};
+use fasti_replication::membership::join::{JoinAnswer, JoinRequest};
 use fasti_replication::membership::ticket::Ticket;
 use fasti_replication::notice::SignedNotice;
 use fasti_replication::statement::Statement;
@@ -62,13 +62,10 @@ pub(crate) fn statement(bytes: &[u8]) {
 
 pub(crate) fn join(bytes: &[u8]) {
     if let Ok(request) = JoinRequest::decode(bytes) {
-        assert_same(&request, JoinRequest::encode, JoinRequest::decode);
-    }
-    if let Ok(request) = JoinRequestV2::decode(bytes) {
-        assert_eq!(JoinRequestV2::decode(&request.encode()), Ok(request));
+        assert_eq!(JoinRequest::decode(&request.encode()), Ok(request));
     }
     if let Ok(answer) = JoinAnswer::decode(bytes) {
-        assert_same(&answer, JoinAnswer::encode, JoinAnswer::decode);
+        assert_eq!(JoinAnswer::decode(&answer.encode()), Ok(answer));
     }
 }
 

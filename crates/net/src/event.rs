@@ -86,20 +86,11 @@ pub enum Event {
         /// The peer that missed frames.
         peer: Key,
     },
-    /// A ticket holder asks to become a member, over `/fasti/join/1`.
+    /// A ticket holder asks to become a member.
     Join {
         /// The ticket that authenticated the connection.
         ticket: Key,
-        /// The request that was passed to [`crate::join()`], or the fallback of [`crate::join_v2`].
-        request: Vec<u8>,
-        /// The channel for the response. Drop it to refuse the request.
-        reply: oneshot::Sender<Vec<u8>>,
-    },
-    /// Like [`Event::Join`], over `/fasti/join/2`.
-    JoinV2 {
-        /// The ticket that authenticated the connection.
-        ticket: Key,
-        /// The request that was passed to [`crate::join_v2`].
+        /// The request that was passed to [`crate::join()`].
         request: Vec<u8>,
         /// The channel for the response. Drop it to refuse the request.
         reply: oneshot::Sender<Vec<u8>>,

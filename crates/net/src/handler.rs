@@ -227,11 +227,11 @@ impl Handler {
                 self.inbound[lane.index()] = Some(LaneReader::new(stream, lane, decoder));
                 self.reports.push_back(Report::PeerOpened);
             }
-            (Protocol::Join(version), Role::Ticket(ticket)) if self.join.is_none() => {
-                let answer = join::answer(stream, version, ticket, self.shared.clone());
+            (Protocol::Join, Role::Ticket(ticket)) if self.join.is_none() => {
+                let answer = join::answer(stream, ticket, self.shared.clone());
                 self.join = Some(answer.boxed());
             }
-            (Protocol::Lane(_) | Protocol::Join(_), Role::Member(_) | Role::Ticket(_)) => {
+            (Protocol::Lane(_) | Protocol::Join, Role::Member(_) | Role::Ticket(_)) => {
                 drop(stream);
             }
         }
@@ -249,9 +249,7 @@ impl ConnectionHandler for Handler {
     fn listen_protocol(&self) -> SubstreamProtocol<Upgrade> {
         let upgrade = match self.role {
             Role::Member(_) => Upgrade(&[Protocol::Lane(Lane::Push), Protocol::Lane(Lane::Sync)]),
-            Role::Ticket(_) => {
-                Upgrade(&[Protocol::Join(join::Version::V2), Protocol::Join(join::Version::V1)])
-            }
+            Role::Ticket(_) => Upgrade(&[Protocol::Join]),
         };
         SubstreamProtocol::new(upgrade, ()).with_timeout(self.shared.open_timeout)
     }
@@ -348,7 +346,7 @@ impl Drop for Handler {
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Protocol {
     Lane(Lane),
-    Join(join::Version),
+    Join,
 }
 
 impl AsRef<str> for Protocol {
@@ -356,7 +354,7 @@ impl AsRef<str> for Protocol {
         match self {
             Self::Lane(Lane::Push) => "/fasti/push/1",
             Self::Lane(Lane::Sync) => "/fasti/sync/1",
-            Self::Join(version) => version.protocol(),
+            Self::Join => join::PROTOCOL,
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Client and server of the join protocols. A ticket holder sends one request, and an office that knows the ticket
+//! Client and server of the join protocol. A ticket holder sends one request, and an office that knows the ticket
 //! sends one response. The core defines their content.
 //!
 //! Each message is a little-endian `u32` length, followed by that many bytes. An office refuses a request by closing
@@ -31,24 +31,7 @@ use crate::key::Key;
 use crate::shared::Shared;
 use crate::{resolve, transport};
 
-/// The join protocols differ only in the content of the request.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Version {
-    V1,
-    V2,
-}
-
-impl Version {
-    pub(crate) fn protocol(self) -> &'static str {
-        match self {
-            Self::V1 => "/fasti/join/1",
-            Self::V2 => "/fasti/join/2",
-        }
-    }
-}
-
-/// One request for each protocol version, most preferred first.
-type Requests = Vec<(Version, Vec<u8>)>;
+pub(crate) const PROTOCOL: &str = "/fasti/join/2";
 
 /// The timeout for all attempts together. A user is waiting, and after half a minute should see what failed.
 const TIME_MAX: Duration = Duration::from_secs(30);
@@ -89,18 +72,22 @@ impl fmt::Display for Reasons<'_> {
 /// The request goes to the first office that connects, and to the next only if that one gives no response. The call
 /// times out 30 s after host names are resolved.
 ///
-/// `request` goes over `/fasti/join/2`. An office that does not support that protocol gets
-/// `fallback` over `/fasti/join/1`.
-///
 /// # Errors
 /// See [`JoinError`].
-pub async fn join_v2(
+pub async fn join(
     ticket_secret: [u8; 32],
     addresses: &[Multiaddr],
     request: Vec<u8>,
-    fallback: Vec<u8>,
 ) -> Result<Vec<u8>, JoinError> {
-    join_with(ticket_secret, addresses, vec![(Version::V2, request), (Version::V1, fallback)]).await
+    let mut attempt = start_attempt(ticket_secret, addresses, Purpose::Join).await?;
+    let answer = tokio::time::timeout(TIME_MAX, attempt.run(&request)).await;
+    if let Ok(Some(answer)) = answer {
+        return Ok(answer);
+    }
+    let late = attempt.dialling.into_iter().map(|(_, address)| address);
+    let late = late.chain(attempt.reached.into_iter().map(|(_, address)| address));
+    attempt.failed.extend(late.map(|address| (address, "timed out".to_owned())));
+    Err(JoinError::Failed(attempt.failed))
 }
 
 /// Dials an address, authenticating with the secret key `secret`, and returns the key of the office that answers. If
@@ -109,7 +96,8 @@ pub async fn join_v2(
 /// # Errors
 /// [`JoinError::Failed`] if no office completes a handshake at the address.
 pub async fn identify(secret: [u8; 32], address: &Multiaddr) -> Result<Key, JoinError> {
-    let mut attempt = start_attempt(secret, std::slice::from_ref(address), Vec::new()).await?;
+    let mut attempt =
+        start_attempt(secret, std::slice::from_ref(address), Purpose::Identify).await?;
     // The transport's handshake timeout ends every dial.
     while attempt.reached.is_empty() && !attempt.dialling.is_empty() {
         let event = attempt.swarm.select_next_some().await;
@@ -119,11 +107,18 @@ pub async fn identify(secret: [u8; 32], address: &Multiaddr) -> Result<Key, Join
     office.ok_or(JoinError::Failed(attempt.failed))
 }
 
-/// Dials all addresses. An attempt without requests also dials those that name no office.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Join,
+    /// Learn which office answers, so an address need not name one.
+    Identify,
+}
+
+/// Dials all addresses.
 async fn start_attempt(
     ticket_secret: [u8; 32],
     addresses: &[Multiaddr],
-    requests: Requests,
+    purpose: Purpose,
 ) -> Result<JoinSwarm, JoinError> {
     let keys = identity::keypair(ticket_secret)?;
     let settings = Config::new(ticket_secret);
@@ -141,7 +136,7 @@ async fn start_attempt(
             keys.public().to_peer_id(),
             swarm::Config::with_tokio_executor(),
         ),
-        requests,
+        purpose,
         dialling: Vec::new(),
         reached: VecDeque::new(),
         failed: Vec::new(),
@@ -161,22 +156,6 @@ async fn start_attempt(
     Ok(attempt)
 }
 
-pub(crate) async fn join_with(
-    ticket_secret: [u8; 32],
-    addresses: &[Multiaddr],
-    requests: Requests,
-) -> Result<Vec<u8>, JoinError> {
-    let mut attempt = start_attempt(ticket_secret, addresses, requests).await?;
-    let answer = tokio::time::timeout(TIME_MAX, attempt.run()).await;
-    if let Ok(Some(answer)) = answer {
-        return Ok(answer);
-    }
-    let late = attempt.dialling.into_iter().map(|(_, address)| address);
-    let late = late.chain(attempt.reached.into_iter().map(|(_, address)| address));
-    attempt.failed.extend(late.map(|address| (address, "timed out".to_owned())));
-    Err(JoinError::Failed(attempt.failed))
-}
-
 #[derive(NetworkBehaviour)]
 struct Joining {
     streams: libp2p_stream::Behaviour,
@@ -188,8 +167,7 @@ struct Joining {
 struct JoinSwarm {
     control: libp2p_stream::Control,
     swarm: Swarm<Joining>,
-    /// Empty if the attempt only identifies an office.
-    requests: Requests,
+    purpose: Purpose,
     dialling: Vec<(ConnectionId, Multiaddr)>,
     /// The offices that are connected and have not refused. The request goes to the first.
     reached: VecDeque<(PeerId, Multiaddr)>,
@@ -204,7 +182,7 @@ impl JoinSwarm {
                 .override_dial_concurrency_factor(NonZeroU8::MIN)
                 .addresses(vec![address.clone()])
                 .build(),
-            _ if self.requests.is_empty() => {
+            _ if self.purpose == Purpose::Identify => {
                 DialOpts::unknown_peer_id().address(address.clone()).build()
             }
             _ => {
@@ -219,14 +197,13 @@ impl JoinSwarm {
     }
 
     /// Asks the reached offices one at a time, and returns the first response. `None` once every address has failed.
-    async fn run(&mut self) -> Option<Vec<u8>> {
-        let mut asking: Option<BoxFuture<'static, Result<Vec<u8>, String>>> = None;
+    async fn run(&mut self, request: &[u8]) -> Option<Vec<u8>> {
+        let mut asking: Option<BoxFuture<'_, Result<Vec<u8>, String>>> = None;
         loop {
             if asking.is_none() {
                 match self.reached.front() {
                     Some((peer, _)) => {
-                        asking =
-                            Some(ask(self.control.clone(), *peer, self.requests.clone()).boxed());
+                        asking = Some(ask(self.control.clone(), *peer, request).boxed());
                     }
                     None if self.dialling.is_empty() => return None,
                     None => {}
@@ -263,7 +240,7 @@ impl JoinSwarm {
             SwarmEvent::OutgoingConnectionError { connection_id, error, .. } => {
                 if let Some(address) = self.finish_dial(connection_id) {
                     let reason = match error {
-                        DialError::WrongPeerId { .. } if !self.requests.is_empty() => {
+                        DialError::WrongPeerId { .. } if self.purpose == Purpose::Join => {
                             OTHER_KEY.into()
                         }
                         error => dial_error_text(&error),
@@ -281,26 +258,20 @@ impl JoinSwarm {
     }
 }
 
-/// Sends the first request whose protocol the office supports. The error is a message for the user.
+/// Sends the request to one office. The error is a message for the user.
 async fn ask(
     mut control: libp2p_stream::Control,
     peer: PeerId,
-    requests: Requests,
+    request: &[u8],
 ) -> Result<Vec<u8>, String> {
     let refused = |error: io::Error| match error.kind() {
         io::ErrorKind::InvalidData => error.to_string(),
         _ => format!("refused: the ticket is unknown, already used or expired ({error})"),
     };
-    for (version, request) in requests {
-        let mut stream =
-            match control.open_stream(peer, StreamProtocol::new(version.protocol())).await {
-                Err(libp2p_stream::OpenStreamError::UnsupportedProtocol(_)) => continue,
-                opened => opened.map_err(|error| refused(io::Error::other(error)))?,
-            };
-        write(&mut stream, &request).await.map_err(refused)?;
-        return read(&mut stream, ANSWER_MAX).await.map_err(refused);
-    }
-    Err(refused(io::Error::other("no join protocol in common")))
+    let opened = control.open_stream(peer, StreamProtocol::new(PROTOCOL)).await;
+    let mut stream = opened.map_err(|error| refused(io::Error::other(error)))?;
+    write(&mut stream, request).await.map_err(refused)?;
+    read(&mut stream, ANSWER_MAX).await.map_err(refused)
 }
 
 /// The root cause for each address, such as "connection refused".
@@ -326,14 +297,11 @@ pub(crate) fn deepest(mut error: &(dyn std::error::Error + 'static)) -> String {
 }
 
 /// The office's side: reads the request, hands it to the consumer, writes the answer.
-pub(crate) async fn answer(mut stream: Stream, version: Version, ticket: Key, shared: Arc<Shared>) {
+pub(crate) async fn answer(mut stream: Stream, ticket: Key, shared: Arc<Shared>) {
     let exchange = async {
         let request = read(&mut stream, shared.limits.join_bytes_max).await?;
         let (reply, answer) = oneshot::channel();
-        let event = match version {
-            Version::V1 => Event::Join { ticket, request, reply },
-            Version::V2 => Event::JoinV2 { ticket, request, reply },
-        };
+        let event = Event::Join { ticket, request, reply };
         shared.events.send(event).await.map_err(io::Error::other)?;
         // A dropped reply is a refusal; so is the end of the stream.
         if let Ok(answer) = answer.await {

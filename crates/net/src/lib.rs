@@ -50,17 +50,15 @@
 //! | `driver` | The swarm task |
 //! | `transport` | Encryption, and detection of dead connections |
 //! | `sockets`, `websocket`, `endpoint`, `proxy` | TCP and WebSocket connections, direct or through a proxy |
-//! | `join` | Client and server of `/fasti/join/1` and `/fasti/join/2` |
+//! | `join` | Client and server of `/fasti/join/2` |
 //! | `contact` | A temporary link for an office that recovers from its key |
 //! | `counters` | Counters for `/metrics` |
-//! | `compat` | Released items that Fasti no longer uses |
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod addresses;
 mod admission;
 mod behaviour;
-mod compat;
 mod config;
 mod contact;
 mod counters;
@@ -91,7 +89,6 @@ mod websocket;
 mod wire;
 
 pub use addresses::{is_local, is_loopback};
-pub use compat::join;
 pub use config::{Config, Limits};
 pub use contact::contact;
 pub use counters::{Counters, LaneCounters};
@@ -100,7 +97,7 @@ pub use event::{DownReason, Event, Lane};
 pub use handle::{Gone, Handle, SendError};
 pub use identity::{BadKey, key_of, peer_id};
 pub use inbox::Room;
-pub use join::{JoinError, identify, join_v2};
+pub use join::{JoinError, identify, join};
 pub use key::Key;
 pub use libp2p::{Multiaddr, PeerId};
 pub use proxy::with_proxy;

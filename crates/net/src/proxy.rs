@@ -6,7 +6,7 @@ tokio::task_local! {
     static PROXY: Proxy;
 }
 
-/// Runs `attempt`, such as [`join_v2`](crate::join_v2), with its connections going through `proxy`. A running network uses
+/// Runs `attempt`, such as [`join`](crate::join()), with its connections going through `proxy`. A running network uses
 /// [`Config::proxy`](crate::Config::proxy) instead.
 pub async fn with_proxy<T>(proxy: Proxy, attempt: impl Future<Output = T>) -> T {
     PROXY.scope(proxy, attempt).await

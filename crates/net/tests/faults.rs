@@ -395,7 +395,7 @@ async fn only_members_learn_the_version_and_the_listen_addresses() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_ticket_holder_gets_one_response_and_cannot_keep_its_connection() {
-    const JOIN: StreamProtocol = StreamProtocol::new("/fasti/join/1");
+    const JOIN: StreamProtocol = StreamProtocol::new("/fasti/join/2");
     async fn ask(raw: &mut Raw) -> Option<Vec<u8>> {
         let (mut stream, mut response) =
             (raw.control.open_stream(raw.to, JOIN).await.ok()?, Vec::new());

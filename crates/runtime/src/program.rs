@@ -2,7 +2,7 @@
 //!
 //! Internal: only for `fasti-node`.
 
-pub use crate::embed::setup::{Joined, join_and_report};
+pub use crate::embed::setup::join_and_report;
 use crate::embed::{Config, Node, StartError};
 use crate::runtime::preflight;
 pub use crate::runtime::{DaemonOptions, SPAN_TARGET};

@@ -56,9 +56,7 @@ pub mod ids {
 
 /// The released items of [`fasti_replication::membership::join`].
 pub mod join {
-    pub use fasti_replication::membership::join::{
-        Admitted, JoinAnswer, JoinRequest, JoinRequestV2,
-    };
+    pub use fasti_replication::membership::join::{Admitted, JoinAnswer, JoinRequest};
 }
 
 /// The released items of [`fasti_base::level`].

@@ -10,16 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::statement::{Admit, Role};
 
-/// The request of `/fasti/join/1`.
+/// A newcomer's request.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JoinRequest {
-    /// To be written by the sponsor.
-    pub admit: Admit,
-}
-
-/// The request of `/fasti/join/2`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct JoinRequestV2 {
     /// The highest feature level that the newcomer supports.
     pub level: Level,
     /// The newcomer's program version, for messages.
@@ -28,7 +21,7 @@ pub struct JoinRequestV2 {
     pub admit: Admit,
 }
 
-impl JoinRequestV2 {
+impl JoinRequest {
     /// Encodes the request for the wire.
     pub fn encode(&self) -> Vec<u8> {
         postcard::to_vec(self).unwrap_or_default()
@@ -43,19 +36,15 @@ impl JoinRequestV2 {
     }
 }
 
-impl From<JoinRequest> for JoinRequestV2 {
-    fn from(JoinRequest { admit }: JoinRequest) -> Self {
-        Self { level: Level::BASE, version: "0.1".into(), admit }
-    }
-}
-
-/// The sponsor's response: all members with their announced addresses, or the reason for refusal.
+/// The sponsor's response: the newcomer's membership, or the reason for refusal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct JoinAnswer(pub Result<BTreeMap<OfficeId, Vec<String>>, String>);
+pub struct JoinAnswer(pub Result<Admitted, String>);
 
-/// The newcomer's membership as the sponsor sees it. It follows a successful [`JoinAnswer`] on `/fasti/join/2`.
+/// The newcomer's membership as the sponsor sees it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Admitted {
+    /// All members, with their announced addresses.
+    pub members: BTreeMap<OfficeId, Vec<String>>,
     /// The office's name. It differs from the ticket's if the key was already a member.
     pub name: String,
     /// The office's roles.
@@ -64,46 +53,38 @@ pub struct Admitted {
     pub was_member: bool,
 }
 
-impl JoinRequest {
-    /// Encodes the request for the wire.
+impl JoinAnswer {
+    /// Encodes the response for the wire.
     pub fn encode(&self) -> Vec<u8> {
         postcard::to_vec(self).unwrap_or_default()
     }
 
-    /// Decodes a request.
-    ///
-    /// # Errors
-    /// If the bytes are not exactly one request.
-    pub fn decode(bytes: &[u8]) -> Result<Self, MalformedBytes> {
-        postcard::from_bytes_exact(bytes)
-    }
-}
-
-impl JoinAnswer {
-    /// Encodes a response for `/fasti/join/2`.
-    pub fn encode_with(&self, admitted: &Admitted) -> Vec<u8> {
-        postcard::to_vec(&(self, admitted)).unwrap_or_default()
-    }
-
-    /// Decodes a response of either join protocol. Further bytes are ignored, so that later releases can append fields.
+    /// Decodes a response. Trailing bytes are ignored, so that later releases can append fields.
     ///
     /// # Errors
     /// If the bytes do not start with a response.
-    pub fn decode_with(bytes: &[u8]) -> Result<(Self, Option<Admitted>), MalformedBytes> {
-        let (answer, rest) = postcard::take_from_bytes(bytes)?;
-        Ok((answer, (!rest.is_empty()).then(|| postcard::from_bytes(rest)).transpose()?))
-    }
-
-    /// Encodes the response without an [`Admitted`].
-    pub fn encode(&self) -> Vec<u8> {
-        postcard::to_vec(self).unwrap_or_default()
-    }
-
-    /// Decodes a response without an [`Admitted`].
-    ///
-    /// # Errors
-    /// If the bytes are not exactly one response.
     pub fn decode(bytes: &[u8]) -> Result<Self, MalformedBytes> {
-        postcard::from_bytes_exact(bytes)
+        postcard::from_bytes(bytes)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The bytes follow `docs/protocol.md`.
+    #[test]
+    fn a_response_has_the_members_and_then_the_name_roles_and_former_membership() {
+        let members = [&[1][..], &[7; 32], b"\x01\x02/a"].concat();
+        let bytes = [&[0][..], &members, b"\x04Waco", &[0], &[1]].concat();
+        let answer = JoinAnswer(Ok(Admitted {
+            members: [(OfficeId([7; 32]), vec!["/a".into()])].into(),
+            name: "Waco".into(),
+            roles: Vec::new(),
+            was_member: true,
+        }));
+
+        assert_eq!(answer.encode(), bytes);
+        assert_eq!(JoinAnswer::decode(&[&bytes[..], b"later"].concat()), Ok(answer));
     }
 }

@@ -9,7 +9,7 @@ use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_base::level::Level;
 use fasti_proxy::Proxy;
 use fasti_replication::log::entry::Signer;
-use fasti_replication::membership::join::{Admitted, JoinAnswer, JoinRequest, JoinRequestV2};
+use fasti_replication::membership::join::{Admitted, JoinAnswer, JoinRequest};
 use fasti_replication::membership::ticket::Ticket;
 use fasti_replication::statement::Admit;
 use fasti_store::{CreateError, Meta, Store};
@@ -88,38 +88,28 @@ pub async fn join(dir: impl AsRef<Path>, ticket: &Ticket) -> Result<(), JoinErro
     join_and_report(dir, ticket).await.map(drop)
 }
 
-/// The result of joining. The *sponsor* is the member that answered. A key that was already a member keeps its name and roles.
-pub enum Joined {
-    /// The sponsor reported the office's name and roles.
-    Confirmed(Admitted),
-    /// The sponsor runs Fasti 0.1 and reports nothing, but the key was just created.
-    NewKey,
-    /// The sponsor runs Fasti 0.1, and the key may already have been a member.
-    Unconfirmed,
-}
-
-/// Like [`join`], and returns the sponsor's report.
+/// Like [`join`], and returns the report of the member that answered. A key that was already a member keeps its name and roles.
 #[tracing::instrument(target = "fasti_node::embed::setup", name = "join", skip_all, fields(office = ticket.name))]
-pub async fn join_and_report(dir: impl AsRef<Path>, ticket: &Ticket) -> Result<Joined, JoinError> {
+pub async fn join_and_report(
+    dir: impl AsRef<Path>,
+    ticket: &Ticket,
+) -> Result<Admitted, JoinError> {
     if Timestamp::now().as_millisecond() > ticket.expires {
         return Err(JoinError::Expired);
     }
     let dir = dir.as_ref().to_owned();
     let claimed = dir.clone();
-    let (had_key, signer) = blocking(move || (keys::exists(&claimed), claim(&claimed))).await;
-    let signer = signer?;
-    let (peers, admitted) = request_admission(ticket, signer.office()).await?;
+    let signer = blocking(move || claim(&claimed)).await?;
+    let admitted = request_admission(ticket, signer.office()).await?;
+
+    let peers = peer_addresses(ticket, &admitted, signer.office());
     let peers =
         postcard::to_vec(&peers).map_err(|error| JoinError::InvalidResponse(error.into()))?;
-    let (name, joined) = match admitted {
-        Some(admitted) => (admitted.name.clone(), Joined::Confirmed(admitted)),
-        None if had_key => (folder::UNKNOWN_NAME.into(), Joined::Unconfirmed),
-        None => (ticket.name.clone(), Joined::NewKey),
-    };
+    let name = admitted.name.clone();
     let meta = Meta { network: ticket.network, office: signer.office(), name };
     blocking(move || Store::create(&dir, &meta, &[(settings::BOOTSTRAP, &peers)], &[]).map(drop))
         .await?;
-    Ok(joined)
+    Ok(admitted)
 }
 
 /// Like [`join`], through an outbound proxy.
@@ -185,22 +175,26 @@ fn claim(dir: &Path) -> Result<Signer, DirectoryError> {
     Ok(Signer::from_seed(&*keys::find_or_draw(dir)?))
 }
 
-/// Redeems the ticket, and returns the other members' addresses.
-async fn request_admission(
-    ticket: &Ticket,
-    office: OfficeId,
-) -> Result<(BTreeMap<OfficeId, Vec<String>>, Option<Admitted>), JoinError> {
+/// Redeems the ticket.
+async fn request_admission(ticket: &Ticket, office: OfficeId) -> Result<Admitted, JoinError> {
     let admit = Admit::new(&ticket.network, office, &ticket.signer());
-    // A member that runs Fasti 0.1 understands only the first version of the request.
-    let fallback = JoinRequest { admit: admit.clone() }.encode();
     let version = env!("CARGO_PKG_VERSION").into();
-    let request = JoinRequestV2 { level: Level::NEWEST, version, admit }.encode();
+    let request = JoinRequest { level: Level::NEWEST, version, admit }.encode();
     let addresses: Vec<_> = ticket.addresses.iter().filter_map(|text| text.parse().ok()).collect();
-    let response = fasti_net::join_v2(*ticket.secret(), &addresses, request, fallback).await?;
-    let (JoinAnswer(answer), admitted) = JoinAnswer::decode_with(&response)
-        .map_err(|error| JoinError::InvalidResponse(error.into()))?;
-    let mut peers = answer.map_err(|reason| JoinError::Refused { reason })?;
 
+    let response = fasti_net::join(*ticket.secret(), &addresses, request).await?;
+    let JoinAnswer(answer) =
+        JoinAnswer::decode(&response).map_err(|error| JoinError::InvalidResponse(error.into()))?;
+    answer.map_err(|reason| JoinError::Refused { reason })
+}
+
+/// The addresses of the members other than `office`.
+fn peer_addresses(
+    ticket: &Ticket,
+    admitted: &Admitted,
+    office: OfficeId,
+) -> BTreeMap<OfficeId, Vec<String>> {
+    let mut peers = admitted.members.clone();
     // The ticket's own addresses are added, because members may not announce all of them.
     for address in &ticket.addresses {
         if let Some(peer) = office_at(address) {
@@ -208,7 +202,7 @@ async fn request_admission(
         }
     }
     peers.remove(&office);
-    Ok((peers, admitted))
+    peers
 }
 
 /// The office that a multiaddress names.

@@ -15,19 +15,18 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use fasti_api::internal::QueuedCommand;
 use fasti_api::services::Health as _;
-use fasti_base::error::{CommandError, MalformedBytes};
+use fasti_base::error::CommandError;
 use fasti_base::ids::{OfficeId, TicketId};
 use fasti_base::time::{Instant, Now};
 use fasti_core::{Command, Core, Input, Reply, RequestId};
 use fasti_delivery::Report;
 use fasti_net as net;
-use fasti_replication::membership::join::{JoinRequest, JoinRequestV2};
 use fasti_store::{CommitError, Store};
 use tokio::sync::{mpsc, oneshot};
 
 use super::effects::{Callers, EffectRunner};
 use super::entry_log::{self, EntryLog};
-use super::joins::{self, Protocol};
+use super::joins;
 use super::requests::Requests;
 use super::services::NodeServices;
 use super::transfers::{Transfers, is_transfer};
@@ -398,7 +397,6 @@ impl Engine {
             }
             // An introduction uses the join protocol, with a well-known key in place of a ticket's.
             net::Event::Join { ticket, request, reply }
-            | net::Event::JoinV2 { ticket, request, reply }
                 if ticket == self.io.effects.introducer.key() =>
             {
                 self.io.effects.introducer.respond(request, reply);
@@ -412,12 +410,7 @@ impl Engine {
                 Some(Input::Congested(peer))
             }
             net::Event::Join { ticket, request, reply } => {
-                let request = JoinRequest::decode(&request).map(JoinRequestV2::from);
-                self.answer_join(ticket, request, Protocol::V1, reply);
-                None
-            }
-            net::Event::JoinV2 { ticket, request, reply } => {
-                self.answer_join(ticket, JoinRequestV2::decode(&request), Protocol::V2, reply);
+                self.answer_join(ticket, request, reply);
                 None
             }
             net::Event::Discovered { peer, addresses } => {
@@ -428,15 +421,9 @@ impl Engine {
     }
 
     /// Answers in a task, because admitting an office takes several requests to this engine.
-    fn answer_join(
-        &self,
-        ticket: net::Key,
-        request: Result<JoinRequestV2, MalformedBytes>,
-        protocol: Protocol,
-        reply: oneshot::Sender<Vec<u8>>,
-    ) {
+    fn answer_join(&self, ticket: net::Key, request: Vec<u8>, reply: oneshot::Sender<Vec<u8>>) {
         let handle = self.io.handle.clone();
-        self.io.runtime.spawn(joins::answer(handle, TicketId(ticket.0), request, protocol, reply));
+        self.io.runtime.spawn(joins::answer(handle, TicketId(ticket.0), request, reply));
     }
 
     /// Commits the results of the inputs so far, and then runs their effects.

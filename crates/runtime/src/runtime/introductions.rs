@@ -108,7 +108,7 @@ async fn exchange(
 ) -> anyhow::Result<()> {
     let dialed = Some((OfficeId(peer.0), address.to_string()));
     let request = client.ask(Introduce { peer: OfficeId(peer.0) }).await?;
-    let message = fasti_net::join_v2(seed, &[address], request, Vec::new()).await?;
+    let message = fasti_net::join(seed, &[address], request).await?;
     client.ask(AcceptIntroduction { message, dialed }).await?;
     Ok(())
 }

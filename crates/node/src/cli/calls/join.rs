@@ -5,9 +5,9 @@
 
 use std::path::Path;
 
+use fasti_replication::membership::join::Admitted;
 use fasti_replication::membership::ticket::Ticket;
 use fasti_runtime::embed::Recovered;
-use fasti_runtime::program::Joined;
 use serde_json::json;
 
 use super::member::roles;
@@ -23,39 +23,23 @@ const LOST: [&str; 6] = [
     "the API token and the self-signed HTTPS certificate",
 ];
 
-pub(crate) fn joined(dir: &Path, ticket: &Ticket, joined: &Joined, json: bool) -> String {
+pub(crate) fn joined(dir: &Path, ticket: &Ticket, admitted: &Admitted, json: bool) -> String {
     let network = ticket.network;
+    let Admitted { name, was_member, .. } = admitted;
     if json {
-        let mut facts =
-            json!({ "network": network, "name": null, "roles": null, "was_member": null });
-        match joined {
-            Joined::Confirmed(admitted) => {
-                facts["name"] = json!(admitted.name);
-                facts["roles"] = json!(admitted.roles);
-                facts["was_member"] = json!(admitted.was_member);
-            }
-            Joined::NewKey => {
-                facts["name"] = json!(ticket.name);
-                facts["was_member"] = json!(false);
-            }
-            Joined::Unconfirmed => {}
-        }
-        return print::pretty(&facts);
+        return print::pretty(
+            &json!({ "network": network, "name": name, "roles": admitted.roles, "was_member": was_member }),
+        );
     }
-    let as_new = |name: &str| format!("{} is now a member of network {network}\n", clean(name));
-    let outcome = match joined {
-        Joined::Confirmed(admitted) if admitted.was_member => format!(
-            "this key already belongs to {} ({}) in network {network}\n\
+
+    let name = clean(name);
+    let outcome = match was_member {
+        true => format!(
+            "this key already belongs to {name} ({}) in network {network}\n\
              a ticket changes neither name nor roles; an admin can run `fasti member edit`\n",
-            clean(&admitted.name),
             roles(&admitted.roles),
         ),
-        Joined::Confirmed(admitted) => as_new(&admitted.name),
-        Joined::NewKey => as_new(&ticket.name),
-        Joined::Unconfirmed => format!(
-            "this key is a member of network {network}\n\
-             if it was one before, it keeps its name and roles; `fasti status` shows them\n"
-        ),
+        false => format!("{name} is now a member of network {network}\n"),
     };
     outcome + &start_hint(dir)
 }
