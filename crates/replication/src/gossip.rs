@@ -52,7 +52,6 @@ use crate::gossip::outgoing::Outgoing;
 use crate::gossip::overlay::Overlay;
 use crate::gossip::pending::BundleBuffer;
 use crate::log::graph::{Index, Line};
-use crate::notice::{SignedNotice, Topic};
 use crate::replica::Replica;
 
 /// The interval at which an idle node compares frontiers with one peer, in rotation. It is the worst-case delay after a
@@ -337,12 +336,7 @@ impl Gossip {
 
     /// Tells each peer with a different clock how many other peers agree with either.
     pub fn report_clocks(&mut self) {
-        let is_supported = |office: &OfficeId| {
-            let presence =
-                self.latest.about(office, Topic::Presence).and_then(SignedNotice::presence);
-            presence.is_some_and(|presence| presence.supports_clocks())
-        };
-        for (to, witnesses) in self.clocks.take_reports(is_supported) {
+        for (to, witnesses) in self.clocks.take_reports() {
             let frame = Message::Clocks(witnesses).encode();
             self.effects.push(Outgoing::Push { to: vec![to], frame });
         }

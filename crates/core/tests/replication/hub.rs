@@ -80,20 +80,6 @@ fn branches_name_a_hub_with_a_wrong_clock_and_keep_writing() {
 }
 
 #[test]
-fn an_older_branch_gets_no_report_on_its_clock() {
-    let (mut world, all) = network(4);
-    world.version = "0.3.0".into();
-    world.restart(all[4]);
-    world.input(all[4], Input::Listening(vec!["/ip4/192.168.1.2/tcp/8378".into()]));
-    world.settle();
-    set_clock(&mut world, all[4], DAYS_400);
-    world.settle();
-    assert_eq!(world.ask(all[0], StatusWithoutConflicts).unwrap().clock_differences().len(), 1);
-    // It only claims to be older, so a report would block its writes.
-    assert!(world.status(all[4]).clock.is_some_and(|clock| clock.off && !clock.stops));
-}
-
-#[test]
 fn a_branch_looks_for_its_removed_hub_only_while_an_admin_is_unreachable() {
     let (mut world, all) = network(2);
     let [hub, admin, branch] = all[..] else { unreachable!() };

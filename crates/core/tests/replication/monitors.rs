@@ -172,20 +172,9 @@ fn an_idle_branch_of_another_hub_stays_in_contact() {
 }
 
 #[test]
-fn routes_go_only_to_offices_that_need_and_read_them() {
-    let (mut world, all) = network(4);
-    assert_eq!(world.bytes.get("routes"), None, "a full mesh");
-
-    world.version = "0.7.0+clocks+selections".into();
-    for office in &all {
-        world.restart(*office);
-        world.input(*office, Input::Listening(Vec::new()));
-        world.settle();
-    }
-    world.bytes.clear();
-    rewire(&mut world, &all, &TWO_HUBS);
-    world.settle();
-    assert_eq!(world.bytes.get("routes"), None, "offices of release 0.7");
+fn a_full_mesh_sends_no_routes() {
+    let (world, _) = network(4);
+    assert_eq!(world.bytes.get("routes"), None);
 }
 
 #[test]

@@ -92,10 +92,7 @@ impl Clocks {
     }
 
     /// The new reports for peers whose clocks differ from this node's.
-    pub(crate) fn take_reports(
-        &mut self,
-        is_supported: impl Fn(&OfficeId) -> bool,
-    ) -> Vec<(OfficeId, Witnesses)> {
+    pub(crate) fn take_reports(&mut self) -> Vec<(OfficeId, Witnesses)> {
         let mut reports = Vec::new();
         for (office, ahead) in self.differences() {
             let others = self.ahead.iter().filter(|(other, _)| **other != office);
@@ -103,7 +100,7 @@ impl Clocks {
                 |clock| others.clone().filter(|(_, other)| agree(**other, clock)).count() as u32;
             // Offsets are relative to this node's clock, so its own is 0.
             let witnesses = Witnesses { sender: count(0), recipient: count(ahead) };
-            if self.sent.get(&office) != Some(&witnesses) && is_supported(&office) {
+            if self.sent.get(&office) != Some(&witnesses) {
                 reports.push((office, witnesses));
             }
         }
@@ -208,8 +205,10 @@ mod tests {
     /// The view of the first branch, after the hub's report. All offsets are from the hub's clock.
     fn branch_view(branches: &[i64]) -> (bool, bool) {
         let mut branch = clocks(&[-branches[0]]);
-        for (_, witnesses) in clocks(branches).take_reports(|office| office.0[0] == 0) {
-            branch.receive(OfficeId([0; 32]), witnesses);
+        for (to, witnesses) in clocks(branches).take_reports() {
+            if to.0[0] == 0 {
+                branch.receive(OfficeId([0; 32]), witnesses);
+            }
         }
         branch.view().map(|view| (view.off, view.stops)).unwrap()
     }

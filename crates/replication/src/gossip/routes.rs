@@ -11,7 +11,6 @@ use super::message::{Message, Route};
 use super::outgoing::Outgoing;
 use super::overlay::MESH_MAX;
 use super::{Gossip, Peer};
-use crate::notice::{SignedNotice, Topic};
 
 impl Gossip {
     /// Whether an office is linked directly or, in a mesh, through any chain of links.
@@ -49,7 +48,7 @@ impl Gossip {
         let mut changed = Vec::new();
         for (office, peer) in &self.peers {
             let needed = routes.iter().filter(|route| peer.needs(route));
-            if !needed.clone().eq(&peer.reported_routes) && self.reads_routes(office) {
+            if !needed.clone().eq(&peer.reported_routes) {
                 changed.push((*office, needed.cloned().collect()));
             }
         }
@@ -61,7 +60,7 @@ impl Gossip {
     /// Sends a peer's routes again, because frames to it were dropped.
     pub(super) fn repeat_routes(&mut self, to: OfficeId) {
         let Some(peer) = self.peers.get(&to) else { return };
-        if self.overlay.mesh && self.reads_routes(&to) {
+        if self.overlay.mesh {
             self.send_routes(to, peer.reported_routes.clone());
         }
     }
@@ -70,11 +69,6 @@ impl Gossip {
         let Some(peer) = self.peers.get_mut(&to) else { return };
         peer.reported_routes.clone_from(&routes);
         self.effects.push(Outgoing::Push { to: vec![to], frame: Message::Routes(routes).encode() });
-    }
-
-    fn reads_routes(&self, office: &OfficeId) -> bool {
-        let presence = self.latest.about(office, Topic::Presence).and_then(SignedNotice::presence);
-        presence.is_some_and(|presence| presence.supports_routes())
     }
 }
 

@@ -1,15 +1,13 @@
 //! The presence notice, in which an office announces its addresses and its software.
 //!
-//! Fasti 0.1 cannot decode additional fields in a notice, but accepts any version text. Later facts are therefore appended to
+//! A peer cannot decode additional fields in a notice, but accepts any version text. Further facts are therefore appended to
 //! that text as tags, each of which starts with `+`. They follow the program's version in this order, and any can be absent:
 //!
 //! | Tag | Meaning |
 //! |---|---|
 //! | `+zone.America/Denver` | The office's time zone |
 //! | `+unset` | That zone is UTC only because the office has set none. |
-//! | `+routes` | The node reads its peers' routes. |
-//! | `+clocks` | The node reads reports on its clock. |
-//! | `+selections` | See [`Presence::supports_selections`]. |
+//! | `+routes`, `+clocks`, `+selections` | A peer on release 0.8 sends routes and clock reports, and decides changes separately, only if it sees these. |
 //! | `+tzdb.2025b` | The version of its time zone database |
 //! | See [`Level::tag`] | The highest feature level that it supports |
 
@@ -28,8 +26,7 @@ pub struct Presence {
 }
 
 impl Presence {
-    /// Appends a time zone database version to a program version. Fasti 0.1 cannot decode additional fields, but
-    /// accepts any version text.
+    /// Appends a time zone database version to a program version.
     pub fn tag_tzdb(version: &str, tzdb: &str) -> String {
         format!("{version}{TZDB_TAG}{tzdb}")
     }
@@ -46,7 +43,7 @@ impl Presence {
         format!("{program}{ZONE_TAG}{}{tags}", zone.replace('+', "%2B"))
     }
 
-    /// The zone in the result of [`Self::tag_zone`]. Releases up to 0.6 announce none.
+    /// The zone in the result of [`Self::tag_zone`].
     pub fn zone_in(version: &str) -> Option<String> {
         let (_, rest) = version.split_once(ZONE_TAG)?;
         Some(rest.split('+').next()?.replace("%2B", "+"))
@@ -63,21 +60,6 @@ impl Presence {
         version.split('+').any(|tag| tag == &UNSET_TAG[1..])
     }
 
-    /// Whether the node reads reports on its clock.
-    pub(crate) fn supports_clocks(&self) -> bool {
-        self.version.split('+').any(|tag| tag == &CLOCKS_TAG[1..])
-    }
-
-    /// Whether the node reads its peers' routes.
-    pub(crate) fn supports_routes(&self) -> bool {
-        self.version.split('+').any(|tag| tag == &ROUTES_TAG[1..])
-    }
-
-    /// Whether the node knows that a decision can leave earlier edits unreviewed.
-    pub fn supports_selections(&self) -> bool {
-        self.version.split('+').any(|tag| tag == &SELECTIONS_TAG[1..])
-    }
-
     /// The program's version without tags.
     pub fn program_version(&self) -> &str {
         let version = Level::untag(&self.version).0;
@@ -89,7 +71,7 @@ impl Presence {
             .trim_end_matches(ROUTES_TAG)
     }
 
-    /// The version of the time zone database, such as `2025b`. Fasti 0.1 does not report it.
+    /// The version of the time zone database, such as `2025b`.
     pub fn tzdb(&self) -> Option<&str> {
         Level::untag(&self.version).0.rsplit_once(TZDB_TAG).map(|(_, tzdb)| tzdb)
     }
@@ -101,7 +83,5 @@ const UNSET_TAG: &str = "+unset";
 const ROUTES_TAG: &str = "+routes";
 const CLOCKS_TAG: &str = "+clocks";
 
-/// The tag of [`Presence::supports_selections`].
-///
-/// It precedes the tag `+tzdb.`, so release 0.3 takes it for part of the program's version.
+/// States that a decision can leave earlier edits unreviewed. A report bundle's version has it too.
 pub const SELECTIONS_TAG: &str = "+selections";

@@ -17,8 +17,7 @@ impl Handler<Resolve> for Dispatcher<'_> {
 
 impl Handler<ApproveSide> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: ApproveSide) -> Handled<ApproveSide> {
-        let gossip = self.gossip;
-        side_approval::approve(&mut self.transaction(actor), gossip, &request)
+        side_approval::approve(&mut self.transaction(actor), &request)
     }
 }
 

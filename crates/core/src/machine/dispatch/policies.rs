@@ -15,7 +15,6 @@ use crate::model::command::{
 use crate::outbox::skipped;
 use crate::query::views;
 use crate::state::rules;
-use crate::write::handlers::policies::selection::Selection;
 use crate::write::handlers::policies::{approvals, reinstate, settings, sign_off};
 use crate::write::handlers::publications::drafts;
 use crate::write::transaction::Transaction;
@@ -61,8 +60,7 @@ impl Handler<Approve> for Dispatcher<'_> {
 
 impl Handler<ApproveChanges> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: ApproveChanges) -> Handled<ApproveChanges> {
-        let only = Selection { names: &request.only, gossip: self.gossip };
-        approvals::approve(&mut self.transaction(actor), &request.approve, Some(only))?;
+        approvals::approve(&mut self.transaction(actor), &request.approve, Some(&request.only))?;
         views::policies::one(self.log, self.calendars, actor, &request.approve.policy)
     }
 }
@@ -76,8 +74,7 @@ impl Handler<Reject> for Dispatcher<'_> {
 
 impl Handler<RejectChanges> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: RejectChanges) -> Handled<RejectChanges> {
-        let only = Selection { names: &request.only, gossip: self.gossip };
-        approvals::reject(&mut self.transaction(actor), &request.reject, Some(only))?;
+        approvals::reject(&mut self.transaction(actor), &request.reject, Some(&request.only))?;
         views::policies::one(self.log, self.calendars, actor, &request.reject.policy)
     }
 }

@@ -28,7 +28,6 @@ use fasti_base::error::{CommandError, Object};
 use fasti_events::event;
 use fasti_events::status::Status;
 use fasti_policy::{carry, marks};
-use fasti_replication::gossip::Gossip;
 use fasti_replication::log::graph::Index;
 use serde_json::Value;
 
@@ -53,7 +52,6 @@ const LISTED_MAX: usize = 10;
 
 pub(crate) fn approve(
     tx: &mut Transaction<'_>,
-    gossip: &Gossip,
     request: &ApproveSide,
 ) -> Result<ApprovedSide, CommandError> {
     let choice = Choice::check(tx, request)?;
@@ -65,7 +63,7 @@ pub(crate) fn approve(
     let uid = choice.uid.clone();
     let record = tx.policy(&uid);
     let whole = !record.stage().is_adopted();
-    let Some(version) = choice.version_to_approve(tx, &record, gossip)? else {
+    let Some(version) = choice.version_to_approve(tx, &record)? else {
         return Ok(ApprovedSide { uid, approved: false, whole, others: Vec::new() });
     };
 
@@ -158,15 +156,13 @@ impl Choice {
         &self,
         tx: &Transaction<'_>,
         record: &PolicyRecord<'_>,
-        gossip: &Gossip,
     ) -> Result<Option<Object>, CommandError> {
         let changes = self.needed_changes(record);
         if record.stage().is_adopted() && changes.is_empty() {
             return Ok(None);
         }
 
-        let is_separable = selection::check_separable(record, gossip).is_ok();
-        let selected = is_separable.then_some(changes.as_slice());
+        let selected = selection::is_separable(record).then_some(changes.as_slice());
         four_eyes::check(record, tx.actor(), selected)?;
 
         // The choice can itself outdate an amendment, which has no mark until this step ends.

@@ -1,6 +1,5 @@
 //! Decisions that name some of the pending changes.
 
-use fasti_core::Input;
 use fasti_core::command::{
     ApproveChanges, Command, Person, PersonRole, Policy, PolicyView, RejectChanges, Request,
 };
@@ -261,19 +260,10 @@ fn a_selection_needs_pending_changes_to_an_adopted_version() {
 }
 
 #[test]
-fn a_selection_waits_until_every_approver_office_has_upgraded() {
+fn a_selection_does_not_wait_for_an_approver_office_that_has_announced_nothing() {
     let mut network = Network::with_two_changes("approved");
-    network.world.version = "0.3.0".into();
-    network.world.restart(network.branch);
-    let approver = network.world.join_as(network.core, 3, &[Role::Approver, Role::Office]);
-    network.world.input(approver, Input::Listening(Vec::new()));
+    network.world.join_as(network.core, 3, &[Role::Approver, Role::Office]);
     heal(&mut network.world);
-    for result in [network.approve_only("pat", &[STAY]), network.reject_only("pat", STAY)] {
-        assert!(result.unwrap_err().to_string().contains("have upgraded"));
-    }
-    network.world.version.clear();
-    network.world.restart(approver);
-    network.world.input(approver, Input::Listening(Vec::new()));
-    heal(&mut network.world);
+
     network.approve_only("pat", &[STAY]).unwrap();
 }

@@ -2,7 +2,7 @@
 //!
 //! An approval contains the content that it approves, so it can be shown and proved after any edit.
 //!
-//! The code calls a policy's adopted version `protected`. A [`Selection`] limits a decision to some of the pending changes, each
+//! The code calls a policy's adopted version `protected`. A [`selection`] limits a decision to some of the pending changes, each
 //! of which has a key.
 
 use std::collections::BTreeSet;
@@ -15,7 +15,7 @@ use fasti_policy::selection::{combine, covers, key_of};
 use fasti_policy::{TIMELINES, marks};
 use fasti_replication::statement::Role;
 
-use super::selection::{Selection, check_order, keys};
+use super::selection::{self, check_order, keys};
 use crate::model;
 use crate::state::approvals::{
     Approval, FourEyes, Propose, REASON_BYTES_MAX, REJECTIONS, Reject, SUPERSEDED_MAX, Withdraw,
@@ -56,12 +56,12 @@ pub(crate) fn propose(
 pub(crate) fn approve(
     tx: &mut Transaction<'_>,
     model::Approve { policy: id, supersedes, condition }: &model::Approve,
-    only: Option<Selection<'_>>,
+    only: Option<&[String]>,
 ) -> Result<(), CommandError> {
     check_approver(tx.log(), tx.actor(), "approve policies")?;
     let uid = find_public(tx, id, condition)?.uid;
     let record = tx.policy(&uid);
-    let selected = only.map(|only| only.resolve(&record)).transpose()?;
+    let selected = only.map(|names| selection::resolve(&record, names)).transpose()?;
     let selected = selected.as_deref();
 
     four_eyes::check(&record, tx.actor(), selected)?;
@@ -207,7 +207,7 @@ pub(crate) fn revoke(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandEr
 pub(crate) fn reject(
     tx: &mut Transaction<'_>,
     model::Reject { policy: id, reason, condition }: &model::Reject,
-    only: Option<Selection<'_>>,
+    only: Option<&[String]>,
 ) -> Result<(), CommandError> {
     check_approver(tx.log(), tx.actor(), "reject policies")?;
     tx.log().levels().require(tx.log().graph(), REJECTIONS)?;
@@ -219,7 +219,7 @@ pub(crate) fn reject(
 
     let WorkingCopy { uid, event, .. } = find_public(tx, id, condition)?;
     let record = tx.policy(&uid);
-    let selected = only.map(|only| only.resolve(&record)).transpose()?;
+    let selected = only.map(|names| selection::resolve(&record, names)).transpose()?;
     let policy = record.view();
     if !policy.can_be_rejected() {
         return Err(CommandError::NotAllowed(format!(
