@@ -35,10 +35,15 @@ impl HashedNames {
         };
         let names: Vec<String> = names.iter().map(|name| normalize(name)).collect();
         let mut sorted: BTreeSet<_> = names.iter().map(entry).collect();
-        // A node of release 0.2 does not normalize the text that it searches, so it needs a hash for each form.
-        for form in names.iter().flat_map(|name| other_forms(name)) {
-            if sorted.len() < NAMES_MAX && tokens(&form).len() <= TOKENS_MAX {
-                sorted.insert(entry(&form));
+
+        // A search tries only the listed token counts. `o'neil@a.org` is one token, but two with a typographic apostrophe.
+        for name in &names {
+            for form in other_forms(name) {
+                let count = tokens(&form).len();
+                let is_needed = count != tokens(name).len() && count <= TOKENS_MAX;
+                if is_needed && sorted.len() < NAMES_MAX {
+                    sorted.insert(entry(&form));
+                }
             }
         }
         Self { salt, hashes: sorted.into_iter().collect() }
@@ -95,7 +100,7 @@ impl Names {
         }
         let Some(HashedNames { salt, hashes }) = &self.hashed else { return false };
 
-        // Release 0.2 hashes a name in the form that was typed.
+        // A stored request of release 0.2 has the hash of a name in the form that was typed.
         let mut forms = other_forms(&name);
         if !text.is_ascii() {
             forms.insert(simplify(text));
@@ -240,20 +245,31 @@ mod tests {
     const SALT: [u8; 16] = [9; 16];
 
     #[test]
-    fn requests_from_and_to_release_0_2_match_every_form() {
+    fn a_request_of_this_release_or_of_0_2_matches_every_form() {
         for typed in FORMS {
             let old = HashedNames { salt: SALT, hashes: vec![(3, hash(&SALT, typed))] };
             let new = HashedNames::new(SALT, &[typed.to_owned()].into());
             for text in FORMS {
                 assert_eq!(Names::from_hashes(&old).find(text, &Names::default()).len(), 1);
-                assert!(new.hashes.contains(&(3, hash(&SALT, text))));
+                assert_eq!(Names::from_hashes(&new).find(text, &Names::default()).len(), 1);
             }
         }
     }
 
     #[test]
+    fn a_hashed_address_is_found_where_its_apostrophe_splits_it() {
+        let hashed = HashedNames::new(SALT, &["o'neil@a.org".to_owned()].into());
+        let text = "Ask o’neil@a.org today";
+
+        let found = Names::from_hashes(&hashed).find(text, &Names::default());
+        let found: Vec<&str> = found.into_iter().map(|range| &text[range]).collect();
+        assert_eq!(found, ["o’neil@a.org"]);
+    }
+
+    #[test]
     fn other_forms_never_displace_a_name() {
-        let names: BTreeSet<_> = (0..NAMES_MAX).map(|number| format!("Zoë {number}")).collect();
+        let names: BTreeSet<_> =
+            (0..NAMES_MAX).map(|number| format!("o'neil{number}@a.org")).collect();
         let hashed = HashedNames::new(SALT, &names);
         assert!(hashed.is_sound());
         assert!(names.iter().all(|name| Names::from_hashes(&hashed).contains(name)));

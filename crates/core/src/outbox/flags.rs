@@ -1,6 +1,6 @@
 //! Tells other offices the remarks on this office's systems, such as a policy that a filter has left outdated.
 //!
-//! Earlier releases cannot decode a new field or topic in a notice, but they ignore heads that they do not know. So a status
+//! A peer cannot decode a new field or topic in a notice, but it ignores heads that it does not know. So a status
 //! notice lists each [`Flag`] among its heads, as a digest that no entry can have.
 
 use fasti_base::ids::EntryHash;

@@ -223,8 +223,8 @@ pub(super) fn systems_of(
         match coverage {
             Coverage::Newest => systems.listed.push(reach),
             Coverage::Earlier => {
-                // An office on release 0.7.0 does not flag outdated copies. Only its receipt shows that the delivery of an
-                // earlier change carried the newest version.
+                // A notice has room for only so many flags. Without them, only the office's receipt shows that the delivery of
+                // an earlier change carried the newest version.
                 let is_current = is_own
                     || Flag::NoOtherOutdated.is_in(status, &system.name)
                     || (has_one_recipient && concern.has_receipt(office));

@@ -69,17 +69,16 @@ impl Transfers {
     /// Never blocks. A frame that is dropped is requested again after a timeout.
     pub(super) fn receive(&mut self, peer: Key, frame: &[u8]) {
         match Message::decode(frame) {
-            Some((Message::Request(range), _)) => self.server.enqueue(peer, range),
-            Some((Message::Chunk(range, bytes), requests_max)) => {
-                let _ =
-                    self.events.try_send((peer, PeerEvent::Chunk { range, bytes, requests_max }));
+            Some(Message::Request(range)) => self.server.enqueue(peer, range),
+            Some(Message::Chunk(range, bytes)) => {
+                let _ = self.events.try_send((peer, PeerEvent::Chunk { range, bytes }));
             }
-            Some((Message::Missing(missing), _)) => {
+            Some(Message::Missing(missing)) => {
                 if self.inventory.set_missing_at(OfficeId(peer.0), &missing) {
                     self.news.send_replace(());
                 }
             }
-            Some((Message::Heads(report), _)) => {
+            Some(Message::Heads(report)) => {
                 if let Some(document) = &self.network_document {
                     document.note_peer_heads(OfficeId(peer.0), report);
                 }

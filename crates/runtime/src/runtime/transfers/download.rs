@@ -20,8 +20,6 @@ use crate::logging;
 
 /// How often a download that receives nothing checks its link.
 const LINK_CHECK_INTERVAL: Duration = Duration::from_millis(100);
-/// The number of open requests that every release accepts.
-const REQUESTS_MIN: u8 = 2;
 
 pub(super) enum PeerEvent {
     /// The reply to a request.
@@ -29,8 +27,6 @@ pub(super) enum PeerEvent {
         range: Range,
         /// `None` if the peer lacks the document.
         bytes: Option<Vec<u8>>,
-        /// The number of open requests that the peer accepts. Release 0.3 does not say.
-        requests_max: Option<u8>,
     },
     /// The peer has a new link. Requests on the previous one get no reply.
     Linked,
@@ -64,7 +60,6 @@ pub(super) struct Download {
     offset: u32,
     /// The unanswered requests, and when each was sent. The peer answers in this order.
     open: VecDeque<(Range, Instant)>,
-    requests_max: u8,
     window: Window,
     last_reply: Instant,
 }
@@ -89,7 +84,6 @@ impl Download {
             is_pausing: false,
             offset,
             open: VecDeque::new(),
-            requests_max: REQUESTS_MIN,
             window: Window::default(),
             last_reply: Instant::now(),
         })
@@ -128,12 +122,10 @@ impl Download {
         let event = timeout(pause.min(LINK_CHECK_INTERVAL), events.recv()).await.ok().flatten();
         match event.filter(|(peer, _)| *peer == self.peer).map(|(_, event)| event) {
             Some(PeerEvent::Linked) => Ok(Some(Outcome::Interrupted)),
-            Some(PeerEvent::Chunk { range, bytes, requests_max }) if range == expected => {
+            Some(PeerEvent::Chunk { range, bytes }) if range == expected => {
                 let Some(bytes) = bytes else { return Ok(Some(Outcome::Absent)) };
                 self.open.pop_front();
                 self.last_reply = Instant::now();
-                self.requests_max =
-                    requests_max.unwrap_or_default().clamp(REQUESTS_MIN, REQUESTS_MAX);
                 self.window.record(requested, self.last_reply, range.length);
 
                 let is_last = bytes.len() != range.length as usize;
@@ -155,7 +147,7 @@ impl Download {
         // The stated size may be wrong, so a request beyond it is allowed once all others are answered.
         let end = if self.open.is_empty() { u64::MAX } else { self.size };
         let is_past_end = u64::from(offset) > end.min(DOCUMENT_BYTES_MAX);
-        let is_at_limit = self.open.len() >= usize::from(self.requests_max);
+        let is_at_limit = self.open.len() >= usize::from(REQUESTS_MAX);
         let is_paced = !self.open.is_empty() && self.window.pause_until(now).is_some();
         if self.is_pausing || is_past_end || is_at_limit || is_paced {
             return None;
@@ -165,7 +157,7 @@ impl Download {
             return Some(Range { hash, offset: 1, length: 0 });
         }
         let open_bytes = self.open.iter().map(|(range, _)| range.length).sum();
-        let length = self.window.next_length(open_bytes, self.requests_max)?;
+        let length = self.window.next_length(open_bytes)?;
         self.window.record_request(now, length);
         self.offset += length;
         Some(Range { hash, offset, length })

@@ -1,6 +1,6 @@
 //! The frames of document transfers: a marker byte, one message in postcard, and the sender's [`REQUESTS_MAX`].
 //!
-//! Release 0.3 ignores that last byte, and does not send it.
+//! Only a peer on release 0.8 reads that last byte. Without it, the peer would keep two requests open.
 
 use std::time::Duration;
 
@@ -26,7 +26,6 @@ pub(super) enum Message {
     /// Shorter than requested at the document's end, and `None` if the sender lacks the document.
     Chunk(Range, #[serde(with = "serde_bytes")] Option<Vec<u8>>),
     Missing(MissingDocuments),
-    /// Release 0.7 and earlier ignore it.
     Heads(HeadsReport),
 }
 
@@ -42,11 +41,9 @@ pub(crate) fn is_transfer(frame: &[u8]) -> bool {
 }
 
 impl Message {
-    /// Also returns the number of open requests that the sender accepts.
-    pub(super) fn decode(frame: &[u8]) -> Option<(Self, Option<u8>)> {
+    pub(super) fn decode(frame: &[u8]) -> Option<Self> {
         let body = frame.get(1..).filter(|body| body.len() <= FRAME_BYTES_MAX)?;
-        let (message, rest) = postcard::take_from_bytes(body).ok()?;
-        Some((message, rest.first().copied()))
+        postcard::from_bytes(body).ok()
     }
 
     pub(super) fn encode(&self) -> bytes::Bytes {

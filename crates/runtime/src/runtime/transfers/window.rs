@@ -27,7 +27,7 @@ const STANDING_MARGINS: u32 = 5;
 const FULL_SHARE: f64 = 0.75;
 const FULL_TIME: Duration = Duration::from_secs(15);
 /// Chunks are a small part of the window, so that requests flow evenly and an outage loses little.
-const CHUNKS: u8 = 16;
+const CHUNKS: u32 = 16;
 
 #[derive(Default)]
 pub(super) struct Window {
@@ -119,10 +119,9 @@ impl Window {
     }
 
     /// The length of the next request, if there is room for it beside the open ones.
-    pub(super) fn next_length(&self, open_bytes: u32, requests_max: u8) -> Option<u32> {
+    pub(super) fn next_length(&self, open_bytes: u32) -> Option<u32> {
         let window = self.bytes.clamp(BYTES_MIN, BYTES_MAX);
-        let length = window / u32::from(requests_max.clamp(1, CHUNKS));
-        let length = length.clamp(CHUNK_BYTES_MIN, CHUNK_BYTES_MAX);
+        let length = (window / CHUNKS).clamp(CHUNK_BYTES_MIN, CHUNK_BYTES_MAX);
         (open_bytes + length <= window).then_some(length)
     }
 }
@@ -145,8 +144,7 @@ mod tests {
             while requested < 25_000_000
                 && let time = window.pause_until(now).unwrap_or(now)
                 && open.front().is_none_or(|(_, next, _)| time < *next)
-                && let Some(length) =
-                    window.next_length(open.iter().map(|(.., bytes)| bytes).sum(), REQUESTS_MAX)
+                && let Some(length) = window.next_length(open.iter().map(|(.., bytes)| bytes).sum())
             {
                 now = time;
                 window.record_request(now, length);
