@@ -133,7 +133,7 @@ impl Remote for CalDav {
             let href = write.href.map_or_else(|| self.href(write.uid), str::to_owned);
             // An event has a watermark of its own if it came from an exported copy.
             let (text, _) = Watermark::split(write.text);
-            let mut body = write.watermark.add_to(&text, write.may_fold_watermark);
+            let mut body = write.watermark.add_to(&text);
 
             // Keep the server from inviting the guests that Fasti mails.
             let is_invitee = || self.owner_in(&text).is_some_and(|owner| owner.invitee().is_some());
@@ -146,8 +146,6 @@ impl Remote for CalDav {
             // A write that was confirmed by its ETag is not read back.
             let watermark = &mut there.identity.watermark;
             watermark.seal = watermark.seal.take().or_else(|| write.watermark.seal.clone());
-            watermark.legacy_seal =
-                watermark.legacy_seal.take().or_else(|| write.watermark.legacy_seal.clone());
             Ok(Written::There(href, there))
         })
     }

@@ -280,8 +280,6 @@ pub(crate) struct Write<'a> {
     /// The text and the owner that go with that ETag.
     pub(crate) expected: Option<(&'a str, &'a CopyOwner)>,
     pub(crate) watermark: &'a Watermark,
-    /// Whether every office can read a watermark with a folded line.
-    pub(crate) may_fold_watermark: bool,
     /// Whether Fasti mails the guests, so that the server must not invite them too.
     pub(crate) is_mailed: bool,
     /// Whether an href belongs to another of Fasti's events.

@@ -2,44 +2,35 @@
 //! from an original, and a shortened or hidden field from an edited one.
 //!
 //! Microsoft 365 and Google store the watermark, with the seal of Fasti's last write, in extended properties. In iCalendar it
-//! takes several lines, whose value is [`Watermark::copy`]:
+//! is one line in each component, because Thunderbird saves only one line for each property name. Only the first has the seal:
 //!
 //! ```text
-//! X-FASTI-COPY;X-S=00<a piece of the seal>:<copy>
-//! X-FASTI-COPY;X-PART=<partial fields>:<copy>
-//! X-FASTI-COPY;X-SEAL=<legacy seal>:<copy>
-//! X-FASTI-COPY;X-PART=...;X-SEAL=...;X-WHOLE=<the seal>:<copy>
+//! X-FASTI-COPY;X-PART=<partial fields>;X-WHOLE=<seal>:<copy>
 //! ```
 //!
 //! `X-PART` lists the fields that the item has only in part, such as a title that the server cut, or the details behind "Busy".
-//! The *legacy seal* is the seal in the format of release 0.5. Line folding in iCalendar continues a long line on the next one.
+//! An item that release 0.8 or an earlier one wrote has further lines, with [`SEAL_PIECE`] and [`LEGACY_SEAL`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use data_encoding::HEXLOWER;
 use fasti_base::ids::OfficeId;
-use fasti_base::level::Level;
 use fasti_core::command::CopyField;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 
 const PROPERTY: &str = "X-FASTI-COPY";
-/// Earlier releases remove the whole line, and ignore its parameters.
 const PARTIAL_FIELDS: &str = "X-PART=";
-/// It has a line of its own, because earlier releases cannot remove a folded one.
-const LEGACY_SEAL: &str = "X-SEAL=";
-/// For the same reason, the seal is cut into pieces. Each is a two-digit number followed by the piece's text.
-const SEAL_PIECE: &str = "X-S=";
-/// The seal in one piece, on the last line, which repeats the rest of the watermark too. Thunderbird saves only one line for
-/// each property name.
 const WHOLE_SEAL: &str = "X-WHOLE=";
-/// From this level on, every office runs release 0.5 or later, which can remove a folded line.
-pub(crate) const FOLDING_LEVEL: Level = Level(4);
-/// The longest line that servers do not fold.
+/// Only read: a piece of the seal, after a two-digit number.
+const SEAL_PIECE: &str = "X-S=";
+/// Only read: the seal in the format of release 0.5.
+const LEGACY_SEAL: &str = "X-SEAL=";
+/// A longer line continues on the next one, after a space (RFC 5545, 3.1).
 const LINE_BYTES_MAX: usize = 74;
 /// The property's value on an item that is not a copy.
 const ORIGINAL: &str = "original";
-/// The lengths of the hashes in the watermark's two parts. The iCalendar line stays short enough that servers do not fold it.
+/// The lengths of the hashes in the watermark's two parts.
 const DIGITS: usize = 16;
 const PARTIAL_DIGITS: usize = 6;
 const ROOM_DIGITS: usize = 5;
@@ -63,7 +54,7 @@ pub(crate) struct Watermark {
     pub(crate) partial: Option<String>,
     /// Identifies Fasti's last write to the item, and the value of each part.
     pub(crate) seal: Option<String>,
-    /// The seal that release 0.5 reads and writes. Only a copy in iCalendar has it.
+    /// The seal in the format of release 0.5, on a copy in iCalendar that an earlier release wrote.
     pub(crate) legacy_seal: Option<String>,
 }
 
@@ -204,52 +195,32 @@ impl Watermark {
     }
 
     /// Adds the watermark to each component of an iCalendar text, and the seal to the first.
-    /// `may_fold` says whether the network has reached [`FOLDING_LEVEL`].
-    pub(crate) fn add_to(&self, text: &str, may_fold: bool) -> String {
-        let value = self.copy.as_deref().unwrap_or(ORIGINAL);
-        let mut watermark = match &self.partial {
-            Some(partial) => format!("{PROPERTY};{PARTIAL_FIELDS}{partial}:{value}\r\n"),
-            None if self.copy.is_some() => format!("{PROPERTY}:{value}\r\n"),
-            None => String::new(),
-        };
-        let legacy = self.legacy_seal.iter();
-        watermark.extend(legacy.map(|seal| format!("{PROPERTY};{LEGACY_SEAL}{seal}:{value}\r\n")));
-        let mut seal = Some(self.seal_lines(value));
-        let mut summary = if may_fold { self.summary_line(value) } else { None };
-
+    pub(crate) fn add_to(&self, text: &str) -> String {
+        let mut seal = self.seal.as_deref();
         let mut marked = String::with_capacity(text.len());
         for line in text.split_inclusive('\n') {
             marked.push_str(line);
             if matches!(line.trim_end(), "BEGIN:VEVENT" | "BEGIN:VTODO" | "BEGIN:VJOURNAL") {
-                // Release 0.5 takes the partial fields from the last line that has no seal of its own format.
-                marked.extend(seal.take());
-                marked.push_str(&watermark);
-                marked.extend(summary.take());
+                marked.extend(self.line(seal.take()));
             }
         }
         marked
     }
 
-    /// The whole watermark in one folded line. Releases 0.5 and 0.6 read it as a repetition of the line before it.
-    fn summary_line(&self, value: &str) -> Option<String> {
-        let seal = self.seal.as_ref()?;
-        let mut line = PROPERTY.to_owned();
-        line.extend(self.partial.iter().map(|partial| format!(";{PARTIAL_FIELDS}{partial}")));
-        line.extend(self.legacy_seal.iter().map(|legacy| format!(";{LEGACY_SEAL}{legacy}")));
-        let line = format!("{line};{WHOLE_SEAL}{seal}:{value}");
+    /// A component's folded line. `None` if it would say nothing.
+    fn line(&self, seal: Option<&str>) -> Option<String> {
+        let mut parameters = String::new();
+        parameters.extend(self.partial.iter().map(|partial| format!(";{PARTIAL_FIELDS}{partial}")));
+        parameters.extend(seal.map(|seal| format!(";{WHOLE_SEAL}{seal}")));
+        if parameters.is_empty() && self.copy.is_none() {
+            return None;
+        }
 
-        let rows = line.as_bytes().chunks(LINE_BYTES_MAX).map(String::from_utf8_lossy);
-        Some(Vec::from_iter(rows).join("\r\n ") + "\r\n")
-    }
-
-    /// The seal in numbered pieces, each on a line that is too short to be folded.
-    fn seal_lines(&self, value: &str) -> String {
-        let line = |number: usize, piece: &str| {
-            format!("{PROPERTY};{SEAL_PIECE}{number:02}{piece}:{value}")
-        };
-        let seal = self.seal.as_deref().unwrap_or_default().as_bytes();
-        let pieces = seal.chunks(LINE_BYTES_MAX - line(0, "").len()).map(String::from_utf8_lossy);
-        pieces.enumerate().map(|(number, piece)| line(number, &piece) + "\r\n").collect()
+        let value = self.copy.as_deref().unwrap_or(ORIGINAL);
+        let line = format!("{PROPERTY}{parameters}:{value}");
+        let rows: Vec<_> =
+            line.as_bytes().chunks(LINE_BYTES_MAX).map(String::from_utf8_lossy).collect();
+        Some(rows.join("\r\n ") + "\r\n")
     }
 }
 
@@ -271,22 +242,35 @@ mod tests {
         let partial = Partial::default().with_room(Some("Hall"));
         Watermark {
             seal: Some("0123456789".repeat(30)),
-            legacy_seal: Some("a".repeat(20)),
             ..Watermark::new("a", Some(OfficeId([7; 32])), Some(&partial))
         }
     }
 
     #[test]
-    fn the_last_line_has_the_whole_watermark() {
-        let marked = watermark().add_to(EVENT, true);
-        let saved = format!("BEGIN:VEVENT\r\n{}", &marked[marked.rfind(PROPERTY).unwrap()..]);
-        assert_eq!(Watermark::split(&saved), (EVENT.to_owned(), watermark()));
+    fn one_folded_line_has_the_whole_watermark() {
+        let marked = watermark().add_to(EVENT);
+
+        assert_eq!(marked.matches(PROPERTY).count(), 1);
+        assert!(marked.lines().all(|line| line.len() <= 75), "{marked}");
+        assert_eq!(Watermark::split(&marked), (EVENT.to_owned(), watermark()));
     }
 
+    /// Releases 0.6 to 0.8 wrote no folded line below feature level 4.
     #[test]
-    fn release_0_4_gets_no_line_that_a_server_would_fold() {
-        let marked = watermark().add_to(EVENT, false);
-        assert!(marked.lines().all(|line| line.len() <= 75 && !line.starts_with(' ')), "{marked}");
-        assert_eq!(Watermark::split(&marked).1, watermark());
+    fn the_separate_lines_of_an_earlier_release_are_read() {
+        let marked = "BEGIN:VEVENT\r\n\
+            X-FASTI-COPY;X-S=00first:event-office\r\n\
+            X-FASTI-COPY;X-S=01second:event-office\r\n\
+            X-FASTI-COPY;X-PART=fields:event-office\r\n\
+            X-FASTI-COPY;X-SEAL=legacy:event-office\r\n\
+            UID:a\r\nEND:VEVENT\r\n";
+        let expected = Watermark {
+            copy: Some("event-office".into()),
+            partial: Some("fields".into()),
+            seal: Some("firstsecond".into()),
+            legacy_seal: Some("legacy".into()),
+        };
+
+        assert_eq!(Watermark::split(marked), (EVENT.to_owned(), expected));
     }
 }

@@ -119,7 +119,6 @@ impl Check<'_> {
             etag,
             expected: None,
             watermark: &Watermark::default(),
-            may_fold_watermark: false,
             is_mailed: false,
             is_taken: &|_| false,
         };

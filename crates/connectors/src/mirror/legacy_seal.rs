@@ -1,7 +1,7 @@
 //! The seal of release 0.5: an ID of a write to a CalDAV copy, and one digest of its values.
 //!
-//! A seal is stored in the remote item, and tells Fasti's writes from users' edits. Fasti still writes this one, because that
-//! release imports any write without it. It is read only if an item has no new [`super::seal`].
+//! A seal is stored in the remote item, and tells Fasti's writes from users' edits. Remote calendars still hold items with this
+//! one. It is read only if an item's [`super::seal`] explains no change.
 
 use fasti_calendar::{Object, ical};
 use fasti_core::command::CopyField;
@@ -14,7 +14,6 @@ use super::shorten::content;
 use crate::remote::event_in;
 use crate::watermark::Partial;
 
-/// With these lengths, the watermark's line has 74 bytes, which servers do not fold.
 const ID_DIGITS: usize = 8;
 const DIGITS: usize = 12;
 /// The digest covers these texts and [`MEMBERS`].
@@ -40,21 +39,6 @@ pub(super) enum VersionWriter {
     Writer,
 }
 
-/// The seal for a subscription's write over an item's `last` version.
-pub(super) fn new(
-    subscription: SubscriptionId,
-    last: Option<&SyncRecord>,
-    text: &str,
-    partial: Option<&Partial>,
-) -> Option<String> {
-    Some(write_id(subscription, last) + &digest(text, partial)?)
-}
-
-/// The seal of the same write with these values.
-pub(super) fn with_values(seal: &str, text: &str, partial: Option<&Partial>) -> Option<String> {
-    Some(seal.get(..ID_DIGITS)?.to_owned() + &digest(text, partial)?)
-}
-
 /// Who made the change from an item's `last` version to the one in `record`.
 pub(super) fn source(
     subscription: SubscriptionId,
@@ -67,10 +51,11 @@ pub(super) fn source(
         return VersionWriter::User;
     }
 
-    let is_intact = with_values(seal, &record.text, record.partial.as_ref()) == record.legacy_seal;
+    let digest = digest(&record.text, record.partial.as_ref());
+    let is_intact = digest.is_some_and(|digest| seal.get(ID_DIGITS..) == Some(digest.as_str()));
     if !is_intact {
         VersionWriter::User
-    } else if seal.starts_with(&write_id(subscription, Some(last))) {
+    } else if seal.starts_with(&write_id(subscription, last)) {
         VersionWriter::Unconfirmed
     } else {
         VersionWriter::Writer
@@ -95,8 +80,8 @@ pub(super) fn as_written(item: &Object, last: &Object) -> Object {
 }
 
 /// Derived from stored values, so that the subscription recognizes it after a restart.
-fn write_id(subscription: SubscriptionId, last: Option<&SyncRecord>) -> String {
-    let replaced = last.map(|last| [&last.etag, &last.legacy_seal]);
+fn write_id(subscription: SubscriptionId, last: &SyncRecord) -> String {
+    let replaced = [&last.etag, &last.legacy_seal];
     hashed(&json!([subscription.0, replaced]).to_string()).chars().take(ID_DIGITS).collect()
 }
 
@@ -133,7 +118,8 @@ mod tests {
 
     fn write(by: SubscriptionId, last: &SyncRecord, lines: &str) -> SyncRecord {
         let written = version("written", lines, None);
-        SyncRecord { legacy_seal: new(by, Some(last), &written.text, None), ..written }
+        let seal = write_id(by, last) + &digest(&written.text, None).unwrap();
+        SyncRecord { legacy_seal: Some(seal), ..written }
     }
 
     #[test]

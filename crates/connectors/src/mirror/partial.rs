@@ -20,7 +20,7 @@ use fasti_events::privacy::Privacy;
 use fasti_events::scheduling::is_redacted;
 
 use super::shorten::{content, cut_at_limit, cut_fields, shorten};
-use super::{Mirror, SyncRecord, for_calendars, legacy_seal};
+use super::{Mirror, SyncRecord, for_calendars};
 use crate::remote::{Limits, Resource, Write, Written, event_in};
 use crate::watermark::{Partial, Watermark};
 
@@ -241,14 +241,11 @@ impl Mirror {
         actual: Option<&Partial>,
     ) {
         let partial = Watermark::new(write.uid, None, actual).partial;
-        let old_seal = write.watermark.legacy_seal.as_ref();
-        let legacy_seal =
-            old_seal.and_then(|seal| legacy_seal::with_values(seal, write.text, actual));
         let again = Write {
             href: Some(href),
             etag: Some(&stored.etag),
             expected: Some((&stored.text, &stored.owner)),
-            watermark: &Watermark { partial, legacy_seal, ..write.watermark.clone() },
+            watermark: &Watermark { partial, ..write.watermark.clone() },
             ..write
         };
 

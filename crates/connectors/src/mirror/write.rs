@@ -6,7 +6,6 @@
 
 use fasti_core::command::{CopyOwner, Provenance};
 use fasti_core::outbox::Attempt;
-use fasti_core::query::Reader;
 use fasti_outbound::digest::hashed;
 use fasti_outbound::error::DeliveryError;
 use fasti_outbound::outcome::Confirmation;
@@ -15,9 +14,9 @@ use super::loops::LoopKey;
 use super::partial::Outgoing;
 use super::record::{SyncRecord, blanked};
 use super::unconfirmed::{self, FailedWrite};
-use super::{Mirror, confirmed, legacy_seal, lock, skipped};
+use super::{Mirror, confirmed, lock, skipped};
 use crate::remote::{Resource, Write, Written};
-use crate::watermark::{FOLDING_LEVEL, Partial, Watermark};
+use crate::watermark::{Partial, Watermark};
 
 impl Mirror {
     /// Writes the event over the item that `before` describes. In a send-only calendar, it also overwrites a remote edit.
@@ -82,8 +81,6 @@ impl Mirror {
         let etag = before.as_ref().and_then(|before| before.etag.as_deref());
         let plan = self.plan_partial(uid, outgoing, before.as_ref());
         let watermark = self.new_watermark(attempt, text, before.as_ref(), plan.marked.as_ref());
-        let may_fold_watermark =
-            Reader::office(&*self.disk).level().is_ok_and(|level| level >= FOLDING_LEVEL);
         let write = Write {
             uid,
             text,
@@ -91,7 +88,6 @@ impl Mirror {
             etag,
             expected: before.as_ref().map(|before| (before.text.as_str(), &before.owner)),
             watermark: &watermark,
-            may_fold_watermark,
             is_mailed: attempt.delivery.is_mailed,
             is_taken: &|href: &str| self.known().get(href).is_some_and(|known| known.uid != uid),
         };
@@ -142,14 +138,8 @@ impl Mirror {
         let is_copy = before.is_none_or(|before| before.origin == Some(Provenance::Copy));
         let (_, office) = attempt.delivery.source;
 
-        let mut watermark =
-            Watermark::new(&attempt.delivery.uid, is_copy.then_some(office), partial);
-        watermark.seal = self.new_seal(attempt, text, before);
-        if is_copy {
-            watermark.legacy_seal =
-                legacy_seal::new(attempt.subscription.id, before, text, partial);
-        }
-        watermark
+        let watermark = Watermark::new(&attempt.delivery.uid, is_copy.then_some(office), partial);
+        Watermark { seal: self.new_seal(attempt, text, before), ..watermark }
     }
 
     /// Remembers a write that may still take effect, so that its result is not imported as a user's edit.
