@@ -1,7 +1,7 @@
-//! The real binary as a client of older and newer nodes.
+//! The real binary as a client of nodes of the previous and the next release.
 //!
-//! A server replays the responses that each release recorded in `tests/releases`. For routes without a recording, the responses are
-//! written out here as release 0.1 built them, and never produced from today's types.
+//! A server replays the responses that release 0.8 recorded in `tests/releases`. For routes without a recording, the responses are
+//! written out here as it sent them, and never produced from today's types.
 #![allow(clippy::unwrap_used, reason = "a test that can't go on has failed")]
 
 use std::fs::File;
@@ -13,10 +13,6 @@ use fasti_node::NodeFile;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
-
-/// `c7d52bc9` is release 0.5.
-const RELEASES: [&str; 8] =
-    ["0.1.0", "0.2.0", "0.3.0", "0.4.0", "c7d52bc9", "0.6.0", "0.7.0", "0.8.0"];
 
 /// 2024-04-01 00:00 UTC, in Unix milliseconds.
 const APRIL_FIRST: i64 = 1_711_929_600_000;
@@ -81,9 +77,9 @@ impl ReplayedNode {
     }
 }
 
-/// The responses that a release recorded, and those of release 0.1 for the other routes.
-fn responses_of(release: &str) -> Value {
-    let path = fasti_tests::tests_dir().join(format!("releases/{release}.tar.gz"));
+/// The responses of release 0.8, by path.
+fn previous_responses() -> Value {
+    let path = fasti_tests::tests_dir().join("releases/0.8.0.tar.gz");
     let mut archive = tar::Archive::new(flate2::read::GzDecoder::new(File::open(path).unwrap()));
     let mut files = archive.entries().unwrap().map(Result::unwrap);
     let file = files.find(|file| file.path().unwrap().ends_with("answers.json")).unwrap();
@@ -94,15 +90,20 @@ fn responses_of(release: &str) -> Value {
     responses["/v1/policies"] = json!({ "policies": [responses["/v1/policies/YSP"]] });
     responses["/v1/resources"] = json!({ "resources": [] });
     responses["/v1/users"] = json!({
-        "users": [{ "name": "ana", "role": "editor", "added": APRIL_FIRST, "passwords": 2, "signed_on": null }],
+        "users": [{
+            "id": "24d4b96f58da6d4a8512313b", "name": "ana", "author": "ana", "authors": ["ana"],
+            "addresses": [], "calendar_addresses": ["ana@denver.fasti.invalid"],
+            "ambiguous": false, "disabled": false, "responsible": false,
+            "expires": null, "last_used": null, "removed": null,
+            "role": "editor", "added": APRIL_FIRST, "passwords": 2, "signed_on": null,
+        }],
     });
-    responses["/v1/users/ana"] = json!({ "name": "ana" });
-    responses["/v1/feeds"] =
-        json!({ "feeds": [{ "id": "f1", "calendar": "policies", "added": APRIL_FIRST }] });
-    responses["/v1/subscriptions/Hall/replay"] = json!({ "replayed": 0 });
     responses["/v1/status"] = json!({
         "office": key, "name": "Denver", "network": key, "frontier": key,
         "events": 5, "entries": 90, "awaited": 0, "merging": 0, "missing": 0, "unverified": 0,
+        "time_zone": "Etc/UTC", "time_zone_unset": true, "private_visibility": "user",
+        "level": { "active": 5, "supported": 5, "waiting_for": [] },
+        "stalled_peers": [], "isolated": false, "last_contact": null, "disputes": [],
         "kept": [], "four_eyes": false, "clock": null, "peers": [], "members": [],
         "conflicts": 2, "to_decide": 2, "deferred": 0, "rejected": 0, "forks": 0, "elsewhere": 0,
         "deliveries": { "pending": 3, "dead": 0 },
@@ -110,12 +111,12 @@ fn responses_of(release: &str) -> Value {
             "office": key, "office_name": "Denver", "name": "Hall", "kind": "caldav", "state": "paused",
             "pending": 3, "dead": 0, "unconfirmed_since": null,
         }],
-        "not_admitted": null, "backups": null,
+        "not_admitted": null, "not_ready": null, "catching_up": false, "backups": null,
     });
     responses
 }
 
-/// Every release sends these fields, but a recording omits them because they depend on the time or the caller.
+/// The node sends these fields, but a recording omits them because they depend on the time or the caller.
 fn fill_in_unrecorded_fields(responses: &mut Value) {
     for subscription in responses["/v1/subscriptions"]["subscriptions"].as_array_mut().unwrap() {
         for counter in ["pending", "dead", "confirmed", "failed"] {
@@ -142,48 +143,34 @@ fn fill_in_conflict(conflict: &mut Value) {
 }
 
 #[test]
-fn the_recorded_responses_of_every_release_are_shown() {
-    for release in RELEASES {
-        println!("release {release}");
-        let responses = responses_of(release);
-        let node = ReplayedNode::start(responses.clone());
+fn the_responses_of_the_previous_release_are_shown() {
+    let responses = previous_responses();
+    let node = ReplayedNode::start(responses.clone());
 
-        node.prints("event list", "2090-05-01 15:00 doctor confirmed doctor");
-        node.prints("event show round", "when 2090-05-01 09:00 (America/Denver)");
-        node.prints("event history round", "Denver description");
-        node.prints("policy show YSP", "stage approved");
-        node.prints("booking list", "Hall 2090-05-02 09:00 - 10:00 Visit Boston displaced");
-        node.prints("conflicts", "--keep Boston Boston");
-        node.prints("subscription list", "Hall paused");
+    node.prints("event list", "2090-05-01 15:00 doctor confirmed doctor");
+    node.prints("event show round", "when 2090-05-01 09:00 (America/Denver)");
+    node.prints("event history round", "Denver description");
+    node.prints("policy show YSP", "stage approved");
+    node.prints("booking list", "Hall 2090-05-02 09:00 - 10:00 Visit Boston displaced");
+    node.prints("conflicts", "--keep Boston Boston");
+    node.prints("subscription list", "Hall paused");
+    node.prints("status", "calendar 5 events, 90 entries");
+    node.prints("status", "Hall Denver caldav paused 3 0");
+    node.prints("user list", "ana editor 2024-04-01 00:00:00Z 2 active");
 
-        for (command, path) in [
-            ("policy show YSP", "/v1/policies/YSP"),
-            ("booking list", "/v1/bookings"),
-            ("conflicts", "/v1/conflicts"),
-            ("subscription list", "/v1/subscriptions"),
-        ] {
-            assert_eq!(node.json(command), responses[path], "{command}");
-        }
+    for (command, path) in [
+        ("policy show YSP", "/v1/policies/YSP"),
+        ("booking list", "/v1/bookings"),
+        ("conflicts", "/v1/conflicts"),
+        ("subscription list", "/v1/subscriptions"),
+    ] {
+        assert_eq!(node.json(command), responses[path], "{command}");
     }
 }
 
 #[test]
-fn fields_that_the_first_release_lacks_are_optional() {
-    let node = ReplayedNode::start(responses_of("0.1.0"));
-    node.prints("status", "calendar 5 events, 90 entries");
-    node.prints("status", "Hall Denver caldav paused 3 0");
-    node.prints("user list", "ana editor 2024-04-01 00:00:00Z 2 active");
-    node.prints("user remove ana", "removed user ana");
-    node.prints("feed list", "f1 policies 2024-04-01 00:00:00Z");
-    node.prints(
-        "subscription replay Hall --since beginning",
-        "delivering the changed events again",
-    );
-}
-
-#[test]
 fn unknown_fields_and_words_of_a_newer_node_are_tolerated_and_reach_programs() {
-    let mut responses = responses_of("0.6.0");
+    let mut responses = previous_responses();
     let cases = [
         ("status", "/v1/status", "systems", "state"),
         ("booking list", "/v1/bookings", "bookings", "state"),

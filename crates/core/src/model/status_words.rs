@@ -4,11 +4,10 @@
 
 use std::fmt;
 
-use fasti_policy::{Standing, StandingWords};
+use fasti_policy::StandingWords;
 
 use super::{
-    Compliance, DatedPolicy, Decision, PolicyStage, PolicyState, PolicyView, StageView, TermsView,
-    Withdrawal,
+    Compliance, DatedPolicy, Decision, PolicyStage, PolicyView, StageView, TermsView, Withdrawal,
 };
 
 impl fmt::Display for StageView {
@@ -44,40 +43,23 @@ impl Compliance {
 impl TermsView {
     /// The words for this policy's standings.
     pub fn standing_words(&self) -> StandingWords {
-        standing_words(self.stage)
+        standing_words(Some(self.stage))
     }
 }
 
 impl DatedPolicy {
-    /// The stage and the open decisions, also if an older node sent the policy.
+    /// The stage and the open decisions.
     pub fn stage_view(&self) -> StageView {
         StageView {
-            stage: self.stage.unwrap_or_else(|| self.stage_at_older_node()),
-            pending: self.change_pending || self.policy.changed,
+            stage: self.stage,
+            pending: self.change_pending,
             disputed: self.policy.disputed,
-        }
-    }
-
-    /// Up to release 0.6, a node sends only `state`, which can describe a change instead of the policy.
-    fn stage_at_older_node(&self) -> PolicyStage {
-        let standing = self.terms.as_ref().map(|terms| terms.standing);
-        match (self.policy.state, standing) {
-            (PolicyState::Approved | PolicyState::Superseded, _) => PolicyStage::Approved,
-            (PolicyState::Proposed, None | Some(Standing::Draft | Standing::Cancelled)) => {
-                PolicyStage::Proposed
-            }
-            (PolicyState::Rejected, None | Some(Standing::Draft | Standing::Cancelled)) => {
-                PolicyStage::Rejected
-            }
-            (PolicyState::Withdrawn, None | Some(Standing::Cancelled)) => PolicyStage::Revoked,
-            (_, Some(Standing::Draft)) => PolicyStage::Draft,
-            _ => PolicyStage::Published,
         }
     }
 }
 
 impl Decision {
-    /// The act's name. An older node or bundle does not say which kind a withdrawal is.
+    /// The act's name. An older bundle does not say which kind a withdrawal is.
     pub fn word(self, withdrawal: Option<Withdrawal>) -> &'static str {
         match (self, withdrawal) {
             (Self::Proposed, _) => "proposed",
@@ -91,7 +73,7 @@ impl Decision {
     }
 }
 
-/// An older node or bundle has no stage.
+/// An older bundle has no stage.
 pub(crate) fn standing_words(stage: Option<PolicyStage>) -> StandingWords {
     match stage {
         None => StandingWords::Released,

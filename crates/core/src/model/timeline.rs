@@ -109,10 +109,8 @@ pub struct TermsView {
     pub on: String,
     /// The time zone in which days begin.
     pub time_zone: String,
-    /// What approvers have decided. Nodes of release 0.6 and earlier omit it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "PolicyStage")]
-    pub stage: Option<PolicyStage>,
+    /// What approvers have decided.
+    pub stage: PolicyStage,
     /// Whether the terms bind the office on that day.
     pub standing: Standing,
     /// Whether approvers decided differently at the same time. The terms then lack changes that only the other decision
@@ -221,10 +219,8 @@ pub struct DatedPolicy {
     /// Its approval.
     #[serde(flatten)]
     pub policy: PolicyView,
-    /// What approvers have decided. Nodes of release 0.6 and earlier omit it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "PolicyStage")]
-    pub stage: Option<PolicyStage>,
+    /// What approvers have decided.
+    pub stage: PolicyStage,
     /// Whether a change to a published, approved or revoked policy awaits a decision. Absent if false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub change_pending: bool,

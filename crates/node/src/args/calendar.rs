@@ -186,7 +186,7 @@ pub struct ReasonArgs {
 }
 
 impl ReasonArgs {
-    /// Adds the member only if there is a reason, because an older node may refuse it.
+    /// Adds the reason, if there is one.
     pub(crate) fn added_to(&self, mut body: Value) -> Value {
         if let Some(text) = &self.text {
             body["reason"] = text.as_str().into();

@@ -1,10 +1,10 @@
 //! The parts of the node's responses that several commands read. A type that only one command reads is in that command's file.
 //!
-//! The node may run an older or a newer release than this program, for example between an upgrade and its restart. So a
+//! The node may run the previous or a newer release than this program, for example between an upgrade and its restart. So a
 //! response type follows three rules:
 //!
 //! - It names only the fields that the command uses. Serde ignores the others.
-//! - A field that an earlier release lacks is an `Option`, or has `#[serde(default)]`.
+//! - A field that the previous release lacks is an `Option`, or has `#[serde(default)]`.
 //! - A word that a later release may add to is a `String` or an [`Open`] enum.
 //!
 //! `--json` prints the response as it arrived, and not the type that was read from it.

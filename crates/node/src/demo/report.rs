@@ -19,7 +19,7 @@ pub(crate) fn play(show: &mut Show, cluster: &Cluster) -> anyhow::Result<()> {
     show.aside(&format!("{}: fasti report --policy {POLICY}", core.name));
     let terms: TermsView =
         serde_json::from_value(core.api().get(&format!("/v1/policies/{POLICY}/terms"))?)?;
-    let stage = terms.stage.context("a policy without a stage")?;
+    let stage = terms.stage;
     let standing = terms.standing_words().of(terms.standing);
     show.say(&format!("Stage: {stage}. Standing today: {standing}."));
 

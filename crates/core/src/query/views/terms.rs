@@ -77,7 +77,7 @@ pub(crate) fn dated(
 
     DatedPolicy {
         policy: super::policies::view(record, actor),
-        stage: Some(status.stage),
+        stage: status.stage,
         change_pending: status.pending,
         terms,
         adopted,
@@ -202,7 +202,7 @@ pub(crate) fn view(
         office: scope.log.current_name(&office.first_key()),
         on: day.to_string(),
         time_zone: zone_name(scope),
-        stage: Some(record.stage()),
+        stage: record.stage(),
         standing: record.timeline().standing(office, day),
         disputed: record.reviewed().is_some_and(|view| view.disputed),
         fields: fields_as_shown(shown, day, &payload),

@@ -24,7 +24,6 @@ use crate::cli::response::{Open, Whole};
 #[derive(Deserialize)]
 struct Bookings {
     bookings: Vec<Whole<Booking>>,
-    #[serde(default)]
     more: bool,
 }
 
@@ -122,7 +121,6 @@ fn list(client: &Client, args: &BookingsArgs, json: bool) -> anyhow::Result<Stri
         true => "no bookings\n".into(),
         false => describe(client, &bookings, &zone)?,
     };
-    // A node that runs release 0.1 has no further pages.
     if more {
         out.push_str("more bookings exist; narrow the list with --from and --to\n");
     }
@@ -132,7 +130,7 @@ fn list(client: &Client, args: &BookingsArgs, json: bool) -> anyhow::Result<Stri
 /// The names of the offices that own other offices' resources, by resource ID.
 fn other_owners(client: &Client) -> anyhow::Result<BTreeMap<String, String>> {
     let mut resources = room_zone::all(client)?;
-    resources.retain(|resource| resource.local == Some(false));
+    resources.retain(|resource| !resource.local);
     Ok(resources.into_iter().map(|resource| (resource.id, resource.owner.name)).collect())
 }
 

@@ -176,10 +176,8 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
 
 /// A policy's conflicts, as the list shows them.
 pub(super) fn of_policy(client: &Client, uid: &str) -> anyhow::Result<String> {
-    let filtered = client.all(&format!("/v1/conflicts?uid={}", path_segment(uid)), "conflicts");
-    // An older node has no filter.
-    let mut conflicts = filtered.or_else(|_| all(client))?;
-    conflicts.retain(|conflict| conflict.uid == uid);
+    let path = format!("/v1/conflicts?uid={}", path_segment(uid));
+    let conflicts: Vec<Conflict> = client.all(&path, "conflicts")?;
     conflicts.iter().map(|conflict| Ok(format!("\n{}", describe(client, conflict)?))).collect()
 }
 

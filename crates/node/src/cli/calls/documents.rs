@@ -110,7 +110,6 @@ fn documents_on(terms: &Object, day: &str) -> anyhow::Result<Vec<Document>> {
 
 /// The `documents` of `GET /v1/status`.
 #[derive(Default, Deserialize)]
-#[serde(default)]
 pub(super) struct DocumentStatus {
     stored: u64,
     bytes: u64,

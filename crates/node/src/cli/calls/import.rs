@@ -29,8 +29,6 @@ const FILE_BYTES_MAX: u64 = 256 << 20;
 /// The items in one request.
 const BATCH: usize = 200;
 
-const OLDER_NODE: &str = "the node runs an older release, which adds a row again if its UID or ID has changed; upgrade the node";
-
 /// A page of the node's records of a source.
 #[derive(Deserialize)]
 struct SourcePage {
@@ -63,17 +61,6 @@ impl Stop {
 struct Interruption {
     line: usize,
     error: anyhow::Error,
-}
-
-/// The part of `GET /v1/status` that shows the node's release. Release 0.1 has no levels.
-#[derive(Deserialize)]
-struct Status {
-    level: Option<Levels>,
-}
-
-#[derive(Deserialize)]
-struct Levels {
-    supported: u64,
 }
 
 /// One import.
@@ -365,21 +352,11 @@ impl Job<'_> {
         let client = client()?;
         let progress = Progress::start();
 
-        // Release 0.4 refuses the field `namesakes`.
-        let Status { level } = client.fetch("/v1/status")?;
-        let is_older_node = level.is_none_or(|level| level.supported < 4);
-        if is_older_node {
-            report.warnings.push(general_warning(OLDER_NODE.into()));
-        }
-
         while groups.peek().is_some() {
             let mut batch = Vec::new();
             // A group is never split here, so the last one can take a batch beyond its size.
             while let Some(group) = groups.next_if(|_| batch.len() < BATCH) {
                 batch.extend(group);
-            }
-            if is_older_node {
-                batch.iter_mut().for_each(|item| item.namesakes = None);
             }
             self.send(&client, &batch, report).map_err(|Interruption { line, error }| {
                 let name = self.file.display();

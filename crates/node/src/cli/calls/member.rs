@@ -74,8 +74,7 @@ fn former(client: &Client, json: bool) -> anyhow::Result<String> {
         return Ok("no office was removed\n".into());
     }
     let now = Timestamp::now();
-    // A node of release 0.2 lacks this route.
-    let offices = office::all(client).unwrap_or_default();
+    let offices = office::all(client)?;
     let row = |member: &FormerMemberView| {
         let reason = match offices.iter().find(|office| office.has_key(&member.office)) {
             Some(office) if office.key == member.office => "removal",

@@ -35,11 +35,9 @@ pub(super) struct Collision {
 #[derive(Deserialize)]
 struct Expansion {
     events: Vec<Series>,
-    #[serde(default)]
     occurrences: Vec<Whole<OccurrenceId>>,
     #[serde(default)]
     collisions: Vec<ListedCollision>,
-    #[serde(default)]
     more: bool,
 }
 

@@ -9,7 +9,7 @@ use crate::cli::print::warning;
 /// `GET /v1/status`
 #[derive(Deserialize)]
 struct Status {
-    /// An older node does not say.
+    /// `None` if the machine's zone has no IANA name.
     time_zone: Option<String>,
 }
 

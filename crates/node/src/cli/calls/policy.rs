@@ -7,7 +7,6 @@ use fasti_api::path_segment;
 use fasti_core::command::{ConflictKind, DatedPolicy, PolicySettingsView, PolicyView, TermsView};
 use fasti_policy::Standing;
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 
 pub(super) use self::facts::title;
@@ -42,12 +41,11 @@ pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Res
         PolicyCall::Propose(args) => decide("propose", &args, ReasonArgs::default()),
         PolicyCall::ProposeWithReason { args, reason } => decide("propose", &args, reason),
         PolicyCall::Approve { args, supersedes, only, reason } => {
-            let body =
-                limit_to_changes(client, &args.policy, &only, json!({ "supersedes": supersedes }))?;
+            let body = limit_to_changes(&only, json!({ "supersedes": supersedes }));
             approve(client, &args, &reason.added_to(body), json)
         }
         PolicyCall::Reject { args, reason, only } => {
-            let body = limit_to_changes(client, &args.policy, &only, json!({ "reason": reason }))?;
+            let body = limit_to_changes(&only, json!({ "reason": reason }));
             shown(&send_decision(client, "reject", &args, None, &body)?, json)
         }
         PolicyCall::Retract { policy, dry_run, reason } => end("retract", policy, dry_run, reason),
@@ -143,25 +141,12 @@ fn send_decision(
     Ok(client.ask("POST", &path, args.if_match.as_deref(), Some(body))?.0)
 }
 
-/// A node lists `pending_changes` if it can decide on them separately.
-#[derive(Deserialize)]
-struct SeparateChanges {
-    pending_changes: Option<IgnoredAny>,
-}
-
-/// Limits a decision to some pending changes. An older node would ignore that, and approve all of them.
-fn limit_to_changes(
-    client: &Client,
-    id: &str,
-    only: &[String],
-    mut body: Value,
-) -> anyhow::Result<Value> {
+/// Limits a decision to some pending changes.
+fn limit_to_changes(only: &[String], mut body: Value) -> Value {
     if !only.is_empty() {
-        let policy: SeparateChanges = client.fetch(&policy_path(id))?;
-        anyhow::ensure!(policy.pending_changes.is_some(), "--only needs a newer node; upgrade it");
         body["only"] = json!(only);
     }
-    Ok(body)
+    body
 }
 
 /// Approves a policy, and points out what the approver may have overlooked: open conflicts, and edits since the proposal.
@@ -216,7 +201,7 @@ fn terms(client: &Client, args: TermsQueryArgs, json: bool) -> anyhow::Result<St
         return Ok(pretty(&response));
     }
     let terms: TermsView = read(&response)?;
-    let mut facts = Vec::from_iter(terms.stage.map(|stage| ("stage", cell(stage.as_str()))));
+    let mut facts = vec![("stage", cell(terms.stage.as_str()))];
     facts.extend(term_facts(&terms));
     let dispute =
         "approvers decided differently, and only one decision applies; see fasti conflicts";

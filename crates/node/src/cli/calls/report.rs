@@ -40,12 +40,10 @@ pub(crate) fn report(client: &Client, args: &ReportArgs, json: bool) -> anyhow::
 #[derive(Deserialize)]
 struct PersonRecords {
     records: Vec<RecordView>,
-    #[serde(default)]
     more: bool,
     /// The user that the name was taken to mean.
     matched: Option<String>,
     /// The offices whose private events were not searched.
-    #[serde(default)]
     other_offices: Vec<String>,
 }
 

@@ -24,8 +24,8 @@ pub(super) struct Resource {
     /// The address under which calendar apps invite it.
     pub(super) address: String,
     pub(super) owner: OwnerView,
-    /// Whether this office owns it. An older node does not say.
-    pub(super) local: Option<bool>,
+    /// Whether this office owns it.
+    pub(super) local: bool,
     /// Absent if its office has announced none.
     pub(super) time_zone: Option<String>,
 }

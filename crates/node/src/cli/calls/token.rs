@@ -30,7 +30,6 @@ struct AddedToken {
 #[derive(Deserialize)]
 struct RemovedToken {
     /// The subscriptions that the node paused because of the removal.
-    #[serde(default)]
     paused: Vec<String>,
 }
 

@@ -16,15 +16,13 @@ use crate::cli::response::Whole;
 pub(crate) fn call(client: &Client, call: UserCall, json: bool) -> anyhow::Result<String> {
     match call {
         UserCall::Add { name, role, addresses, reuse_addresses, expires } => {
-            let mut body = json!({ "name": name, "role": role });
-            // A node of an earlier release refuses these fields.
-            if !addresses.is_empty() {
-                body["addresses"] = json!(addresses);
-                body["reuse_addresses"] = json!(reuse_addresses);
-            }
-            if let Some(end) = &expires {
-                body["expires"] = json!(milliseconds(end)?);
-            }
+            let body = json!({
+                "name": name,
+                "role": role,
+                "addresses": addresses,
+                "reuse_addresses": reuse_addresses,
+                "expires": expires.as_ref().map(milliseconds).transpose()?,
+            });
             render_write(&client.post("/v1/users", &body)?, json, NewPassword::text)
         }
         UserCall::Edit { name, role } => {
@@ -48,9 +46,9 @@ fn account(client: &Client, call: AccountCall, json: bool) -> anyhow::Result<Str
     match call {
         AccountCall::Addresses { name, add, remove, primary, reuse_addresses } => {
             let Whole { fields: user, json: mut response } = find(client, &name)?;
-            let kept = without(user.addresses.clone().unwrap_or_default(), &remove)?;
+            let kept = without(user.addresses.clone(), &remove)?;
             let addresses = [Vec::from_iter(primary), kept, add].concat();
-            if user.addresses.as_ref() != Some(&addresses) {
+            if user.addresses != addresses {
                 let body = json!({ "addresses": addresses, "reuse_addresses": reuse_addresses });
                 response = client.patch(&path(&name), &body)?;
             }
@@ -134,7 +132,7 @@ fn set_privacy(client: &Client, visibility: &str, json: bool) -> anyhow::Result<
 /// The user with this ID, or else with this name.
 fn find(client: &Client, id_or_name: &str) -> anyhow::Result<Whole<User>> {
     let Users::<Whole<User>> { mut users } = client.fetch("/v1/users")?;
-    let by_id = users.iter().position(|user| user.fields.id.as_deref() == Some(id_or_name));
+    let by_id = users.iter().position(|user| user.fields.id == id_or_name);
     let position = by_id
         .or_else(|| users.iter().position(|user| user.fields.name == id_or_name))
         .context("user not found at this office; see fasti user list")?;

@@ -72,7 +72,8 @@ impl Conflict {
         view.explanation()
     }
 
-    /// The conflict as the node prepared it for display. An older node sends no card, so its choices have only their effects.
+    /// The conflict as the node prepared it for display. One that ended during the request has no card, so its choices
+    /// have only their effects.
     pub(super) fn card(&self) -> anyhow::Result<ConflictCard> {
         if let Some(card) = &self.card {
             return Ok(card.clone());

@@ -24,7 +24,6 @@ const COMPACTING: &str = "deleted; the text stays on this disk until compaction"
 struct Erasures {
     erasures: Vec<Listed<ErasureView>>,
     /// The requests to erase a person.
-    #[serde(default)]
     people: Vec<Listed<PersonErasureView>>,
 }
 
@@ -33,9 +32,7 @@ struct Listed<T> {
     #[serde(flatten)]
     erasure: T,
     /// The number of its events that lost only their history.
-    #[serde(default)]
     history_only: u64,
-    #[serde(default)]
     awaits_compaction: bool,
 }
 

@@ -2,7 +2,7 @@
 //! Other offices are asked to do the same for their own private events.
 
 use anyhow::bail;
-use fasti_core::command::{ErasureAction, KeepReason, Object, PersonErasureView, UserErasurePlan};
+use fasti_core::command::{ErasureAction, KeepReason, PersonErasureView, UserErasurePlan};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -20,7 +20,6 @@ struct Outcome {
     names: Vec<String>,
     /// The user that the argument was taken to mean.
     matched: Option<String>,
-    #[serde(default)]
     warnings: Vec<String>,
     plan: UserErasurePlan,
     other_records: u64,
@@ -28,8 +27,6 @@ struct Outcome {
     /// Why the other offices were not asked.
     not_requested: Option<String>,
     request: Option<PersonErasureView>,
-    /// The last erasure that was written.
-    erasure: Option<Object>,
 }
 
 pub(super) fn call(
@@ -57,12 +54,8 @@ pub(super) fn call(
         ask::confirm(&format!("{text}This cannot be undone. Erase this person?"))?;
     }
 
-    let mut response = send(false)?;
-    let mut outcome: Outcome = read(&response)?;
-    // Fasti 0.1 printed the fields of the last erasure at the top level.
-    if let (Some(top_level), Some(erasure)) = (response.as_object_mut(), outcome.erasure.take()) {
-        top_level.extend(erasure);
-    }
+    let response = send(false)?;
+    let outcome: Outcome = read(&response)?;
     let text = if options.json {
         pretty(&response)
     } else {

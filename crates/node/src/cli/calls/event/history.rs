@@ -14,7 +14,6 @@ use crate::cli::print::{Cell, cell, clean, pretty, signer, table, time, written}
 struct History {
     edits: Vec<HistoryEntry>,
     /// Whether there are earlier edits.
-    #[serde(default)]
     more: bool,
 }
 

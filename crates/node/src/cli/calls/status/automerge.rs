@@ -14,8 +14,7 @@ const UPDATING: &str = "updating";
 const RETRIES_MAX: u32 = 10;
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
 
-#[derive(Default, Deserialize)]
-#[serde(default)]
+#[derive(Deserialize)]
 pub(super) struct AutomergeStatus {
     state: String,
     document: Option<String>,

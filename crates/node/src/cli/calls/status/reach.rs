@@ -31,9 +31,7 @@ struct Reach {
     confirmed_by: u64,
     systems: u64,
     offices: Vec<Office>,
-    #[serde(default)]
     awaits_approval: bool,
-    #[serde(default)]
     dead: Vec<DeadDelivery>,
     #[serde(default)]
     missing: Vec<SystemToReplay>,

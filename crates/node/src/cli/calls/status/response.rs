@@ -17,9 +17,8 @@ pub(super) struct Status {
     pub(super) services: Services,
 }
 
-/// The members that the API adds to the core's. An older node may lack any of them.
-#[derive(Default, Deserialize)]
-#[serde(default)]
+/// The members that the API adds to the core's.
+#[derive(Deserialize)]
 pub(super) struct Services {
     /// Why the other offices refuse this node.
     pub(super) not_admitted: Option<String>,
@@ -29,6 +28,8 @@ pub(super) struct Services {
     pub(super) catching_up: bool,
     /// The backups that the node takes on a schedule.
     pub(super) backups: Option<Backups>,
+    /// Absent if the disk cannot be read.
+    #[serde(default)]
     pub(super) documents: DocumentStatus,
     /// The network's Automerge document, unless it is disabled.
     pub(super) automerge: Option<AutomergeStatus>,

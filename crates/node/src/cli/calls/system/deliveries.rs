@@ -122,7 +122,6 @@ fn body(DeliveryBody { body }: DeliveryBody) -> String {
 struct OfficeDeliveries {
     deliveries: Vec<Unconfirmed>,
     /// The number of others, which it did not list.
-    #[serde(default)]
     more: u64,
 }
 
@@ -167,7 +166,7 @@ fn unconfirmed_row(delivery: &Unconfirmed, systems: &Systems) -> [Cell; 4] {
 struct Replayed {
     /// The number of deliveries that were queued at once.
     replayed: u64,
-    /// The events that `--since` selects. Nodes up to release 0.6 do not count them.
+    /// The events that `--since` selects.
     events: Option<EventCount>,
 }
 
@@ -202,7 +201,7 @@ pub(super) fn replay(client: &Client, args: &ReplayArgs, json: bool) -> anyhow::
     let path = format!("/v1/subscriptions/{}/replay", path_segment(&args.system));
     let response = client.post(&path, &Value::Object(body))?;
     render(&response, json, |Replayed { replayed, events }| {
-        if args.since.is_some() {
+        if let Some(events) = events {
             format!("delivering {} again\n", amount(events))
         } else if args.cancel_unknown {
             "queued a cancellation; this node cannot verify the UID, so check the system\n".into()
@@ -212,10 +211,6 @@ pub(super) fn replay(client: &Client, args: &ReplayArgs, json: bool) -> anyhow::
     })
 }
 
-fn amount(events: Option<EventCount>) -> String {
-    match events {
-        Some(EventCount { count, more: true }) => format!("{count} or more events"),
-        Some(EventCount { count, .. }) => counted(count, "event", "events"),
-        None => "the changed events".to_owned(),
-    }
+fn amount(EventCount { count, more }: EventCount) -> String {
+    if more { format!("{count} or more events") } else { counted(count, "event", "events") }
 }

@@ -21,13 +21,11 @@ pub(super) struct Subscription {
     name: String,
     pub(super) url: String,
     kind: Option<String>,
-    format: Option<String>,
-    /// A 0.1 node does not say.
-    direction: Option<String>,
+    format: String,
+    direction: String,
     #[serde(flatten)]
     filter: Filter,
     /// Each kind of system has options of its own, which only its connector interprets.
-    #[serde(default)]
     options: Value,
     state: Open<SystemState>,
     problem: Option<String>,
@@ -61,7 +59,7 @@ impl Subscription {
     pub(super) fn card(self) -> String {
         let Filter { types, calendars, offices, room, .. } = &self.filter;
         let mut facts = vec![("state", state(&self.state)), ("url", cell(&self.url))];
-        if self.format.as_deref() == Some("plain") {
+        if self.format == "plain" {
             facts.push(("format", cell("plain")));
         }
         facts.extend([
@@ -115,17 +113,17 @@ impl Subscription {
             dead(self.dead),
             cell(since(self.unconfirmed_since)),
             cell(&self.url),
-            cell(self.direction.as_deref().unwrap_or_default()),
+            cell(&self.direction),
             styled(self.problem.as_deref().unwrap_or_default(), YELLOW),
         ]
     }
 
     /// Which way events flow, as a phrase that the URL completes.
     fn direction_phrase(&self) -> &'static str {
-        match self.direction.as_deref() {
-            Some("send") => "sends events to",
-            Some("receive") => "imports events from",
-            Some("both") => "syncs both ways with",
+        match self.direction.as_str() {
+            "send" => "sends events to",
+            "receive" => "imports events from",
+            "both" => "syncs both ways with",
             _ => "connects to",
         }
     }

@@ -9,7 +9,6 @@ pub(super) struct Users<T = User> {
     pub(super) users: Vec<T>,
 }
 
-/// Release 0.2 has only the first five fields.
 #[derive(Deserialize)]
 pub(super) struct User {
     pub(super) name: String,
@@ -20,20 +19,16 @@ pub(super) struct User {
     passwords: u64,
     /// The last single sign-on.
     signed_on: Option<i64>,
-    pub(super) id: Option<String>,
+    pub(super) id: String,
     /// The addresses that an operator assigned.
-    pub(super) addresses: Option<Vec<String>>,
+    pub(super) addresses: Vec<String>,
     /// All addresses under which the user is invited, the primary one first.
-    #[serde(default)]
     calendar_addresses: Vec<String>,
     last_used: Option<i64>,
     expires: Option<i64>,
     removed: Option<i64>,
-    #[serde(default)]
     disabled: bool,
-    #[serde(default)]
     ambiguous: bool,
-    #[serde(default)]
     responsible: bool,
 }
 
@@ -72,7 +67,7 @@ impl User {
             cell(self.passwords.to_string()),
             cell(self.state()),
             cell(self.calendar_addresses.first().map_or("", String::as_str)),
-            cell(self.id.as_deref().unwrap_or_default()),
+            cell(&self.id),
         ]
     }
 
@@ -110,8 +105,8 @@ pub(super) struct ChangedUser {
 /// The credentials that a request ended, and the things that their user had set up and that still work.
 #[derive(Deserialize)]
 pub(super) struct Revocation {
-    #[serde(default)]
     revoked: Vec<Credential>,
+    /// Absent if the request ended only one credential.
     #[serde(default)]
     set_up: Vec<SetUp>,
 }
