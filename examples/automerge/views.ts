@@ -107,8 +107,7 @@ export function changeItems(doc: Doc<NetworkDocument>): HTMLElement[] {
   const latest = changes.sort((a, b) => a.time - b.time).slice(-CHANGES_SHOWN).reverse();
 
   return latest.map(({ message, time }) => {
-    // Offices of release 0.7 do not name the policy.
-    const { policy = 'A policy', person, office, reason, approved } = JSON.parse(message!);
+    const { policy, person, office, reason, approved } = JSON.parse(message!);
     const author = person ? `${person} at ${office}` : office;
     const detail = [new Date(time * 1000).toLocaleString(), reason].filter(Boolean).join(' · ');
     return element('li', '', element('p', '', `${policy} ${approved ? 'approved' : 'changed'} by ${author}`), element('p', 'detail', detail));

@@ -40,7 +40,7 @@ export interface Submitted {
 export interface Answer {
   outcomes: Outcome[];
   warnings: string[];
-  /** Absent while the office holds changes back, and in release 0.7. */
+  /** Absent while the office holds changes back. */
   heads?: Heads;
 }
 

@@ -1,6 +1,6 @@
 // Reads an Automerge document as plain values.
 
-import { type Doc, getBackend, getChangesMetaSince, getConflicts, getObjectId, type Heads, isImmutableString } from '@automerge/automerge';
+import { type Doc, getChangesMetaSince, getConflicts, type Heads, isImmutableString } from '@automerge/automerge';
 import type { Conflict, Json, NetworkDocument, Policies, Policy } from './model.js';
 
 /** Automerge keeps the objects of unchanged policies, also in a clone, so an update converts only the changed ones. */
@@ -8,7 +8,7 @@ const converted = new WeakMap<Policy, Policy>();
 
 export function policiesOf(doc: Doc<NetworkDocument>): Policies {
   const entries = Object.entries(doc.policies).map(([id, policy]) => {
-    if (!converted.has(policy)) converted.set(policy, readPolicy(doc, id));
+    if (!converted.has(policy)) converted.set(policy, plain(policy));
     return [id, converted.get(policy)];
   });
   return Object.freeze(Object.fromEntries(entries));
@@ -62,16 +62,6 @@ export function valueAt(root: unknown, path: readonly string[]): Json | undefine
 export function isMap(value: unknown): value is Record<string, unknown> {
   const isObject = Object.prototype.toString.call(value) === '[object Object]';
   return isObject && !Array.isArray(value) && !isImmutableString(value);
-}
-
-/**
- * Reads from Automerge's operations, and not from the JavaScript objects that its patches update. In document format 1, the patch
- * of a merge can leave a text twice in those objects.
- */
-function readPolicy(doc: Doc<NetworkDocument>, id: string): Policy {
-  const backend = getBackend(doc);
-  const found = backend.getWithType(getObjectId(doc.policies)!, id);
-  return plain(found?.[0] === 'map' ? (backend.materialize(found[1]) as unknown as Policy) : doc.policies[id]);
 }
 
 function conflictsWithin(map: Record<string, unknown>, parent: string[]): Conflict[] {

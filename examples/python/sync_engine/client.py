@@ -366,7 +366,7 @@ class SyncEngine:
         other changes stay pending.
         """
         body: dict[str, Any] = {"supersedes": supersedes}
-        body |= self._selection(policy_id, only)
+        body |= _selection(only)
         if reason is not None:
             body["reason"] = reason
         return self._decide(policy_id, "approve", body, if_match, dry_run)
@@ -384,7 +384,7 @@ class SyncEngine:
 
         `only` works as for `approve`.
         """
-        body = {"reason": reason, **self._selection(policy_id, only)}
+        body = {"reason": reason, **_selection(only)}
         return self._decide(policy_id, "reject", body, if_match, dry_run)
 
     def retract(
@@ -462,7 +462,7 @@ class SyncEngine:
         offices = sorted(policy["offices"], key=lambda office: office["name"])
         dead = {
             (item["office"], item["system"]): item["certain"] or None
-            for item in policy.get("dead", ())
+            for item in policy["dead"]
         }
         return DeliveryStatus(
             systems=tuple(
@@ -481,7 +481,7 @@ class SyncEngine:
                 for office in offices
                 if not office["holds"] or office["more_systems"]
             ),
-            awaits_approval=policy.get("awaits_approval", False),
+            awaits_approval=policy["awaits_approval"],
             missing=tuple(
                 MissingSystem(
                     item["office_name"], item["system"], item["certain"], item["remedy"]
@@ -548,17 +548,6 @@ class SyncEngine:
             payload["fasti:from"] = from_day
         return self.publish_event("policy_update", payload, **options)
 
-    def _selection(
-        self, policy_id: str, only: Sequence[str | date] | None
-    ) -> dict[str, list[str]]:
-        if only is None:
-            return {}
-        # An older node would ignore the selection, and approve every change.
-        if "pending_changes" not in self._transport.request("GET", _path(policy_id)):
-            raise SyncEngineError("`only` needs a newer node; upgrade it")
-        names = [only] if isinstance(only, str) else only
-        return {"only": [str(name) for name in names]}
-
     def _decide(
         self,
         policy_id: str,
@@ -574,6 +563,13 @@ class SyncEngine:
         return Policy.from_json(
             self._transport.request("POST", path, body, headers, repeatable=dry_run)
         )
+
+
+def _selection(only: Sequence[str | date] | None) -> dict[str, list[str]]:
+    if only is None:
+        return {}
+    names = [only] if isinstance(only, str) else only
+    return {"only": [str(name) for name in names]}
 
 
 def _path(policy_id: str) -> str:

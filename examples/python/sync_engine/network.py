@@ -36,7 +36,7 @@ class NetworkStatus:
 
     @classmethod
     def from_json(cls, status: Mapping[str, Any]) -> Self:
-        """Reads the response of `/v1/status`, of any release."""
+        """Reads the response of `/v1/status`."""
         return cls(
             tuple(
                 OfficeContact(
@@ -46,7 +46,7 @@ class NetworkStatus:
                     _time(member["last_seen"]),
                 )
                 for member in sorted(status["members"], key=lambda m: m["name"])
-                if not member["self"] and not member.get("unused_key")
+                if not member["self"] and not member["unused_key"]
             )
         )
 

@@ -125,6 +125,8 @@ class Policy:
     changed_by: tuple[Signature, ...]
     disputed: bool
     rejections: tuple[Rejection, ...]
+    stage: Stage
+    """What approvers have decided. Prefer it to `state`."""
     pending_changes: tuple[PendingChange, ...] = ()
     effects: tuple[Effect, ...] = field(default=(), compare=False)
     """Up to 100 effects of the decision that returned this value."""
@@ -133,8 +135,6 @@ class Policy:
     """The surprising ones among them."""
     reasons: tuple[Reason, ...] = ()
     """Those for the open work, the decisions in effect and the latest entry."""
-    stage: Stage | None = None
-    """What approvers have decided. Prefer it to `state`. None up to Fasti 0.6."""
     change_pending: bool = False
     """Like `pending`, but also true for a revoked policy that is proposed again."""
     standing: Standing | None = field(default=None, compare=False)
@@ -167,8 +167,8 @@ class Policy:
             omitted_effects=json.get("omitted_effects", 0),
             warnings=tuple(json.get("warnings", ())),
             reasons=tuple(map(Reason.from_json, json.get("reasons", ()))),
-            stage=status.get("stage"),
-            change_pending=status.get("change_pending", json["changed"]),
+            stage=status["stage"],
+            change_pending=status.get("change_pending", False),
             standing=(json.get("terms") or {}).get("standing"),
         )
 
@@ -195,8 +195,8 @@ class SignOff:
             by=Signature.from_json(json["by"]),
             note=json["note"],
             repeated=json["repeated"],
-            answered=tuple(map(SignOffRequest.from_json, json.get("answered", ()))),
-            open=tuple(map(SignOffRequest.from_json, json.get("open", ()))),
+            answered=tuple(map(SignOffRequest.from_json, json["answered"])),
+            open=tuple(map(SignOffRequest.from_json, json["open"])),
             warnings=tuple(json.get("warnings", ())),
         )
 
@@ -273,9 +273,9 @@ class PolicyReport:
     versions: tuple[VersionReport, ...]
     omitted_versions: int
     """The number of older unapproved versions, which an earlier report lists."""
-    standing: Standing | None = None
-    """The standing at the office that it binds most. None from Fasti 0.2."""
-    offices: tuple[OfficeDuties, ...] = ()
+    standing: Standing
+    """The standing at the office that it binds most."""
+    offices: tuple[OfficeDuties, ...]
 
     @property
     def current(self) -> VersionReport | None:
@@ -285,13 +285,13 @@ class PolicyReport:
     @classmethod
     def from_json(cls, json: Json) -> Self:
         versions = tuple(map(VersionReport.from_json, json["versions"]))
-        compliance = json.get("compliance") or {}
+        compliance = json["compliance"]
         return cls(
             policy=Policy.from_json(json),
             versions=versions,
             omitted_versions=json["omitted_versions"],
-            standing=compliance.get("standing"),
-            offices=tuple(map(OfficeDuties.from_json, compliance.get("offices", ()))),
+            standing=compliance["standing"],
+            offices=tuple(map(OfficeDuties.from_json, compliance["offices"])),
         )
 
 

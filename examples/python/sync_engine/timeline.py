@@ -57,10 +57,10 @@ class Terms:
     """Apply `payload` only if this is "in_force"."""
     payload: Json
     timeline: tuple[Period, ...]
+    stage: Stage
+    """What approvers have decided."""
     notes: tuple[str, ...] = ()
     """For a past day, says which deadlines or terms date from later."""
-    stage: Stage | None = None
-    """What approvers have decided. None from Fasti 0.6 and earlier."""
 
     @property
     def documents(self) -> tuple[Document, ...]:
@@ -77,7 +77,7 @@ class Terms:
             payload=json["payload"],
             timeline=tuple(map(Period.from_json, json["timeline"])),
             notes=tuple(json.get("notes", ())),
-            stage=json.get("stage"),
+            stage=json["stage"],
         )
 
 

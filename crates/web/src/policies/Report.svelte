@@ -36,9 +36,7 @@
   const policies = reading(() => '/v1/policies', (it: { policies: Policy[] }) => it.policies);
   const offered = $derived(policies.value?.filter((one) => login.mayEdit || !isUnadopted(one)) ?? []);
   const adoptedTitle = (one: Policy) => contentOn(adoptedContent(one), one.terms?.on ?? '').title;
-  /** The browser may have cached a report from a release without versions. */
-  const withVersions = (answer: Report): Report => ({ ...answer, policies: answer.policies.map((it) => ({ ...it, versions: it.versions ?? [] })) });
-  const report = reading(() => withQuery('/v1/report', query), withVersions);
+  const report = reading(() => withQuery('/v1/report', query), (answer: Report) => answer);
   let isApprovedOnly = $state(false);
   const listed = $derived((report.value?.policies ?? []).filter((it) => !isApprovedOnly || it.approved.length > 0));
   /** Excel needs the byte order mark to read accents. */

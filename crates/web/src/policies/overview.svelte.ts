@@ -41,8 +41,7 @@ interface Page {
 }
 
 function pageOf({ offices, policies, drafts = [], next }: Overview): Page {
-  // The defaults are for a response that the browser cached from an earlier release.
-  const rows = policies.map(({ applies_to, received, confirmed, signed_off, overdue, open = [], late = [], missed = [], standings = [], signed_on = [], due_on = [], ...policy }) => {
+  const rows = policies.map(({ applies_to, received, confirmed, signed_off, overdue, open, late, missed, standings, signed_on, due_on, ...policy }) => {
     const bits = offices.map(() => 0);
     for (const [bit, indexes] of [[APPLIES, applies_to], [RECEIVED, received], [CONFIRMED, confirmed], [SIGNED_OFF, signed_off], [OVERDUE, overdue], [OPEN, open], [LATE, late], [MISSED, missed]] as const) {
       for (const index of indexes) bits[index]! |= bit;

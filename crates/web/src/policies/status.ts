@@ -3,7 +3,6 @@
 import type { HistoryEntry, PolicyStage, Standing } from '../lib/answers';
 import { t } from '../lib/texts';
 
-/** A response that the browser cached from an earlier release has no stage. */
 export interface Status {
   stage?: PolicyStage | undefined;
   change_pending?: boolean | undefined;
