@@ -22,8 +22,8 @@ impl Level {
     /// The highest level that this release supports.
     pub const NEWEST: Self = Self(5);
 
-    /// Appends this level to a program version. Fasti 0.1 cannot decode additional fields in notices and report
-    /// bundles, but accepts any version text.
+    /// Appends this level to a program version. Notices and report bundles have no field for it, and their formats
+    /// are fixed.
     pub fn tag(self, version: &str) -> String {
         if self > Self::BASE { format!("{version}{TAG}{self}") } else { version.to_owned() }
     }

@@ -1,6 +1,6 @@
 //! The stored form of bookings and their claims, with a cache for one step.
 //!
-//! The rows are in [`Table::Statements`], which each booking writes to anyway. Fasti 0.1 ignores keys there that are not four
+//! The rows are in [`Table::Statements`], which each booking writes to anyway. Its own keys are entries' indexes, four
 //! bytes long. Each key below begins with four zero bytes, so that a scan of recent statements never meets it. A resource is
 //! named by the index of its definition, and a booking by that of its entry.
 //!

@@ -1,7 +1,7 @@
 //! The mark that records that an edit overwrites a value that its author had not seen.
 //!
 //! An edit is a list of field paths to set or remove. The mark is the removal of a path that never exists, such as
-//! `fasti:overwrote/HASH`. It is therefore no part of any content, and older releases ignore it.
+//! `fasti:overwrote/HASH`. It is therefore no part of any content.
 
 use sha2::{Digest as _, Sha256};
 

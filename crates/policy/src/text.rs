@@ -1,7 +1,7 @@
 //! A policy's text, which is its event's `description`.
 //!
-//! Releases 0.1 and 0.2 publish to and deliver from `description` in the payload, so every write keeps a copy there. They
-//! can leave that copy outdated, so it counts only if the event has no description. A payload `description` that is not a
+//! Every write keeps a copy as `description` in the payload, as signed entries and peers on release 0.8 do. Releases 0.1 and 0.2
+//! could leave that copy outdated, so it counts only if the event has no description. A payload `description` that is not a
 //! string is an ordinary custom field.
 
 use fasti_base::error::Object;
@@ -22,7 +22,7 @@ pub fn of(event: &Object) -> Option<&str> {
     event.get(FIELD).or_else(|| copy(event))?.as_str()
 }
 
-/// Whether earlier releases deliver a payload with another text, or without the text.
+/// Whether releases 0.1 and 0.2 delivered a payload with another text, or without the text.
 pub fn is_copy_outdated(event: &Object) -> bool {
     if !event.contains_key(Policy::FIELD) {
         return false;

@@ -28,8 +28,7 @@ pub struct Delivery {
 }
 
 impl Delivery {
-    /// When the author made the change that led to this state (RFC 3339). `None` for a delivery without content, and
-    /// for deliveries from Fasti 0.4 or earlier.
+    /// When the author made the change that led to this state (RFC 3339). `None` for a delivery without content.
     pub fn changed(&self) -> Option<&str> {
         self.more.get("changed")?.as_str()
     }
@@ -119,7 +118,7 @@ pub enum News {
 
 impl Data {
     /// All of a policy's fields with their current values, including any that share a name with Fasti's own. `None` for
-    /// ordinary events, and for deliveries from Fasti 0.1.
+    /// ordinary events.
     pub fn payload(&self) -> Option<&Map<String, Value>> {
         self.policy.get("fasti:payload")?.as_object()
     }

@@ -22,7 +22,7 @@ pub(super) enum UidRelation {
     Duplicate,
     /// A user's copy, which is a separate event with the given UID.
     Copy(String),
-    /// It equals the item at this href, and an office on Fasti 0.2 may rely on either.
+    /// It equals the item at this href, as release 0.2's duplicates do, and another office may rely on either.
     Ambiguous(String),
 }
 

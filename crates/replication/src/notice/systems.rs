@@ -12,7 +12,7 @@ use sha2::{Digest as _, Sha256};
 
 use crate::notice::{SignedNotice, Topic};
 
-/// Fasti 0.1 cannot decode additional fields in a notice, but accepts any text as a system's kind.
+/// A peer cannot decode additional fields in a notice, but accepts any text as a system's kind.
 pub const ATTENDEES_TAG: &str = "+attendees.";
 
 /// An office's statement that its systems have confirmed all matching changes up to these heads, except those listed.

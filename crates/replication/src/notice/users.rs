@@ -6,7 +6,7 @@
 //! ```text
 //! "a.org"                  ["ann", "bob"]     the primary addresses in a domain
 //! "a.org b.org\nann an"    []                 a table: its domains, and then a line for each user
-//! "approvers ann@a.org"    []                 the approvers. Earlier releases read it as a table without users.
+//! "approvers ann@a.org"    []                 the approvers.
 //! ```
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,7 +22,7 @@ const APPROVERS_MAX: usize = 8;
 
 /// The calendar addresses of an office's users: the parts before the last `@`, by domain.
 ///
-/// Those are the primary addresses. A key without parts, which release 0.2 ignores, is a table of users with several
+/// Those are the primary addresses. A key without parts is a table of users with several
 /// addresses: a line of domains, and a line of parts for each user, both separated by spaces.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Users(BTreeMap<String, Vec<String>>);
@@ -72,7 +72,7 @@ impl Users {
         users
     }
 
-    /// The approvers' primary addresses. Release 0.7 lists none.
+    /// The approvers' primary addresses.
     pub fn approvers(&self) -> Vec<String> {
         let mut lines = self.0.keys().filter(|key| !key.contains('\n'));
         let Some(listed) = lines.find_map(|key| key.strip_prefix(APPROVERS)) else {

@@ -87,7 +87,7 @@ pub fn is_about_policy(kind: u16) -> bool {
 
 /// Whether entries of this kind may lack a body: edits, approvals, and all kinds that Fasti 0.1 does not know.
 pub fn is_erasable(kind: u16) -> bool {
-    // A 0.1 node stores and relays any kind that it does not know without a body, so this node must take those too.
+    // Stored logs can have these without a body, because release 0.1 accepted any unknown kind that way.
     matches!(kind, EDIT | PROPOSE | APPROVE | WITHDRAW) || kind >= ACTIVATE
 }
 

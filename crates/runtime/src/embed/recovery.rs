@@ -1,7 +1,6 @@
 //! Rebuilds a data directory from the office's key and the address of one peer.
 //!
-//! The node needs only the network's ID, which is read from the peer's log with the ordinary sync messages. A peer
-//! that runs Fasti 0.1 therefore works too.
+//! The node needs only the network's ID, which is read from the peer's log with the ordinary sync messages.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -238,8 +238,7 @@ fn approval_notes(record: &PolicyRecord<'_>) -> Vec<String> {
     notes
 }
 
-/// A retracted proposal keeps its label, so the note gives its stage. An office on release 0.6 that syncs the same
-/// calendar would import any new label into the policy's title.
+/// A retracted proposal keeps its label, so the note gives its stage.
 fn proposal_note(stage: PolicyStage) -> &'static str {
     match stage {
         PolicyStage::Draft => "This proposal is not open for approval. The policy is a draft.",

@@ -3,7 +3,7 @@
 //! A hold on "Sales Team" is an *alias* for one on the calendar `sales`. [`Kept`] names a hold's target: a calendar or an event.
 //!
 //! Each node applies such a hold to the IDs that it matches. An admin also copies it to those IDs,
-//! for older nodes and to outlast a rename. The original stays until it is released: it dates the
+//! to outlast a rename. The original stays until it is released: it dates the
 //! hold, and its name may be the ID of another office's private calendar.
 
 use fasti_replication::replica::Replica;

@@ -2,8 +2,7 @@
 //!
 //! One version can require several deliveries. A version with an amendment from July 1 reaches systems when it is adopted, again on
 //! July 1, and once more if it is revoked. A receipt that names only the version's entry cannot tell these apart. So a receipt for
-//! a period has that entry in `stored`, and a [digest](Period::digest) in `confirmed`. Release 0.7 ignores the digest, because it is
-//! no entry's hash.
+//! a period has that entry in `stored`, and a [digest](Period::digest) in `confirmed`.
 
 use fasti_base::ids::{EntryHash, OfficeIdentity};
 use fasti_policy::Standing;

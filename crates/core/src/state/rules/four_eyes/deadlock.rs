@@ -1,6 +1,6 @@
 //! Finds a *deadlock*: a request with several authors, of which every approver in the network is one.
 //!
-//! Each office announces its approvers. An office without any, or on an earlier release, counts as one approver: its command line.
+//! Each office announces its approvers. An office without any counts as one approver: its command line.
 //!
 //! A sole author's request is no deadlock, because there is no other author to send it back to.
 

@@ -7,7 +7,7 @@
 //! No other proposal does this. Otherwise Ben could add a fine, reject the policy, and approve the next publication by Ana's
 //! system, which never saw the fine.
 //!
-//! The log has one kind of proposal, so a take-over is marked in its entry's salt. Release 0.7 reads it as an ordinary one.
+//! The log has one kind of proposal, so a take-over is marked in its entry's salt.
 
 use std::collections::BTreeSet;
 
