@@ -89,37 +89,30 @@ pub struct MemberView {
     /// Whether it is reachable, directly or through other offices. True for this node.
     pub connected: bool,
     /// Whether the direct link with it keeps breaking. This stays true while `connected` alternates.
-    #[serde(default)]
     pub stalled: bool,
     /// Whether it is reachable and has acknowledged every entry. An unreachable office may have changes that this node lacks.
     /// For this node: whether it has a working link, and no reachable office is `ahead`.
-    #[serde(default)]
     pub up_to_date: bool,
     /// Whether it has acknowledged every entry that this node holds.
     pub acknowledged: bool,
     /// The number of entries that it is known not to have acknowledged. It is 0 if this node must catch up to tell.
     pub behind: u64,
     /// Whether it has entries that this node lacks.
-    #[serde(default)]
     pub ahead: bool,
     /// The time of the last direct or indirect contact (Unix milliseconds). Null if none is recorded. After a restart,
     /// it can be a minute too early.
     pub last_seen: Option<i64>,
     /// Whether two running nodes use this key. Only those nodes and the offices that they link to can tell.
-    #[serde(default)]
     pub duplicate: bool,
     /// Whether this is an office's new key, which its node uses from the next restart.
-    #[serde(default)]
     pub unused_key: bool,
     /// Its advertised addresses.
     pub addresses: Vec<String>,
     /// Its advertised program version.
     pub version: Option<String>,
     /// The version of its time zone database, such as `2025b`. Null if it does not report one.
-    #[serde(default)]
     pub tzdb: Option<String>,
     /// How far its clock is ahead of this node's, in milliseconds. Null unless it is a direct peer and that exceeds five minutes.
-    #[serde(default)]
     pub clock_ahead: Option<i64>,
     /// Whether another office joined with the same ticket during a partition. An admin should check both.
     pub shared_ticket: bool,

@@ -75,10 +75,8 @@ pub struct UserErasurePlan {
     #[serde(flatten)]
     pub plan: ErasurePlan,
     /// The user's own private appointments, which are erased entirely.
-    #[serde(default)]
     pub destroyed: EventSample,
     /// Events that remain, without the person and their history.
-    #[serde(default)]
     pub edited: EventSample,
     /// Every event of one batch, by UID. Merging plans drops them, so that a summary stays small.
     #[serde(skip)]
@@ -98,16 +96,12 @@ pub struct RetentionPreview {
     #[serde(flatten)]
     pub plan: ErasurePlan,
     /// The calendar IDs or event UIDs that the name matched.
-    #[serde(default)]
     pub matched: Vec<String>,
     /// For a legal hold that is placed or released: the number of this office's events that it covers.
-    #[serde(default)]
     pub held: u64,
     /// The reasons of the legal holds that the change ends.
-    #[serde(default)]
     pub released: Vec<String>,
     /// Explains a name that matched nothing, or that has several holds.
-    #[serde(default)]
     pub warnings: Vec<String>,
 }
 

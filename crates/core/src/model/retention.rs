@@ -179,7 +179,6 @@ pub struct ErasureView {
     /// The offices that have not acknowledged the erasure. Until they do, the data is hidden but not destroyed.
     pub waits_for: Vec<String>,
     /// The number of its events that this node does not destroy because of a legal hold.
-    #[serde(default)]
     pub held: u64,
 }
 

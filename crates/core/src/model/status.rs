@@ -39,10 +39,8 @@ pub struct StatusView {
     /// The office's name.
     pub name: String,
     /// The office's IANA time zone. Null if none is set and the machine's has no name.
-    #[serde(default)]
     pub time_zone: Option<String>,
     /// Whether the office is on UTC only because no zone is set.
-    #[serde(default)]
     pub time_zone_unset: bool,
     /// The network's ID.
     pub network: NetworkId,
@@ -65,26 +63,20 @@ pub struct StatusView {
     /// Whether users are barred from approving policies that they wrote or proposed.
     pub four_eyes: bool,
     /// Who sees the details of private events at this office.
-    #[serde(default)]
     pub private_visibility: PrivateVisibility,
     /// The network's feature level, and the members that hold back an upgrade.
-    #[serde(default)]
     pub level: fasti_base::level::LevelView,
     /// This node's clock compared with its peers' clocks. Null without peers.
     pub clock: Option<ClockView>,
     /// The directly connected offices.
     pub peers: Vec<OfficeId>,
     /// The offices whose direct links keep breaking. A new node has these before it has `members`.
-    #[serde(default)]
     pub stalled_peers: Vec<OfficeId>,
     /// Whether the network has other offices and none is reachable. This node's data may then be outdated.
-    #[serde(default)]
     pub isolated: bool,
     /// The time of the last contact with any other office (Unix milliseconds). Null if none is recorded.
-    #[serde(default)]
     pub last_contact: Option<i64>,
     /// The offices that follow a key that is revoked here, as after a takeover with a stolen admin key.
-    #[serde(default)]
     pub disputes: Vec<DisputeView>,
     /// All members.
     pub members: Vec<MemberView>,

@@ -247,7 +247,6 @@ pub struct DatedPolicy {
     #[schemars(with = "String")]
     pub outdated_amendment: Option<String>,
     /// The pending changes that a decision can name in `only`. Empty without an adopted version, and in a dispute.
-    #[serde(default)]
     pub pending_changes: Vec<PendingChange>,
     /// The terms in which the working copy differs from the adopted version. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -325,10 +324,8 @@ pub struct AnsweredRequests {
     #[serde(flatten)]
     pub sign_off: SignOffView,
     /// The requests that it answers.
-    #[serde(default)]
     pub answered: Vec<RequestView>,
     /// The requests that this office has not answered.
-    #[serde(default)]
     pub open: Vec<RequestView>,
     /// The version's documents, in all of its periods.
     #[serde(skip)]
