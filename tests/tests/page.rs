@@ -388,17 +388,6 @@ fn tasks_that_connect_other_calendars() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
-fn policies_work_before_level_2_is_active() {
-    let (fasti, home) = (fasti(), tempfile::tempdir().unwrap());
-    let dir = home.path().join("core");
-    fasti.call(&dir, &["init", "--office", "Core", "--level", "1"]).unwrap();
-    let mut node = Node::new(&fasti, "Core", &dir);
-    node.start().unwrap();
-    run_against(&mut tests("level-1"), &[node]);
-}
-
-#[test]
-#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn people_sign_on_with_identity_providers() {
     run(tests("sign-on").args(["--grep-invert", "Canaille"]));
 }

@@ -20,6 +20,7 @@ use std::time::{Instant, SystemTime, UNIX_EPOCH};
 use fasti_base::disk::{Disk, DiskError, Each, Memory, Table, Write};
 use fasti_base::error::CommandError;
 use fasti_base::ids::{NetworkId, OfficeId, TicketId};
+use fasti_base::level::Level;
 use fasti_base::time::Now;
 use fasti_core::command::{self, Condition, Object, Patch, Request as _};
 use fasti_core::query::Reader;
@@ -131,12 +132,24 @@ impl TestNode {
         Self::start_with(|_| ())
     }
 
+    /// Like [`Self::start`], for a network that has not activated the levels above this one.
+    ///
+    /// # Panics
+    /// If this machine has no free port or no memory.
+    pub fn start_at_level(level: Level) -> Self {
+        Self::launch(level, |_| ())
+    }
+
     /// Like [`Self::start`], but `change` first adjusts the server's settings.
     ///
     /// # Panics
     /// If this machine has no free port or no memory.
-    #[expect(clippy::unwrap_used, reason = "a test that can't begin has failed")]
     pub fn start_with(change: impl FnOnce(&mut Guard)) -> Self {
+        Self::launch(Level::NEWEST, change)
+    }
+
+    #[expect(clippy::unwrap_used, reason = "a test that can't begin has failed")]
+    fn launch(level: Level, change: impl FnOnce(&mut Guard)) -> Self {
         let mut guard = Guard {
             token: Self::TOKEN.into(),
             tls: None,
@@ -146,7 +159,7 @@ impl TestNode {
             zone: "UTC".into(),
         };
         change(&mut guard);
-        let state = Arc::new(State::found_network());
+        let state = Arc::new(State::found_network(level));
         let handle = Arc::clone(&state).serve();
 
         let (keeper, network) = NetworkKeeper::new(&handle, MemoryNetworkStore::default());
@@ -314,10 +327,11 @@ fn step(core: &mut Core, disk: &Memory) -> Vec<Effect> {
 
 impl State {
     #[expect(clippy::unwrap_used, reason = "a test that can't begin has failed")]
-    fn found_network() -> Self {
+    fn found_network(level: Level) -> Self {
         let disk = Arc::new(Memory::default());
         let (network, rows) =
-            fasti_core::found(&signer(DENVER), "Denver", [DENVER; 16], now().wall).unwrap();
+            fasti_core::found_at_level(&signer(DENVER), "Denver", [DENVER; 16], now().wall, level)
+                .unwrap();
         disk.commit(&rows);
         let counted = Arc::new(CountingDisk { disk: Arc::clone(&disk), rows: AtomicU64::new(0) });
         let core = open(network, DENVER, counted.clone());

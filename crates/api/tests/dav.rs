@@ -107,9 +107,8 @@ fn an_edit_that_ends_a_conflict_gets_a_note() {
 }
 
 #[test]
-fn from_level_5_an_apps_edit_leaves_a_conflict_open() {
+fn an_apps_edit_leaves_a_conflict_open() {
     let Office { node, dav } = Office::new();
-    common::json(&node, "PUT /v1/level", r#"{"level":5,"force":true}"#);
     put(&dav, "a.ics", &talk("a"), &[]);
     let mut boston = node.boston();
     common::json(&node, "PATCH /v1/events/a", r#"{"title":"Talk one"}"#);
@@ -201,7 +200,6 @@ fn journals_are_kept_and_found_and_take_no_time() {
 #[test]
 fn a_save_that_edits_only_a_label_is_refused() {
     let office = Office::new();
-    common::json(&office.node, "PUT /v1/level", r#"{"level":3,"force":true}"#);
     let payload =
         r#"{"policy_id":"A","title":"Travel","start_date":"2090-04-01","fasti:review":"proposal"}"#;
     let body = format!(r#"{{"type":"policy_start","payload":{payload}}}"#);
@@ -333,7 +331,7 @@ fn what_is_no_event_is_refused_by_name() {
     let task = talk("a").replace("VEVENT", "VTODO");
     let (_, task) = task.split_once("BEGIN:VTODO").unwrap();
     let mixed = talk("a").replace("END:VCALENDAR\n", &format!("BEGIN:VTODO{task}"));
-    let large = talk("a").replace("SUMMARY:Talk", &format!("SUMMARY:{}", "x".repeat(140_000)));
+    let large = talk("a").replace("SUMMARY:Talk", &format!("SUMMARY:{}", "x".repeat(2_200_000)));
     for (text, precondition) in [
         ("no calendar", "valid-calendar-data"),
         (

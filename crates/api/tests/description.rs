@@ -214,7 +214,6 @@ fn policies(tour: &mut Tour) {
     tour.ask("POST /v1/policies/YSP-2024/revoke", Value::Null);
 }
 
-/// These need feature level 2.
 fn evidence(tour: &mut Tour) {
     let payload = json!({ "policy_id": "YSP-2025", "start_date": "2025-04-01" });
     tour.ask("POST /v1/publish", json!({ "type": "policy_start", "payload": payload }));
@@ -227,7 +226,6 @@ fn evidence(tour: &mut Tour) {
 }
 
 fn timeline(tour: &mut Tour) {
-    tour.ask("PUT /v1/level", json!({ "level": 3, "force": true }));
     tour.ask("PATCH /v1/policy-settings", json!({ "time_zone": "America/Denver" }));
     tour.get("/v1/policy-settings");
     tour.get("/v1/policy-spans?from=2020-01-01&to=2090-01-01");
@@ -375,9 +373,7 @@ fn callers(tour: &mut Tour) {
     tour.ask("POST /v1/retention/plan", json!({ "calendar": "default", "months": 1 }));
     tour.ask("POST /v1/erasures/plan", json!({ "events": ["erased"] }));
     tour.ask("POST /v1/erasures/people/plan", json!({ "person": "Kim" }));
-    let plan =
-        tour.ask("POST /v1/erasures/people", json!({ "person": "Kim", "dry_run": true })).json();
-    assert!(plan["not_requested"].as_str().unwrap().contains("feature level 2"), "{plan}");
+    tour.ask("POST /v1/erasures/people", json!({ "person": "Kim", "dry_run": true }));
     tour.ask("POST /v1/erasures", json!({ "events": ["erased"] }));
     tour.get("/v1/erasures");
     tour.get("/v1/report");
@@ -401,16 +397,11 @@ fn members(tour: &mut Tour) {
         &format!("DELETE /v1/tickets/{}", unused["tickets"][0]["id"].as_str().unwrap()),
         Value::Null,
     );
-    let refused = json(&tour.node, "PUT /v1/level", r#"{"level":2}"#);
-    refused.assert_problem(409, "offices-outdated", "Boston");
-    let unknown = json(&tour.node, "PUT /v1/level", r#"{"level":999}"#);
-    unknown.assert_problem(422, "invalid", "not 999");
-    tour.ask("PUT /v1/level", json!({ "level": 2, "force": true }));
+    tour.ask("PUT /v1/level", json!({ "level": 5 }));
     tour.get("/v1/automerge/network");
     let url = tour.ask("POST /v1/automerge/urls", Value::Null).json();
     tour.get("/v1/feeds");
     tour.ask(&format!("DELETE /v1/automerge/urls/{}", url["id"].as_str().unwrap()), Value::Null);
-    assert_eq!(tour.get("/v1/status").json()["level"]["active"], 2);
     evidence(tour);
     timeline(tour);
     duties(tour);
@@ -432,7 +423,6 @@ fn members(tour: &mut Tour) {
     tour.get(&format!("/v1/members/{boston}/removal"));
     tour.ask(&format!("DELETE /v1/members/{boston}"), Value::Null);
     tour.get("/v1/members/former");
-    tour.ask("PUT /v1/level", json!({ "level": 3, "force": true }));
     let request = KeyRequest::new(boston.parse().unwrap(), &Signer::from_seed(&[77; 32]));
     tour.ask(&format!("POST /v1/members/{boston}/key"), json!({ "request": request.to_text() }));
     tour.get("/v1/offices");

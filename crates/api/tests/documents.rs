@@ -13,10 +13,8 @@ pub(crate) fn upload(node: &TestNode, name: &str, content: &str) -> Got {
     send(node, &format!("POST /v1/documents?name={name}"), &[BYTES], content)
 }
 
-fn at_level_3() -> TestNode {
+fn without_four_eyes() -> TestNode {
     let node = TestNode::start();
-    upload(&node, "a", "abc").assert_problem(409, "feature-inactive", "level 3");
-    assert!(json(&node, "PUT /v1/level", r#"{"level":3,"force":true}"#).status < 300);
     assert_eq!(json(&node, "PUT /v1/four-eyes", r#"{"on":false}"#).status, 204);
     node
 }
@@ -32,7 +30,7 @@ fn publish(node: &TestNode, id: &str, mut payload: Value) -> Got {
 
 #[test]
 fn an_approval_signs_the_hash_and_every_version_stays_available() {
-    let node = at_level_3();
+    let node = without_four_eyes();
     let get = |path: &str| json(&node, &format!("GET {path}"), "");
     let [old, new] =
         ["abc", "abd"].map(|content| upload(&node, "r%C3%A8gles.html", content).json());
@@ -68,7 +66,7 @@ fn an_approval_signs_the_hash_and_every_version_stays_available() {
 
 #[test]
 fn bad_uploads_and_references_are_refused() {
-    let node = at_level_3();
+    let node = without_four_eyes();
     upload(&node, "..%2Fa", "abc").assert_problem(422, "invalid", "file name");
     upload(&node, "a", "").assert_problem(422, "invalid", "empty");
     upload(&node, "a", &"x".repeat((25 << 20) + 1)).assert_problem(413, "too-large", "25 MiB");
@@ -88,7 +86,7 @@ fn bad_uploads_and_references_are_refused() {
 
 #[test]
 fn readers_get_neither_uploads_nor_the_documents_of_drafts() {
-    let node = at_level_3();
+    let node = without_four_eyes();
     let user = json(&node, "POST /v1/users", r#"{"name":"reader","role":"reader"}"#).json();
     let credentials = format!("reader:{}", user["password"].as_str().unwrap());
     let reader = format!("Basic {}", data_encoding::BASE64.encode(credentials.as_bytes()));
@@ -108,7 +106,7 @@ fn readers_get_neither_uploads_nor_the_documents_of_drafts() {
 #[test]
 #[ignore = "slow: .ci/test --slow runs it"]
 fn lists_of_large_policies_are_complete() {
-    let node = at_level_3();
+    let node = without_four_eyes();
     let ids = ["A", "B", "C", "D", "E"];
     for id in ids {
         assert_eq!(publish(&node, id, json!({ "text": id.repeat(550_000) })).status, 201);
@@ -135,7 +133,6 @@ fn lists_of_large_policies_are_complete() {
 #[test]
 fn the_largest_upload_is_approved_and_reaches_apps_but_lists_can_omit_it() {
     let node = TestNode::start();
-    assert!(json(&node, "PUT /v1/level", r#"{"level":2,"force":true}"#).status < 300);
     let policy = json!({ "policy_id": "A", "start_date": "2024-04-01" });
     let publication = json!({ "type": "policy_start", "payload": policy });
     assert_eq!(json(&node, "POST /v1/publish", &publication.to_string()).status, 201);
@@ -175,7 +172,7 @@ fn ordinary_events_keep_their_attachments_in_the_agenda() {
 
 #[test]
 fn a_direction_override_is_refused_in_a_name_and_never_reaches_a_file_name() {
-    let node = at_level_3();
+    let node = without_four_eyes();
     upload(&node, "rules%E2%80%AEfdp.exe", "abc").assert_problem(422, "invalid", "direction");
     let mut document = upload(&node, "%D7%97%D7%95%D7%A7.pdf", "abc").json();
     assert_eq!(document["name"], "חוק.pdf");

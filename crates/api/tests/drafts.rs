@@ -6,6 +6,7 @@ use automerge::transaction::{CommitOptions, Transactable as _};
 use automerge::{ActorId, AutoCommit, ChangeHash, ObjId, ObjType, ROOT, ReadDoc as _, ScalarValue};
 use fasti_api::testing::TestNode;
 use fasti_base::error::CommandError;
+use fasti_base::level::Level;
 use fasti_core::command::EditTerms;
 use serde_json::{Value, json};
 use ureq::http::Request;
@@ -18,10 +19,9 @@ const URLS: &str = "POST /v1/automerge/urls";
 const DESCRIPTION: &str = "Meals are covered. Taxis are covered. Hotels need approval.";
 const TEXT: &str = "A/terms/description";
 
-/// An office at level 4 with the policy `A`.
+/// An office with the policy `A`.
 fn office(node: &TestNode) -> User<'_> {
     let office = User::office(node);
-    office.ok("PUT /v1/level", json!({ "level": 4, "force": true }));
     office.publish("A", json!({
         "start_date": "2020-04-01", "end_date": "2090-12-31", "title": "Travel", "description": DESCRIPTION, "limit": 100,
         "steps": ["Ask", "Pay"], "limits": { "meals": 40, "taxis": 20 },
@@ -724,11 +724,22 @@ fn a_url_syncs_read_only_until_the_id_changes() {
 
 #[test]
 fn below_level_2_the_feature_is_inactive() {
-    let node = TestNode::start();
-    let office = User { node: &node, authorization: format!("Bearer {}", TestNode::TOKEN) };
+    let node = TestNode::start_at_level(Level::BASE);
+    let office = User::office(&node);
     for request in [URLS, "GET /v1/automerge/network"] {
         office.send(request, Value::Null).assert_problem(409, "feature-inactive", "level");
     }
+}
+
+#[test]
+fn below_the_floor_a_draft_is_not_refused_and_can_be_submitted_later() {
+    let node = TestNode::start_at_level(Level(4));
+    let mut draft = Draft::new(&User::office(&node).add("ann", "editor"));
+    draft.set(json!({ "B": { "terms": { "start_date": "2090-04-01" } } }));
+    draft.send().assert_problem(409, "feature-inactive", "activate-level 5");
+    crate::floor::activate(&node);
+    draft.submit();
+    assert_eq!(User::office(&node).get("/v1/policies/B")["policy"], "B");
 }
 
 #[test]

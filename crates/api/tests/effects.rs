@@ -12,7 +12,6 @@ const JSON: (&str, &str) = ("content-type", "application/json");
 /// Policy A has applied since 2020, with a limit of 50.
 fn start() -> TestNode {
     let node = TestNode::start();
-    send(&node, "PUT /v1/level", &json!({ "level": 3, "force": true }));
     send(&node, "PUT /v1/four-eyes", &json!({ "on": false }));
     publish(&node, "A", json!({ "start_date": "2020-01-01", "limit": 50 }));
     node

@@ -60,7 +60,7 @@ fn text(name: &str) -> String {
 }
 
 #[track_caller]
-fn upload(node: &TestNode, route: &str, file: &[u8]) -> Got {
+pub(crate) fn upload(node: &TestNode, route: &str, file: &[u8]) -> Got {
     let path = format!("/v1/import/{route}");
     let request = agent().post(format!("http://{}{path}", node.address));
     let request = request.header("authorization", format!("Bearer {}", TestNode::TOKEN));

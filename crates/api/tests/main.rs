@@ -20,6 +20,7 @@ mod dry_runs;
 mod duties;
 mod earlier_versions;
 mod effects;
+mod floor;
 mod guard;
 mod holds;
 mod import;

@@ -8,7 +8,6 @@ use crate::common::{self, send};
 
 fn node() -> TestNode {
     let node = TestNode::start();
-    assert_eq!(common::json(&node, "PUT /v1/level", r#"{"level":5,"force":true}"#).status, 204);
     node
 }
 

@@ -171,7 +171,6 @@ fn an_undo_names_what_it_cannot_undo() {
 #[test]
 fn a_pending_change_to_a_revoked_policy_leaves_its_past_alone() {
     let node = TestNode::start();
-    json(&node, "PUT /v1/level", r#"{"level":3,"force":true}"#);
     let first = json!({ "start_date": "2020-01-01", "limit": 1 });
     post(&node, "/v1/publish", &publication("policy_start", first));
     post(&node, "/v1/policies/A/revoke", &json!({}));

@@ -25,7 +25,6 @@ fn overview(node: &TestNode, query: &str) -> Value {
 #[test]
 fn a_row_describes_the_approved_version_and_its_sign_offs() {
     let node = TestNode::start();
-    send(&node, "PUT /v1/level", &json!({ "level": 2, "force": true }));
     send(&node, "PUT /v1/four-eyes", &json!({ "on": false }));
     let terms = json!({ "title": "Sports", "fasti:implement_by": "2020-05-01", "fasti:deadlines": { "Budget": "2020-06-30" } });
     publish(&node, "YSP", terms);

@@ -43,11 +43,8 @@ fn update(user: &User<'_>, payload: Value) -> String {
 }
 
 impl<'a> Office<'a> {
-    fn new(node: &'a TestNode, level: u8) -> Self {
+    fn new(node: &'a TestNode) -> Self {
         let operator = User::office(node);
-        if level > 3 {
-            operator.ok("PUT /v1/level", json!({ "level": level, "force": true }));
-        }
         let added = operator.ok("POST /v1/tokens", json!({ "name": "core", "scope": "publisher" }));
         let core =
             User { node, authorization: format!("Bearer {}", added["token"].as_str().unwrap()) };
@@ -70,7 +67,7 @@ impl<'a> Office<'a> {
 #[test]
 fn a_resend_names_the_approved_or_pending_change_that_it_undoes() {
     let node = TestNode::start();
-    let office = Office::new(&node, 4);
+    let office = Office::new(&node);
     for (kind, change, label) in [
         ("policy_update", json!({ "start_date": "2020-02-01" }), "First day"),
         ("policy_update", json!({ "limit": null }), "limit"),
@@ -96,32 +93,30 @@ fn a_resend_names_the_approved_or_pending_change_that_it_undoes() {
 
 #[test]
 fn own_values_new_fields_proposals_and_preconditions_get_no_warning() {
-    for level in [3, 4] {
-        let node = TestNode::start();
-        let office = Office::new(&node, level);
-        let Office { operator, core, ann, kim } = &office;
-        let reject = || kim.ok("POST /v1/policies/A/reject", json!({ "reason": "No" }));
-        assert_eq!(update(ann, json!({ "end_date": "2090-12-31", "note": "New" })), "");
-        office.approve();
-        // Proposing a new value is no overwriting, even for a second time.
-        for _ in 0..2 {
-            assert_eq!(update(kim, json!({ "note": "Mine" })), "");
-            reject();
-        }
-        assert_eq!(update(ann, json!({ "note": "Newer", "limit": 60 })), "");
+    let node = TestNode::start();
+    let office = Office::new(&node);
+    let Office { operator, core, ann, kim } = &office;
+    let reject = || kim.ok("POST /v1/policies/A/reject", json!({ "reason": "No" }));
+    assert_eq!(update(ann, json!({ "end_date": "2090-12-31", "note": "New" })), "");
+    office.approve();
+    // Proposing a new value is no overwriting, even for a second time.
+    for _ in 0..2 {
+        assert_eq!(update(kim, json!({ "note": "Mine" })), "");
         reject();
-        assert_eq!(update(core, json!({ "limit": 55, "start_date": "2020-03-01" })), "");
-
-        let etag = ann.send("GET /v1/events/policy-A", Value::Null).header("etag").to_owned();
-        assert_eq!(send(ann, "policy_update", json!({ "limit": 70 }), &[("if-match", &etag)]), "");
-        assert_eq!(send(operator, "policy_cancel", json!({}), &[]), "");
     }
+    assert_eq!(update(ann, json!({ "note": "Newer", "limit": 60 })), "");
+    reject();
+    assert_eq!(update(core, json!({ "limit": 55, "start_date": "2020-03-01" })), "");
+
+    let etag = ann.send("GET /v1/events/policy-A", Value::Null).header("etag").to_owned();
+    assert_eq!(send(ann, "policy_update", json!({ "limit": 70 }), &[("if-match", &etag)]), "");
+    assert_eq!(send(operator, "policy_cancel", json!({}), &[]), "");
 }
 
 #[test]
 fn a_publisher_warns_of_an_approved_value_behind_a_pending_one() {
     let node = TestNode::start();
-    let office = Office::new(&node, 4);
+    let office = Office::new(&node);
     update(&office.ann, json!({ "limit": 75 }));
     office.approve();
     update(&office.operator, json!({ "limit": 50 }));
@@ -131,7 +126,7 @@ fn a_publisher_warns_of_an_approved_value_behind_a_pending_one() {
 #[test]
 fn a_proposal_warns_only_if_it_resends_its_authors_outdated_value() {
     let node = TestNode::start();
-    let office = Office::new(&node, 4);
+    let office = Office::new(&node);
     let Office { operator, ann, .. } = &office;
     let approved = |user: &User<'_>, payload: Value| {
         assert_eq!(update(user, payload), "");

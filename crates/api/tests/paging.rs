@@ -71,7 +71,7 @@ const MEMBERS: &str = "/v1/members";
 /// A `TestNode` makes no attempts, so tests/tests/subscriptions/attempts.rs checks this list's pages and privacy.
 const ATTEMPTS: &str = "/v1/subscriptions/{name}/attempts";
 
-/// It needs feature level 3, so documents.rs checks this list's pages and privacy.
+/// It needs uploads, so documents.rs checks this list's pages and privacy.
 const DOCUMENTS: &str = "/v1/policies/{id}/documents";
 
 /// A user who has signed on, as app passwords require.
@@ -279,8 +279,6 @@ fn a_second_user_gets_each_item_of_every_list_once_and_no_secrets() {
             );
         }
     }
-    // Only level 2 records these requests.
-    write(&node, "PUT /v1/level", &json!({ "level": 2, "force": true }));
     for number in 0..3 {
         write(&node, "POST /v1/erasures/people", &json!({ "person": format!("Guest {number}") }));
     }

@@ -9,9 +9,8 @@ use crate::common::user::User;
 use crate::timeline::{get, send};
 
 #[test]
-fn a_patch_moves_a_meeting_from_level_3_on() {
+fn a_patch_moves_a_meeting() {
     let node = TestNode::start();
-    send(&node, "PUT /v1/level", &json!({ "level": 2, "force": true }));
     let meeting = json!({"time": "09:00", "timeZone": "America/Denver", "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=MO"});
     let payload = json!({"policy_id": "A", "start_date": "2090-03-20", "end_date": "2090-04-02", "fasti:meeting": meeting});
     send(&node, "POST /v1/publish", &json!({ "type": "policy_start", "payload": payload }));
@@ -30,11 +29,7 @@ fn a_patch_moves_a_meeting_from_level_3_on() {
     let moved =
         json!({"recurrenceOverrides": {"2090-03-27T09:00:00": {"start": "2090-03-28T14:00:00"}}});
 
-    let refused = common::json(&node, &request, &moved.to_string());
-    assert!(refused.status == 403 && refused.text.contains("level 3"), "{}", refused.text);
     assert_eq!(starts(), ["2090-03-20T09", "2090-03-27T09"]);
-
-    send(&node, "PUT /v1/level", &json!({ "level": 3, "force": true }));
     send(&node, &request, &moved);
     assert_eq!(starts(), ["2090-03-20T09", "2090-03-28T14"]);
     let policy = get(&node, "/v1/policies/A").text;
@@ -47,7 +42,6 @@ fn a_patch_moves_a_meeting_from_level_3_on() {
 #[test]
 fn a_split_of_a_meeting_returns_the_effects_that_its_dry_run_predicts() {
     let node = TestNode::start();
-    send(&node, "PUT /v1/level", &json!({ "level": 3, "force": true }));
     let meeting = json!({"time": "09:00", "timeZone": "America/Denver", "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=MO"});
     let payload = json!({"policy_id": "A", "start_date": "2090-03-20", "fasti:meeting": meeting});
     send(&node, "POST /v1/publish", &json!({ "type": "policy_start", "payload": payload }));
@@ -68,7 +62,6 @@ fn a_split_of_a_meeting_returns_the_effects_that_its_dry_run_predicts() {
 #[test]
 fn no_user_makes_a_second_required_meeting_in_a_calendar_app() {
     let node = TestNode::start();
-    send(&node, "PUT /v1/level", &json!({ "level": 3, "force": true }));
     let meeting = json!({"time": "09:00", "timeZone": "Etc/UTC", "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=MO"});
     let payload = json!({"policy_id": "A", "start_date": "2090-03-20", "fasti:meeting": meeting});
     send(&node, "POST /v1/publish", &json!({ "type": "policy_start", "payload": payload }));

@@ -9,9 +9,8 @@ const JSON: (&str, &str) = ("content-type", "application/json");
 const CSV: &[(&str, &str)] = &[("content-type", "text/csv")];
 
 /// Policy A has applied since 2020, with a limit of 50.
-fn office(node: &TestNode, level: u16) -> User<'_> {
+fn office(node: &TestNode) -> User<'_> {
     let office = User::office(node);
-    office.ok("PUT /v1/level", json!({ "level": level, "force": true }));
     office.publish("A", json!({ "start_date": "2020-01-01", "limit": 50 }));
     office
 }
@@ -38,59 +37,49 @@ fn complaints(answer: &Value) -> String {
 }
 
 #[test]
-fn every_write_and_decision_records_its_reason_once_or_says_why_not() {
-    for level in [3, 4] {
-        let node = TestNode::start();
-        let office = office(&node, level);
-        let [ann, bob] = ["ann", "bob"].map(|name| office.add(name, "editor"));
-        let kim = office.add("kim", "approver");
-        let first = office.get("/v1/events/policy-A/history")["edits"][0]["entry"].take();
-        let mut event = office.get("/v1/events/policy-A");
-        event["title"] = json!("Meals");
-        let pending = |limit| update(json!({ "limit": limit, "fasti:review": "proposal" }), "WHY");
-        let (none, undo) =
-            (Value::Null, json!({ "since": "2000-01-01T00:00:00Z", "reason": "WHY" }));
-        let writes = [
-            (&ann, "POST /v1/publish", update(json!({ "limit": 60 }), "  WHY\n")),
-            (&ann, "PUT /v1/events/policy-A?reason=WHY", event),
-            (&ann, "PATCH /v1/events/policy-A?reason=WHY", json!({ "title": "Food" })),
-            (&ann, "POST /v1/events/policy-A/restore", json!({ "as_of": first, "reason": "WHY" })),
-            (&ann, "POST /v1/policies/A/propose?reason=WHY", none.clone()),
-            (&bob, "POST /v1/policies/A/retract?reason=WHY", none.clone()),
-            (&ann, "POST /v1/policies/A/reinstate?reason=WHY", none.clone()),
-            (&kim, "POST /v1/policies/A/approve", json!({ "reason": "WHY" })),
-            (&ann, "POST /v1/publish", pending(70)),
-            (&kim, "POST /v1/policies/A/approve", json!({ "only": ["limit"], "reason": "WHY" })),
-            (&bob, "PATCH /v1/events/policy-A?reason=WHY", json!({ "title": "Lunch" })),
-            (&bob, "POST /v1/undo", undo),
-            (&ann, "POST /v1/publish", pending(80)),
-            (&ann, "POST /v1/policies/A/retract?reason=WHY", none.clone()),
-            (&kim, "POST /v1/policies/A/revoke?reason=WHY", none),
-        ];
-        let mut expected = Vec::new();
-        for (step, (user, request, body)) in writes.into_iter().enumerate() {
-            let reason = format!("step-{step}");
-            let request = request.replace("WHY", &reason);
-            let body = serde_json::from_str(&body.to_string().replace("WHY", &reason)).unwrap();
-            let answer = user.ok(&request, body);
-            if level == 4 {
-                assert_eq!(complaints(&answer), "", "{request}");
-                expected.push(reason);
-            } else {
-                assert!(
-                    complaints(&answer).contains("need feature level 4"),
-                    "{request}: {answer}"
-                );
-            }
-            assert_eq!(history(&kim, "policy-A"), expected, "{request}");
-        }
+fn every_write_and_decision_records_its_reason_once() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let [ann, bob] = ["ann", "bob"].map(|name| office.add(name, "editor"));
+    let kim = office.add("kim", "approver");
+    let first = office.get("/v1/events/policy-A/history")["edits"][0]["entry"].take();
+    let mut event = office.get("/v1/events/policy-A");
+    event["title"] = json!("Meals");
+    let pending = |limit| update(json!({ "limit": limit, "fasti:review": "proposal" }), "WHY");
+    let (none, undo) = (Value::Null, json!({ "since": "2000-01-01T00:00:00Z", "reason": "WHY" }));
+    let writes = [
+        (&ann, "POST /v1/publish", update(json!({ "limit": 60 }), "  WHY\n")),
+        (&ann, "PUT /v1/events/policy-A?reason=WHY", event),
+        (&ann, "PATCH /v1/events/policy-A?reason=WHY", json!({ "title": "Food" })),
+        (&ann, "POST /v1/events/policy-A/restore", json!({ "as_of": first, "reason": "WHY" })),
+        (&ann, "POST /v1/policies/A/propose?reason=WHY", none.clone()),
+        (&bob, "POST /v1/policies/A/retract?reason=WHY", none.clone()),
+        (&ann, "POST /v1/policies/A/reinstate?reason=WHY", none.clone()),
+        (&kim, "POST /v1/policies/A/approve", json!({ "reason": "WHY" })),
+        (&ann, "POST /v1/publish", pending(70)),
+        (&kim, "POST /v1/policies/A/approve", json!({ "only": ["limit"], "reason": "WHY" })),
+        (&bob, "PATCH /v1/events/policy-A?reason=WHY", json!({ "title": "Lunch" })),
+        (&bob, "POST /v1/undo", undo),
+        (&ann, "POST /v1/publish", pending(80)),
+        (&ann, "POST /v1/policies/A/retract?reason=WHY", none.clone()),
+        (&kim, "POST /v1/policies/A/revoke?reason=WHY", none),
+    ];
+    let mut expected = Vec::new();
+    for (step, (user, request, body)) in writes.into_iter().enumerate() {
+        let reason = format!("step-{step}");
+        let request = request.replace("WHY", &reason);
+        let body = serde_json::from_str(&body.to_string().replace("WHY", &reason)).unwrap();
+        let answer = user.ok(&request, body);
+        assert_eq!(complaints(&answer), "", "{request}");
+        expected.push(reason);
+        assert_eq!(history(&kim, "policy-A"), expected, "{request}");
     }
 }
 
 #[test]
 fn cancellations_discards_and_conflict_resolutions_have_reasons() {
     let node = TestNode::start();
-    let office = office(&node, 4);
+    let office = office(&node);
     office.add("kim", "approver").ok("POST /v1/policies/A/approve", Value::Null);
     office.ok("DELETE /v1/events/policy-A?reason=Repealed%20%26%20replaced", Value::Null);
     let conflict = office.get("/v1/conflicts")["conflicts"][0]["id"].take();
@@ -105,7 +94,7 @@ fn cancellations_discards_and_conflict_resolutions_have_reasons() {
 #[test]
 fn each_publication_in_a_batch_or_cloud_event_has_its_own_reason() {
     let node = TestNode::start();
-    let office = office(&node, 4);
+    let office = office(&node);
     let cloud = json!({
         "specversion": "1.0", "id": "1", "source": "core", "type": "policy_update", "reason": "Third",
         "data": { "policy_id": "A", "limit": 3 },
@@ -136,7 +125,7 @@ fn each_publication_in_a_batch_or_cloud_event_has_its_own_reason() {
 #[test]
 fn a_write_without_effect_warns_unless_it_repeats_a_recorded_reason() {
     let node = TestNode::start();
-    let office = office(&node, 4);
+    let office = office(&node);
     let publish = |reason| office.ok("POST /v1/publish", update(json!({ "limit": 60 }), reason));
     let (first, resent, other) = (publish("Act 12"), publish("Act 12"), publish("Act 13"));
     assert_eq!([complaints(&first), complaints(&resent), complaints(&publish(" "))], ["", "", ""]);
@@ -148,7 +137,7 @@ fn a_write_without_effect_warns_unless_it_repeats_a_recorded_reason() {
 #[test]
 fn an_import_gives_its_reason_to_each_changed_policy_and_warns_once() {
     let node = TestNode::start();
-    let office = office(&node, 4);
+    let office = office(&node);
     let import = |reason: &str, limit: u32| {
         let file = format!("policy_id,start_date,limit\nB,2020-01-01,1\nC,2020-01-01,{limit}\n");
         let request = format!("POST /v1/import/policies?source=list&reason={reason}");
@@ -163,7 +152,7 @@ fn an_import_gives_its_reason_to_each_changed_policy_and_warns_once() {
 #[test]
 fn a_later_due_date_with_a_reason_keeps_completed_sign_offs() {
     let node = TestNode::start();
-    let office = office(&node, 4);
+    let office = office(&node);
     office.publish("A", json!({ "fasti:implement_by": "2090-06-01" }));
     office.ok("POST /v1/policies/A/sign-off", json!({}));
     let duty = || {
@@ -185,7 +174,7 @@ fn a_later_due_date_with_a_reason_keeps_completed_sign_offs() {
 #[test]
 fn a_review_has_the_reasons_of_open_work_and_a_report_has_all_as_text() {
     let node = TestNode::start();
-    let office = office(&node, 4);
+    let office = office(&node);
     let [ann, kim] =
         [("ann", "editor"), ("kim", "approver")].map(|(name, role)| office.add(name, role));
     office.ok("PATCH /v1/policy-settings", json!({ "require_approval": true }));
@@ -226,7 +215,7 @@ fn a_review_has_the_reasons_of_open_work_and_a_report_has_all_as_text() {
 #[test]
 fn a_conflicts_values_have_their_authors_times() {
     let node = TestNode::start();
-    let office = office(&node, 4);
+    let office = office(&node);
     let payload = json!({ "policy_id": "B", "start_date": "2020-01-01" });
     office.ok("POST /v1/publish", json!({ "type": "policy_start", "payload": payload }));
     let mut boston = node.boston();
@@ -249,7 +238,7 @@ fn a_conflicts_values_have_their_authors_times() {
 #[test]
 fn history_has_the_authors_time_beside_the_entrys() {
     let node = TestNode::start();
-    let office = office(&node, 4);
+    let office = office(&node);
     let payload = json!({ "policy_id": "B", "start_date": "2020-01-01" });
     let timed =
         json!({ "type": "policy_start", "payload": payload, "time": "2024-01-01T00:00:00.250Z" });

@@ -24,9 +24,8 @@ fn flat_text(node: &TestNode) -> String {
     report(node, "text").split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-fn at_level_two() -> TestNode {
+fn without_four_eyes() -> TestNode {
     let node = TestNode::start();
-    send(&node, "PUT /v1/level", &json!({ "level": 2, "force": true }));
     send(&node, "PUT /v1/four-eyes", &json!({ "on": false }));
     node
 }
@@ -64,8 +63,6 @@ fn sign_off_refuses_bad_requests_by_name() {
     let sign_off = |policy: &str, body: &str| {
         common::json(&node, &format!("POST /v1/policies/{policy}/sign-off"), body)
     };
-    sign_off("YSP", "").assert_problem(409, "feature-inactive", "signing off");
-    send(&node, "PUT /v1/level", &json!({ "level": 2, "force": true }));
     send(&node, "PUT /v1/four-eyes", &json!({ "on": false }));
     assert_eq!(sign_off("YSP", "").status, 404);
     approve_policy(&node);
@@ -78,7 +75,7 @@ fn sign_off_refuses_bad_requests_by_name() {
 
 #[test]
 fn every_format_shows_the_evidence_and_keeps_user_text_inert() {
-    let node = at_level_two();
+    let node = without_four_eyes();
     approve_policy(&node);
     send(&node, "POST /v1/policies/YSP/sign-off", &json!({ "note": NOTE }));
 
@@ -116,7 +113,7 @@ fn every_format_shows_the_evidence_and_keeps_user_text_inert() {
 
 #[test]
 fn no_field_can_put_markup_or_controls_into_the_html_report() {
-    let node = at_level_two();
+    let node = without_four_eyes();
     let marked = |field: &str| format!("<x-{field} a=\"&\">");
     let publish = |payload: Value| {
         send(&node, "POST /v1/publish", &json!({ "type": "policy_start", "payload": payload }));
@@ -157,7 +154,7 @@ fn no_field_can_put_markup_or_controls_into_the_html_report() {
 
 #[test]
 fn the_report_names_pending_changes_and_rejections() {
-    let node = at_level_two();
+    let node = without_four_eyes();
     approve_policy(&node);
     send(&node, "PATCH /v1/events/policy-YSP", &json!({ "title": "Sports" }));
     assert!(flat_text(&node).contains("pending change by "));
@@ -177,7 +174,7 @@ fn the_report_names_pending_changes_and_rejections() {
 
 #[test]
 fn the_text_report_shows_an_approved_events_time_and_recurrence() {
-    let node = at_level_two();
+    let node = without_four_eyes();
     let event = json!({
         "title": "Board", "start": "2024-04-01T09:00:00", "timeZone": "America/Denver", "duration": "PT1H30M",
         "recurrenceRules": [{
@@ -200,7 +197,7 @@ fn the_text_report_shows_an_approved_events_time_and_recurrence() {
 
 #[test]
 fn every_format_names_approvals_without_four_eyes_even_after_the_rule_is_back_on() {
-    let node = at_level_two();
+    let node = without_four_eyes();
     approve_policy(&node);
     send(&node, "PUT /v1/four-eyes", &json!({ "on": true }));
     for report in [flat_text(&node), report(&node, "html"), report(&node, "csv")] {

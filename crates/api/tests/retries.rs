@@ -137,43 +137,32 @@ fn invite<'a>(node: &'a TestNode, name: &'a str) -> impl Fn() -> bool + 'a {
     move || get(node, &format!("/v1/events/{uid}")).to_string().contains(name)
 }
 
-fn activate_level_two(node: &TestNode) {
-    let got = crate::common::json(node, "PUT /v1/level", r#"{"level": 2, "force": true}"#);
-    assert_eq!(got.status, 204, "{}", got.text);
-}
-
 #[test]
 fn a_late_retry_of_a_person_erasure_changes_nothing() {
-    for requests in [0, 1] {
-        let (node, kim) = (TestNode::start(), json!({"person": "Kim Lee"}));
-        if requests == 1 {
-            activate_level_two(&node);
-        }
-        let (names_kim, names_eva) = (invite(&node, "Kim Lee"), invite(&node, "Eva Novak"));
-        let preview = json!({"person": "Eva Novak", "dry_run": true});
-        assert_eq!(keyed(&node, ERASE_PERSON, "k", &preview).status, 200);
-        let first = keyed(&node, ERASE_PERSON, "k", &kim).json();
-        assert!(!names_kim() && first.get("replayed").is_none());
+    let (node, kim) = (TestNode::start(), json!({"person": "Kim Lee"}));
+    let (names_kim, names_eva) = (invite(&node, "Kim Lee"), invite(&node, "Eva Novak"));
+    let preview = json!({"person": "Eva Novak", "dry_run": true});
+    assert_eq!(keyed(&node, ERASE_PERSON, "k", &preview).status, 200);
+    let first = keyed(&node, ERASE_PERSON, "k", &kim).json();
+    assert!(!names_kim() && first.get("replayed").is_none());
 
-        let later_names_kim = invite(&node, "Kim Lee");
-        let retry = keyed(&node, ERASE_PERSON, "k", &kim);
-        assert_eq!((retry.status, &retry.json()["replayed"]), (202, &json!(true)));
-        assert_eq!(retry.json()["request"]["entry"], first["request"]["entry"]);
-        keyed(&node, ERASE_PERSON, "k", &json!({"person": "Eva Novak"})).assert_problem(
-            422,
-            "idempotency-key-reused",
-            "different request",
-        );
-        assert!(later_names_kim() && names_eva());
-        assert_eq!(get(&node, "/v1/erasures")["people"].as_array().unwrap().len(), requests);
-    }
+    let later_names_kim = invite(&node, "Kim Lee");
+    let retry = keyed(&node, ERASE_PERSON, "k", &kim);
+    assert_eq!((retry.status, &retry.json()["replayed"]), (202, &json!(true)));
+    assert_eq!(retry.json()["request"]["entry"], first["request"]["entry"]);
+    keyed(&node, ERASE_PERSON, "k", &json!({"person": "Eva Novak"})).assert_problem(
+        422,
+        "idempotency-key-reused",
+        "different request",
+    );
+    assert!(later_names_kim() && names_eva());
+    assert_eq!(get(&node, "/v1/erasures")["people"].as_array().unwrap().len(), 1);
 }
 
 #[test]
 fn a_retry_finishes_an_interrupted_person_erasure() {
     for commands in 0.. {
         let (node, kim) = (TestNode::start(), json!({"person": "Kim Lee"}));
-        activate_level_two(&node);
         let names_kim = invite(&node, "Kim Lee");
         node.fail_after(commands, CommandError::Unavailable("stopping".into()));
         let first = keyed(&node, ERASE_PERSON, "k", &kim);

@@ -8,7 +8,6 @@ use crate::common::{self, Got};
 
 fn start() -> TestNode {
     let node = TestNode::start();
-    send(&node, "PUT /v1/level", &json!({ "level": 3, "force": true }));
     send(&node, "PUT /v1/four-eyes", &json!({ "on": false }));
     node
 }
@@ -351,7 +350,6 @@ fn spans_follow_publications_stays_successors_and_erasures() {
 fn reports_show_flags_and_open_conflicts() {
     let node = TestNode::start();
     publish(&node, "A", json!({ "start_date": "2020-01-01" }));
-    send(&node, "PUT /v1/level", &json!({ "level": 3, "force": true }));
     let mut boston = node.boston();
     publish(&node, "A", json!({ "title": "Meals" }));
     boston.patch("policy-A", &json!({ "title": "Food", "fasti:policy": { "end": "2020-12-31" } }));

@@ -11,7 +11,6 @@ struct Caller<'a>(&'a TestNode, String);
 impl<'a> Caller<'a> {
     fn operator(node: &'a TestNode) -> Self {
         let operator = Self(node, format!("Bearer {}", TestNode::TOKEN));
-        operator.ok("PUT /v1/level", &json!({ "level": 3, "force": true }));
         operator
     }
 

@@ -1,6 +1,6 @@
 //! The size limits on one edit or approval.
 
-use crate::error::{CommandError, NEEDS_LEVEL_2, invalid};
+use crate::error::{CommandError, invalid};
 use crate::level::Level;
 
 /// The largest statement at feature level 1, in bytes. From level 2 on, edits and approvals may
@@ -42,9 +42,7 @@ impl Capacity {
         if size <= self.bytes {
             return Ok(());
         }
-        // Activating level 2 helps only up to its own limit.
-        let max = if size > LARGE_BODY_BYTES_MAX { LARGE_BODY_BYTES_MAX } else { self.bytes };
-        Err(CommandError::TooLarge { size, max })
+        Err(CommandError::TooLarge { size, max: self.bytes })
     }
 
     /// Fails with [`CommandError::Invalid`] if `count` exceeds the limit.
@@ -53,8 +51,7 @@ impl Capacity {
         if count <= max as usize {
             return Ok(());
         }
-        let remedy = if self == Self::BASE { NEEDS_LEVEL_2 } else { "" };
-        Err(invalid("", format!("an event has at most {max} fields{remedy}")))
+        Err(invalid("", format!("an event has at most {max} fields")))
     }
 }
 

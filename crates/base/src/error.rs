@@ -109,7 +109,7 @@ pub enum CommandError {
         problem: String,
     },
     /// The event does not fit into one entry.
-    #[error("the event takes {size} bytes to store, and the limit is {max}{}", size_remedy(*max))]
+    #[error("the event takes {size} bytes to store, and the limit is {max}")]
     TooLarge {
         /// The encoded size in bytes.
         size: usize,
@@ -187,7 +187,7 @@ pub enum CommandError {
     AlreadyProcessed,
     /// The request needs a feature level that the network has not activated.
     #[error(
-        "the feature {:?} requires feature level {}, but the network is at level {active}",
+        "the feature {:?} requires feature level {}, but the network is at level {active}; an admin can run `fasti member activate-level`",
         feature.name,
         feature.level
     )]
@@ -196,6 +196,18 @@ pub enum CommandError {
         feature: Feature,
         /// The network's level.
         active: Level,
+    },
+    /// The network is below [`Level::FLOOR`], so it takes no edits. The same request can succeed after the activation.
+    #[error(
+        "the network is read-only, because it is at feature level {active}; run `fasti member activate-level {}` at {}. If no admin office works, restore one from its backup, or stay on Fasti 0.8",
+        Level::FLOOR,
+        admin_offices(admins)
+    )]
+    BelowFloor {
+        /// The network's level.
+        active: Level,
+        /// The names of the admin offices.
+        admins: Vec<String>,
     },
     /// An activation would leave members behind.
     #[error(
@@ -278,6 +290,10 @@ pub fn only(who: Who, what: &str) -> CommandError {
     CommandError::Only { who, what: what.into() }
 }
 
+fn admin_offices(names: &[String]) -> String {
+    if names.is_empty() { "an admin office".into() } else { names.join(" or ") }
+}
+
 fn precondition(now: &Option<String>) -> String {
     match now {
         Some(etag) => format!("its ETag is now {etag:?}"),
@@ -306,12 +322,4 @@ impl From<DiskError> for CommandError {
         let why = std::error::Error::source(&error).map(ToString::to_string);
         Self::Unavailable(why.unwrap_or_else(|| error.to_string()))
     }
-}
-
-/// Ends the message of a limit that feature level 2 raises.
-pub(crate) const NEEDS_LEVEL_2: &str = "; large events require feature level 2";
-
-/// The limit of level 1 is the only one below a megabyte.
-fn size_remedy(max: usize) -> &'static str {
-    if max < 1 << 20 { NEEDS_LEVEL_2 } else { "" }
 }

@@ -19,6 +19,8 @@ pub struct Level(pub u16);
 impl Level {
     /// The level of Fasti 0.1, and of every network without an activation.
     pub const BASE: Self = Self(1);
+    /// The lowest level at which users write. A network below it is read-only, apart from its membership.
+    pub const FLOOR: Self = Self(5);
     /// The highest level that this release supports.
     pub const NEWEST: Self = Self(5);
 

@@ -4,14 +4,10 @@
 //! versions of Fasti ignore.
 
 use fasti_base::ids::EntryHash;
-use fasti_base::level::Level;
 use fasti_replication::bodies::resource::ClaimId;
 use fasti_replication::log::graph::Index;
 
 use super::claim::Key;
-
-/// The level from which nodes write [`Flag::Exchange`]. The other flags do not affect allocation.
-pub const EXCHANGE_LEVEL: Level = Level(3);
 
 /// A marker on a `Book` entry, encoded among its releases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -127,7 +127,7 @@ use fasti_replication::log::row::Rejection;
 
 pub use self::claim::BookingState;
 pub use self::claim::{Key, Span, State, Why};
-pub use self::flag::{EXCHANGE_LEVEL, Flag};
+pub use self::flag::Flag;
 pub use self::held::OPEN_MAX;
 pub use self::register::{ResourceBookings, state};
 use self::rows::{Kind, Rows};

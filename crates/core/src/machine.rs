@@ -10,9 +10,10 @@
 //! Its warnings for operators are called *alarms*.
 //!
 //! This file has the path of an input and of a step. `Core` has further methods in `opening`, `deadlines`, `deliveries`,
-//! `own_entries` and `inspection`.
+//! `own_entries`, `activation` and `inspection`.
 
 mod ack_keeper;
+mod activation;
 mod announcer;
 mod audit_queue;
 pub mod backup;
@@ -51,6 +52,7 @@ use fasti_replication::replica::Replica;
 use fasti_replication::statement::RECEIPT;
 
 use self::ack_keeper::AckKeeper;
+use self::activation::Activation;
 use self::announcer::Announcer;
 use self::audit_queue::AuditQueue;
 pub use self::config::Config;
@@ -130,6 +132,8 @@ pub struct Core {
     revocations: RevocationLog,
     /// Background writes, such as retention.
     upkeep: Upkeep,
+    /// Raises the feature level once all members support a newer one.
+    activation: Activation,
     /// The peers to admit and to connect to.
     topology: Topology,
     /// Reports the node's own condition.
@@ -302,6 +306,7 @@ impl Core {
         self.write_receipt(now);
         self.read_revocations(now);
         self.write_revocations(now);
+        self.activate_level(now);
     }
 
     /// Records whether an input was more than evidence. See [`Self::may_delay_step`].

@@ -415,7 +415,10 @@ pub enum MemberCall {
         /// The office's name or ID prefix
         office: String,
     },
-    /// Enable new features after all offices have upgraded; requires an admin office
+    /// Activate a feature level; requires an admin office
+    ///
+    /// A network below level 5 is read-only until this is run. Later levels activate by themselves once all offices
+    /// have upgraded.
     ///
     /// Activation is permanent. Afterward, releases that do not support the level cannot join. `fasti status` shows
     /// the active level and the offices that still need to upgrade.
@@ -591,9 +594,6 @@ pub struct InitArgs {
     /// This office's name
     #[arg(long, value_name = "NAME")]
     pub office: String,
-    /// The network's feature level; use 1 if offices that run Fasti 0.1 must join, or 2 for Fasti 0.2
-    #[arg(long, default_value_t = Level::NEWEST.0, value_parser = level_parser())]
-    pub level: u16,
 }
 
 /// `fasti member invite`

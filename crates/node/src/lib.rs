@@ -26,7 +26,6 @@ use std::process::ExitCode;
 
 use anyhow::Context as _;
 use etcetera::BaseStrategy as _;
-use fasti_base::level::Level;
 use fasti_replication::membership::ticket::Ticket;
 use fasti_runtime::program;
 
@@ -106,8 +105,7 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         Call::Feed { call } => calls::feed::call(&client()?, call, json),
         Call::System { call } => calls::system::call(&client()?, call, json),
         Call::Init(args) => {
-            let init = embed::init_at_level(&dir, &args.office, Level(args.level));
-            let network = block_on(init)?.to_string();
+            let network = block_on(embed::init(&dir, &args.office))?.to_string();
             Ok(print::fact("network", &network, json))
         }
         Call::Join { ticket: Secret(ticket), proxy, .. } => {

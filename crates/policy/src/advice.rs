@@ -4,7 +4,7 @@
 //! amendment, and its `stay` is a stay that names no day. A publication that it refuses gets no warnings here.
 //!
 //! An amendment stores whole values. So a change to an earlier period's text reaches it only if the change is *carried* into
-//! it, by the three-way merge in [`carry`].
+//! it, by the three-way merge in [`carry`](super::carry).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,7 @@ use super::display::label;
 use super::duties::Request;
 use super::fields::{DUE, END, FROM, Kind, MEETING, MOVES, START, SUSPENDED, TITLE, Term};
 use super::timeline::Timeline;
-use super::{PolicyEvent, PolicyKind, STATUS, carry, parse_day, parts, text};
+use super::{PolicyEvent, PolicyKind, STATUS, parse_day, parts, text};
 
 /// Warns if edits of a policy write a description that is not a string, in any period.
 pub fn on_text_type(edits: &FieldEdits) -> Option<String> {
@@ -254,46 +254,4 @@ fn on_earlier_end(
         )
     };
     deadlines.into_iter().map(warning).collect()
-}
-
-/// Names the first later amendment whose text or documents keep a change that a removed one made. From level 4, the
-/// write itself carries the removal into later amendments.
-///
-/// For example, March's amendment adds a paragraph, and June's text repeats it. Removing March's leaves the paragraph in June's.
-pub fn on_removal(before: &Object, after: &Object) -> Vec<String> {
-    let kept = amendments::all(after);
-    let mut removed = amendments::all(before);
-    removed.retain(|day, _| !kept.contains_key(day));
-    if removed.is_empty() {
-        return Vec::new();
-    }
-
-    let old_fields = event::flatten(before).unwrap_or_default();
-    let new_fields = event::flatten(after).unwrap_or_default();
-    let mut warnings = Vec::new();
-    for name in carry::FIELDS {
-        // The text or the documents, by the first day of each period that sets them.
-        let old = carry::periods(&old_fields, name);
-        let new = carry::periods(&new_fields, name);
-        for gone in removed.keys().filter(|day| old.contains_key(*day)) {
-            // The first amendment from that day on whose value this write leaves alone.
-            let unedited = new.range(*gone..).find(|(day, leaf)| old.get(*day) == Some(*leaf));
-            let Some((&day, leaf)) = unedited else { continue };
-
-            // The removal changes the value on the day before that amendment. If merging this change into the amendment
-            // alters it, or clashes (`None`), the amendment still has some of the removed change.
-            let with_removed = carry::preceding(&old, day);
-            let without_removed = carry::preceding(&new, day);
-            let own = leaf.to_json();
-            if !own.is_null()
-                && carry::apply(name, &with_removed, &without_removed, &own) != Some(own)
-            {
-                warnings.push(format!(
-                    "the amendment from {day} may still contain the change to {:?} from {gone}; check it and any later ones",
-                    label(name)
-                ));
-            }
-        }
-    }
-    warnings
 }

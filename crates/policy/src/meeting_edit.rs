@@ -110,9 +110,6 @@ pub enum Dropped {
     /// The meeting has changed since the editor's version.
     #[error("the meeting was changed or canceled in the meantime")]
     Outdated,
-    /// The network's feature level is too low.
-    #[error("changing its meetings in a calendar needs feature level 3")]
-    Level,
 }
 
 /// Whether an edit changes the time or rule of the whole series.

@@ -53,7 +53,7 @@ pub struct Sent {
 pub struct SentTimes {
     /// The latest time at which a source set a path, by the hash of both, and at which any source repeated a value.
     pub fields: BTreeMap<Tag, i64>,
-    /// The senders' times of the latest entries that have one, newest first.
+    /// The senders' times of the last entries below feature level 4, newest first. Later entries state their own.
     pub entries: VecDeque<(EntryHash, i64)>,
 }
 

@@ -149,12 +149,11 @@ pub fn merge(
 
     // Compare the rest with the changes in Fasti.
     merger.find_collisions(&mut plan, sender, today);
-    if history.merges_parts() {
-        if delivered.age == Age::Replaced && is_repeat && !is_ordered {
-            merger.find_partial_undos(&mut plan);
-        }
-        merger.merge_collisions(&mut plan, sender);
+
+    if delivered.age == Age::Replaced && is_repeat && !is_ordered {
+        merger.find_partial_undos(&mut plan);
     }
+    merger.merge_collisions(&mut plan, sender);
     plan.settle_collisions();
     merger.merge_into_new_amendment(&mut plan);
     merger.drop_outdated(&mut plan, sender);

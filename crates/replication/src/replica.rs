@@ -83,6 +83,8 @@ pub struct Limits {
     pub cached_entries: usize,
     /// The highest supported feature level.
     pub level: Level,
+    /// The lowest feature level at which users write.
+    pub floor: Level,
     /// The statement kinds that need an activation.
     pub gated_kinds: &'static [(u16, Feature)],
 }
@@ -93,6 +95,7 @@ impl Default for Limits {
             rules: RULES,
             cached_entries: 64 * 1024,
             level: Level::NEWEST,
+            floor: Level::FLOOR,
             gated_kinds: GATED_KINDS,
         }
     }
@@ -116,7 +119,7 @@ impl Replica {
             pages: Pages::new(disk),
             writer: Writer::new(signer, seed),
             membership: Membership::default(),
-            levels: Levels::new(limits.level, limits.gated_kinds),
+            levels: Levels::new(&limits),
             erasures: Erasures::default(),
             startup: Startup::default(),
             is_rebuilding: false,

@@ -54,9 +54,7 @@ pub use fasti_replication::statement::Role;
 pub use self::changes::{Change, Changes, ChangesError, Cursor, Since};
 pub use self::node::{InviteError, Node};
 pub use self::recovery::{RecoverError, Recovered, recover, recover_inbound};
-pub use self::setup::{
-    InitError, JoinError, init, init_at_level, is_initialized, join, join_with_proxy,
-};
+pub use self::setup::{InitError, JoinError, init, is_initialized, join, join_with_proxy};
 #[doc(inline)]
 pub use crate::folder::DirectoryError;
 pub use crate::runtime::config::{BackupConfig, Config, HttpConfig, PeerAddress, TlsFiles};

@@ -20,8 +20,9 @@ pub struct Scenario {
     /// How many of them approve policies: the last ones.
     #[serde(default)]
     pub approvers: usize,
-    /// The feature level at which the network is founded.
-    #[serde(default)]
+    /// The feature level at which the network is founded. Clients write there even if it is below the floor, as those of an
+    /// older release did.
+    #[serde(default = "newest_level")]
     pub level: Level,
     /// For how long there are edits and faults, in simulated seconds.
     pub seconds: u64,
@@ -302,6 +303,10 @@ impl Faults {
 
 fn heal_seconds() -> u64 {
     180
+}
+
+fn newest_level() -> Level {
+    Level::NEWEST
 }
 
 fn one() -> usize {

@@ -81,8 +81,7 @@ fn opening() -> Opening {
 
 /// Writes a bundle in bounded memory.
 ///
-/// At feature level 1, it calls [`write_bundle`], because Fasti 0.1 needs the report in the file. At later levels, it
-/// copies the evidence without validating it, and the verifier computes the report.
+/// It copies the evidence without validating it, and the verifier computes the report.
 ///
 /// # Errors
 /// See [`BundleError`]. The output is then incomplete.
@@ -91,37 +90,10 @@ pub fn stream_bundle(
     evidence: &Evidence,
     sink: impl Write,
 ) -> Result<(), BundleError> {
-    if evidence.question.has_legacy_report() {
-        return write_bundle(disk, evidence, sink).map(drop);
-    }
     let mut blocks = BlockWriter::begin(sink, &opening())?;
     each_record(disk, evidence, |record| add(&mut blocks, &record))?;
     blocks.finish()?;
     Ok(())
-}
-
-/// Writes a bundle that contains its report, and returns the report. Validates all entries again, as [`check_bundle`] does.
-///
-/// # Errors
-/// See [`BundleError`]. The output is then incomplete.
-pub fn write_bundle(
-    disk: &dyn Disk,
-    evidence: &Evidence,
-    sink: impl Write,
-) -> Result<Verified, BundleError> {
-    let mut blocks = BlockWriter::begin(sink, &opening())?;
-    let mut check = Check::with_scratch(Arc::new(Spill::default()));
-    each_record(disk, evidence, |record| {
-        add(&mut blocks, &record)?;
-        Ok(check.take(record)?)
-    })?;
-    let pieces: Vec<Record> = check.judge()?.pieces().collect();
-    for piece in pieces {
-        add(&mut blocks, &piece)?;
-        check.take(piece)?;
-    }
-    blocks.finish()?;
-    Ok(check.finish()?)
 }
 
 /// Verifies a bundle and returns its report.

@@ -97,9 +97,7 @@ mod young;
 pub use backup::{
     BACKUP_FORMAT, BackupError, Contents, Head, RestoreError, check, read_attachments, seal,
 };
-pub use bundle::{
-    BUNDLE_FORMAT, BundleError, check_bundle, open_bundle, stream_bundle, write_bundle,
-};
+pub use bundle::{BUNDLE_FORMAT, BundleError, check_bundle, open_bundle, stream_bundle};
 pub use condition::Condition;
 pub use error::{CommitError, CreateError, OpenError, ReadError};
 pub use opening::CACHE_BYTES;

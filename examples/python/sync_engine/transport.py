@@ -74,13 +74,11 @@ class Transport:
                     f"the node's certificate is not trusted; set SSL_CERT_FILE ({error})"
                 ) from error
             except (OSError, HTTPException, RequestError) as error:
-                if (
-                    isinstance(error, RequestError)
-                    and error.status not in RETRY_STATUSES
-                ):
+                must_wait = isinstance(error, RequestError) and _must_wait(error)
+                is_refusal = isinstance(error, RequestError) and error.status not in RETRY_STATUSES
+                if is_refusal and not must_wait:
                     raise
-                throttled = isinstance(error, RequestError) and error.status == 429
-                if connected and not (repeatable or throttled):
+                if connected and not (repeatable or must_wait):
                     message = (
                         f"{method} {path} may or may not have been applied: {error}"
                     )
@@ -92,6 +90,12 @@ class Transport:
                     ) from error
             time.sleep(random.uniform(backoff / 2, backoff))
             backoff = min(backoff * 2, MAX_BACKOFF_SECONDS)
+
+
+def _must_wait(error: RequestError) -> bool:
+    """Whether the node has applied nothing, and takes the same request later."""
+    awaits_activation = error.problem.get("type") == "urn:fasti:problem:feature-inactive"
+    return error.status == 429 or awaits_activation
 
 
 def _exchange(

@@ -194,6 +194,26 @@ class ClientTest(NodeTest):
         SyncEngine().subscribe("Api", url, working_copy=False)
         self.assertIsNot(options("Api").get("effective"), False)
 
+    def test_a_publication_waits_for_an_activation(self):
+        attempts = []
+
+        class Proxy(BaseHTTPRequestHandler):
+            def do_POST(self):
+                body = self.rfile.read(int(self.headers["Content-Length"]))
+                attempts.append(body)
+                if len(attempts) == 1:
+                    status, answer = 409, b'{"type": "urn:fasti:problem:feature-inactive"}'
+                else:
+                    status, answer = 201, call("POST", self.path, body, dict(self.headers))
+                self.send_response(status)
+                self.end_headers()
+                self.wfile.write(answer)
+
+        url = self.serve(HTTPServer(("127.0.0.1", 0), Proxy))
+        with mock.patch.dict(os.environ, FASTI_URL=url, FASTI_TOKEN=NODE["token"]):
+            published = SyncEngine().publish_event("policy_start", start("WAITING"))
+        self.assertEqual((len(attempts), published.uid), (2, "policy-WAITING"))
+
     def test_a_retry_after_a_lost_response_keeps_the_edit_in_between(self):
         direct, attempts = SyncEngine(), []
 

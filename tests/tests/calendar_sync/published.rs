@@ -214,7 +214,7 @@ fn oversized_attachments_never_cost_a_feed_its_event() {
              {files}END:VEVENT\r\nEND:VCALENDAR\r\n"
         ));
     };
-    fasti().prints(home.path(), &["init", "--office", "Denver", "--level", "1"]);
+    fasti().prints(home.path(), &["init", "--office", "Denver"]);
     let mut node = Node::new(&fasti(), "Denver", home.path());
     node.start().unwrap();
     let links_of = |title: &str| {
@@ -224,14 +224,14 @@ fn oversized_attachments_never_cost_a_feed_its_event() {
         let is_note = |link: &Value| link["title"] == "attachment-too-large.txt";
         links.values().map(|link| if is_note(link) { "note" } else { "file" }).collect::<Vec<_>>()
     };
-    publish("Above level 1", &[("QUFB", 50_000)]);
+    publish("A file", &[("QUFB", 50_000)]);
     fasti()
         .prints(node.dir(), &["system", "add", "Feed", &server.url, "--option", "look_every_s=1"]);
-    assert_eq!(links_of("Above level 1"), ["note"]);
+    assert_eq!(links_of("A file"), ["file"]);
     publish("Another file", &[("QkJC", 2_000)]);
     assert_eq!(links_of("Another file"), ["file"]);
-    publish("Above every level", &["QUFB", "QkJC", "Q0ND", "RERE"].map(|data| (data, 200_000)));
-    assert_eq!(links_of("Above every level"), ["note"; 4]);
+    publish("Too large", &["QUFB", "QkJC", "Q0ND", "RERE"].map(|data| (data, 200_000)));
+    assert_eq!(links_of("Too large"), ["note"; 4]);
 }
 
 #[test]

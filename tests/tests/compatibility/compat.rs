@@ -67,6 +67,7 @@ fn an_issued_base_keeps_working() {
     says(&path("restored"), &["restore", path("backup").to_str().unwrap()]);
     let mut node = Node::new(&fasti(), "Denver", &path("restored"));
     node.start().unwrap();
+    upgrade::activate_floor(&node);
     let mut record: Value =
         serde_json::from_slice(&fs::read(path("delivery.json")).unwrap()).unwrap();
     record["payload"]["fasti:amendments"] = record["amendments"].clone();
@@ -134,6 +135,7 @@ fn subscriptions_still_know_what_their_systems_hold() {
             node.stop().unwrap();
         }
         node.start().unwrap();
+        upgrade::activate_floor(&node);
         for (id, title) in [("PUBLISHED", "PUBLISHED"), ("APPROVED", "Pending")] {
             let payload = json!({ "policy_id": id, "title": title });
             let update = json!({ "type": "policy_update", "payload": payload });

@@ -7,6 +7,9 @@ use fasti_base::level::Level;
 use fasti_tests::{Cluster, Fasti, Node, fasti, refuses, says, wait_for};
 use serde_json::{Value, json};
 
+use crate::common::files::unpack;
+use crate::compatibility::upgrade::releases;
+
 const NEWEST: u16 = Level::NEWEST.0;
 const ACTIVATE: [&str; 2] = ["member", "activate-level"];
 const FORCE: [&str; 4] = ["member", "activate-level", "--force", "--yes"];
@@ -50,17 +53,16 @@ fn a_new_network_starts_at_the_newest_level_and_keeps_it_after_a_restore() {
 #[test]
 fn an_admin_is_warned_before_leaving_an_office_behind() {
     let home = tempfile::tempdir().unwrap();
+    // Its only office is Denver, at level 2.
+    unpack(&releases().join("levels/2-namesakes.tar.gz"), home.path());
     let (dir, other) = (home.path().join("denver"), home.path().join("boston"));
-    let unknown = fasti().says(&dir, &["init", "--office", "Denver", "--level", "999"]).unwrap();
-    assert!(unknown.status == 2 && !dir.exists(), "{unknown:?}");
-    says(&dir, &["init", "--office", "Denver", "--level", "1"]);
     let denver = start(&fasti(), &dir);
     assert!(says(&dir, &["status"]).contains(&format!("level {NEWEST} is ready")));
     says(&other, &["join", &invite(&denver, "Boston")]);
     assert!(says(&dir, &["status"]).contains("waiting for Boston (version unknown)"));
     refuses(&dir, &ACTIVATE, &format!("level {NEWEST}: Boston"));
 
-    for (args, exit_status, level) in [(&FORCE[..3], 2, 1), (&FORCE[..], 0, NEWEST)] {
+    for (args, exit_status, level) in [(&FORCE[..3], 2, 2), (&FORCE[..], 0, NEWEST)] {
         let output = fasti().says(&dir, args).unwrap();
         assert!(output.err.contains("no later changes, including removals"), "{output:?}");
         assert_eq!(output.status, exit_status);

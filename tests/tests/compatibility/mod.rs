@@ -2,6 +2,7 @@
 
 pub(crate) mod center_build;
 pub(crate) mod compat;
+mod floor;
 mod level_three;
 mod level_two;
 mod levels;

@@ -60,6 +60,11 @@ pub(crate) fn upgrade_to_level_5(cluster: &mut Cluster) {
     cluster.wait_until_equal().unwrap();
 }
 
+/// Lets a fixture's network take edits. Its other offices are not running.
+pub(crate) fn activate_floor(admin: &Node) {
+    does(admin, "member activate-level 5 --force --yes");
+}
+
 /// Explanations for people in the fixtures of 0.1, and their current wording.
 const REWORDED: [(&str, &str); 8] = [
     (
@@ -146,6 +151,7 @@ fn check_archive(archive: &Path) {
     let ticket = does(&denver, "member invite --office Miami");
     says(&home.path().join("miami"), &["join", &ticket]);
     let miami = start("miami");
+    activate_floor(&denver);
     denver.api().publish("NEW", "2091-01-01", "After the upgrade").unwrap();
     let has_all = || {
         Ok(miami.api().frontier()? == denver.api().frontier()?

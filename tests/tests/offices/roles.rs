@@ -79,19 +79,6 @@ fn an_admin_hands_over_and_duplicate_names_get_a_warning() {
 }
 
 #[test]
-fn edits_are_refused_before_activation() {
-    let home = tempfile::tempdir().unwrap();
-    let dir = home.path().join("core");
-    says(&dir, &["init", "--office", "Core", "--level", "1"]);
-    let mut core = Node::new(&fasti(), "Core", &dir);
-    core.start().unwrap();
-    let rename = ["member", "edit", "Core", "--name", "Denver"];
-    refuses(&dir, &rename, "role or name");
-    says(&dir, &["member", "activate-level"]);
-    says(&dir, &rename);
-}
-
-#[test]
 fn joining_again_reports_the_existing_name_and_role() {
     let mut cluster = Cluster::of(&fasti(), &["Core", "Boston"]).unwrap();
     cluster.nodes[1].stop().unwrap();

@@ -268,7 +268,7 @@ impl View<'_> {
                 COLLATIONS.iter().for_each(|name| xml.leaf("c:supported-collation", name));
             }
             (DavPath::Calendar(_), "max-resource-size") => {
-                xml.write_text(&self.reader.upload_bytes_max().ok()?.to_string());
+                xml.write_text(&fasti_events::event::ICALENDAR_BYTES_MAX.to_string());
             }
             (DavPath::Calendar(_), "max-instances") => {
                 xml.write_text(&super::data::INSTANCES_MAX.to_string());

@@ -75,6 +75,11 @@ impl From<CommandError> for Refusal {
                 *response.extensions_mut() = problem.extensions;
                 Self::Dav(Box::new(response))
             }
+            // After a 409, an app such as DAVx5 drops its user's edit. After a 503, it sends the edit again later.
+            CommandError::BelowFloor { .. } => {
+                let detail = error.to_string();
+                Self::Problem(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", detail))
+            }
             error => Self::Problem(error.into()),
         }
     }

@@ -107,9 +107,7 @@ pub(super) fn revoked_keys(status: &StatusView) -> Check {
 
 pub(super) fn admins(status: &StatusView) -> Check {
     const ID: &str = "single_admin";
-    // By name, because an office has two keys during a rotation.
-    let admins = status.members.iter().filter(|member| member.roles.contains(&Role::Admin));
-    let admins: BTreeSet<&str> = admins.map(|member| member.name.as_str()).collect();
+    let admins = admin_names(status);
     let names = list(admins.iter().copied());
     if admins.is_empty() {
         return Check::ok(ID, "Not checked: the member list has not arrived yet.");
@@ -118,7 +116,7 @@ pub(super) fn admins(status: &StatusView) -> Check {
         return Check::ok(ID, format!("The admin offices are {names}."));
     }
 
-    let command = if status.members.len() > 1 && status.level.active > Level::BASE {
+    let command = if status.members.len() > 1 {
         "fasti member edit OFFICE --role admin"
     } else {
         "fasti member invite --office NAME --role admin"
@@ -130,6 +128,12 @@ pub(super) fn admins(status: &StatusView) -> Check {
         ),
         format!("At {names}, run `{command}`, and keep a copy of office.key in a safe place."),
     )
+}
+
+/// Each name once, although an office has two keys during a rotation.
+fn admin_names(status: &StatusView) -> BTreeSet<&str> {
+    let admins = status.members.iter().filter(|member| member.roles.contains(&Role::Admin));
+    admins.map(|member| member.name.as_str()).collect()
 }
 
 pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
@@ -270,8 +274,22 @@ pub(super) fn versions(status: &StatusView) -> Check {
         let summary = format!("This node cannot apply {count} entries from a newer version.");
         return Check::error(ID, summary, "Upgrade Fasti on this machine.");
     }
+
+    let admins = admin_names(status);
+    let outdated = level.waiting_for.iter().map(|office| &office.name);
+    // A node that is still joining knows neither the members nor the level.
+    if level.active < Level::FLOOR && !admins.is_empty() {
+        let summary = format!("The network is read-only at feature level {}.", level.active);
+        let admins = admins.into_iter().collect::<Vec<_>>().join(" or ");
+        let mut remedy =
+            format!("At {admins}, run `fasti member activate-level {}`.", Level::FLOOR);
+        if !level.waiting_for.is_empty() {
+            remedy.push_str(&format!(" First upgrade and connect {}.", list(outdated)));
+        }
+        return Check::error(ID, summary, remedy);
+    }
     if !level.waiting_for.is_empty() {
-        let names = list(level.waiting_for.iter().map(|office| &office.name));
+        let names = list(outdated);
         let summary = format!(
             "Support for feature level {} has not been reported by {names}.",
             level.supported
@@ -282,11 +300,11 @@ pub(super) fn versions(status: &StatusView) -> Check {
     if let Some((own, others)) = differing(status, |member| member.version.as_deref()) {
         return Check::warning(ID, format!("This node runs {own}, unlike {others}."), UPGRADE);
     }
-    if level.active < level.supported && !status.members.is_empty() {
+    if level.active < level.supported && !admins.is_empty() {
         return Check::warning(
             ID,
             format!("All offices support feature level {}, but it is inactive.", level.supported),
-            "At an admin office, run `fasti member activate-level`.",
+            format!("An admin office activates it once it has caught up. Check {}.", list(admins)),
         );
     }
     Check::ok(ID, "No office reports a different version.")

@@ -207,7 +207,7 @@ fn named_files(request: &EditTerms) -> Vec<Document> {
 impl From<Problem> for Failure {
     fn from(problem: Problem) -> Self {
         let detail = problem.detail().to_owned();
-        if problem.status().is_server_error() {
+        if problem.is_temporary() {
             return Self::Temporary(CommandError::Unavailable(detail));
         }
         Self::Refused(detail)
@@ -221,7 +221,7 @@ impl From<CommandError> for Failure {
             return Self::Temporary(CommandError::Unavailable(detail.into()));
         }
 
-        // The HTTP status tells the two kinds apart. A temporary failure keeps its original error.
+        // The problem tells the two kinds apart. A temporary failure keeps its original error.
         match Self::from(Problem::from(error.clone())) {
             Self::Temporary(_) => Self::Temporary(error),
             refused => refused,

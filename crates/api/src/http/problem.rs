@@ -14,6 +14,8 @@ use crate::http::operation::{Operation, Output, Success};
 /// The default `Retry-After` of a 503 response, in seconds.
 const RETRY_AFTER_S: u64 = 1;
 
+const FEATURE_INACTIVE: &str = "feature-inactive";
+
 /// A response extension with the name of a 401, 403 or 429 problem, for the audit log.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Refused(pub(crate) &'static str);
@@ -72,6 +74,11 @@ impl Problem {
 
     pub(crate) fn status(&self) -> StatusCode {
         self.status
+    }
+
+    /// Whether the cause lies with the node or its network, so that the same request can succeed later.
+    pub(crate) fn is_temporary(&self) -> bool {
+        self.status.is_server_error() || self.name == FEATURE_INACTIVE
     }
 
     /// The message for users.
@@ -193,7 +200,9 @@ impl From<CommandError> for Problem {
             CommandError::TooLarge { .. } => (StatusCode::PAYLOAD_TOO_LARGE, "too-large"),
             CommandError::Only { who, .. } => (StatusCode::FORBIDDEN, name_of(*who)),
             CommandError::NotAllowed(_) => (StatusCode::FORBIDDEN, "not-allowed"),
-            CommandError::FeatureInactive { .. } => (StatusCode::CONFLICT, "feature-inactive"),
+            CommandError::FeatureInactive { .. } | CommandError::BelowFloor { .. } => {
+                (StatusCode::CONFLICT, FEATURE_INACTIVE)
+            }
             CommandError::OfficesOutdated { .. } => (StatusCode::CONFLICT, "offices-outdated"),
             CommandError::Ticket(_) => (StatusCode::FORBIDDEN, "ticket-not-valid"),
             CommandError::Storage(_) => (StatusCode::INSUFFICIENT_STORAGE, "storage"),
@@ -251,7 +260,6 @@ fn hint(error: &CommandError) -> Option<&'static str> {
         CommandError::Precondition { now: Some(_) } => "fetch it again, then retry the edit",
         CommandError::Precondition { now: None } => "leave out If-Match to create it",
         CommandError::TooLarge { .. } => "shorten it, or split it into several",
-        CommandError::FeatureInactive { .. } => "an admin can activate it with PUT /v1/level",
         CommandError::OfficesOutdated { .. } => "upgrade them first, or set force to true",
         CommandError::Only { who: Who::Admins | Who::ApprovingOffices, .. } => {
             "GET /v1/members lists the offices and their roles"
@@ -278,6 +286,8 @@ fn hint(error: &CommandError) -> Option<&'static str> {
         }
         CommandError::Collection(_)
         | CommandError::Invalid { .. }
+        | CommandError::FeatureInactive { .. }
+        | CommandError::BelowFloor { .. }
         | CommandError::NotAllowed(_)
         | CommandError::Unavailable(_) => return None,
     })

@@ -86,7 +86,7 @@ pub(crate) async fn write<R: Request<Answer = Written>>(
     // If the node itself is failing and nothing was written, the client should retry the whole batch.
     if answers.iter().all(Result::is_err) {
         let mut failures = answers.iter().filter_map(|answer| answer.as_ref().err());
-        if let Some(failure) = failures.find(|problem| problem.status().is_server_error()) {
+        if let Some(failure) = failures.find(|problem| problem.is_temporary()) {
             return Err(failure.clone());
         }
     }

@@ -131,9 +131,9 @@ pub(crate) async fn revoke(
         let detail = "credential not found at this office; see fasti user credentials NAME";
         return Err(Problem::new(StatusCode::NOT_FOUND, "unknown-credential", detail));
     };
-    let warnings = Vec::from_iter(end(&app, &credential).await?);
+    end(&app, &credential).await?;
     let done = audit::did(format!("revoked {id} of user {:?}", credential.author));
-    Ok((done, Json(Revocations { revoked: vec![credential], warnings })))
+    Ok((done, Json(Revocations { revoked: vec![credential], warnings: Vec::new() })))
 }
 
 /// All users' credentials except tickets, which only the core knows.
@@ -193,12 +193,9 @@ pub(super) async fn revoke_all(
     for credential in existing {
         let is_deleted =
             matches!(credential.target, Revocable::Password(_) | Revocable::WebPassword(_));
-        let ended = if is_deleted { Ok(None) } else { end(app, &credential).await };
+        let ended = if is_deleted { Ok(()) } else { end(app, &credential).await };
         match ended {
-            Ok(warning) => {
-                result.warnings.extend(warning);
-                result.revoked.push(credential);
-            }
+            Ok(()) => result.revoked.push(credential),
             Err(problem) => result.warnings.push(format!(
                 "{} was not revoked: {}",
                 credential.id,
@@ -238,8 +235,8 @@ async fn issued_tickets(app: &AppState) -> Result<Vec<Credential>, Problem> {
     Ok(own.filter_map(describe).collect())
 }
 
-/// Revokes one credential. Returns a warning if it may still work elsewhere.
-async fn end(app: &AppState, credential: &Credential) -> Result<Option<String>, Problem> {
+/// Revokes one credential.
+async fn end(app: &AppState, credential: &Credential) -> Result<(), Problem> {
     match &credential.target {
         Revocable::Password(id) => {
             let author = credential.author.clone();
@@ -258,7 +255,7 @@ async fn end(app: &AppState, credential: &Credential) -> Result<Option<String>, 
             let id = id.clone();
             remove_feeds(app, move |other, _| other == id).await?;
         }
-        Revocable::Ticket(ticket) => return tickets::end(app, ticket).await,
+        Revocable::Ticket(ticket) => drop(app.handle.ask(ticket.revocation()).await?),
     }
-    Ok(None)
+    Ok(())
 }

@@ -14,10 +14,8 @@ use axum::Json;
 use axum::body::{Body, BodyDataStream};
 use axum::extract::{FromRequest, Request};
 use axum::http::{HeaderValue, StatusCode};
-use fasti_base::error::CommandError;
-use fasti_base::level::{Feature, Level};
 use fasti_base::person::PersonRole;
-use fasti_core::command::{CheckAdmission, ReadPlan, ReadScope, StatusWithoutConflicts};
+use fasti_core::command::{ReadPlan, ReadScope};
 use fasti_core::query::Reader;
 use fasti_policy::documents::{DOCUMENT_BYTES_MAX, Document, DocumentHash};
 use schemars::JsonSchema;
@@ -34,7 +32,6 @@ use crate::http::response::{Binary, Created, Disposition, Length};
 use crate::named_documents;
 use crate::state::AppState;
 
-const FEATURE: Feature = Feature { name: "uploading documents", level: Level(3) };
 /// A form on another site cannot send this type.
 const BYTES: &str = "application/octet-stream";
 
@@ -98,11 +95,6 @@ async fn receive(
     Document::check_name("name", &name)?;
     if body::declared_length(content) > DOCUMENT_BYTES_MAX {
         return Err(too_large(&name));
-    }
-    let active = app.handle.ask(StatusWithoutConflicts).await?.level.active;
-    if active < FEATURE.level {
-        app.handle.ask(CheckAdmission).await?;
-        return Err(CommandError::FeatureInactive { feature: FEATURE, active }.into());
     }
 
     let inventory = app.handle.inventory()?;

@@ -230,7 +230,7 @@ async fn finish_source(
             match answer.map_err(Problem::from) {
                 Ok(imported) if imported.answer.outcome == SourceOutcome::Unchanged => {}
                 Ok(imported) => count(&mut report, &place, imported),
-                Err(problem) if problem.status().is_client_error() => {
+                Err(problem) if !problem.is_temporary() => {
                     let reason = format!("cannot cancel a missing item: {}", problem.detail());
                     report.problems.push(file_message(reason));
                 }

@@ -18,17 +18,13 @@ use std::collections::BTreeSet;
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use fasti_base::error::CommandError;
 use fasti_base::ids::EntryHash;
-use fasti_base::level::Level;
 use fasti_core::command::{
     Account, ClaimKey, ErasePerson, EraseUser, ErasureView, IdempotencyKey, KeepReason, Once,
-    PERSON_EVENTS_AT_ONCE, PersonErasureView, RequestPersonErasure, StatusWithoutConflicts,
-    UserErasurePlan, WithEffects,
+    PERSON_EVENTS_AT_ONCE, PersonErasureView, RequestPersonErasure, UserErasurePlan, WithEffects,
 };
 use fasti_core::query::{ListErasures, PageRange, PersonMatches};
 use fasti_policy::Effects;
-use fasti_replication::bodies::retention::cleanup::PERSON_ERASURE;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -75,10 +71,6 @@ pub(crate) struct PersonOutcome {
     matched: Option<String>,
     /// Messages to show to the operator.
     warnings: Vec<String>,
-    /// Why the other offices cannot be asked.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[schemars(with = "String")]
-    not_requested: Option<String>,
     /// The request to the other offices.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "PersonErasureView")]
@@ -180,7 +172,6 @@ async fn erase(
         other_offices: Vec::new(),
         matched: user.as_ref().map(|user| user.label()),
         warnings,
-        not_requested: None,
         request: None,
         erasure: None,
         replayed,
@@ -188,20 +179,11 @@ async fn erase(
     erase_from_events(&app, &empty_batch, uids, dry_run, &mut outcome).await?;
 
     outcome.other_offices = other_offices(&app).await?;
-    let active = app.handle.ask(StatusWithoutConflicts).await?.level.active;
-    let coverage = coverage_warnings(&selector, &outcome, active);
+    let coverage = coverage_warnings(&selector, &outcome);
     outcome.warnings.extend(coverage);
 
-    // The request to the other offices needs a feature level that the network may not have reached. The erasure then ends
-    // without it, and `done_key` is recorded separately. Otherwise `Once` records that key with the request, so that a
-    // replay sends no second one.
-    if active < PERSON_ERASURE.level {
-        let refusal = CommandError::FeatureInactive { feature: PERSON_ERASURE, active };
-        outcome.not_requested = Some(refusal.to_string());
-        if let Some(key) = done_key {
-            app.handle.ask(ClaimKey { key }).await?;
-        }
-    } else if !dry_run {
+    // `Once` records the key with the request, so that a replay sends no second one.
+    if !dry_run {
         outcome.request = Some(app.handle.ask(Once { key: done_key, request }).await?);
     }
 
@@ -301,13 +283,8 @@ impl<'a> Selector<'a> {
     }
 }
 
-/// Warns of the data that the erasure misses, and of the data that it destroys beyond its plan. `active` is the network's
-/// feature level.
-fn coverage_warnings(
-    selector: &Selector<'_>,
-    outcome: &PersonOutcome,
-    active: Level,
-) -> Vec<String> {
+/// Warns of the data that the erasure misses, and of the data that it destroys beyond its plan.
+fn coverage_warnings(selector: &Selector<'_>, outcome: &PersonOutcome) -> Vec<String> {
     let kept = &outcome.plan.plan.kept;
     let has_other_offices = !outcome.other_offices.is_empty();
     let mut warnings = Vec::new();
@@ -330,7 +307,7 @@ fn coverage_warnings(
     }
 
     let addresses = selector.selected_addresses();
-    if has_other_offices && !addresses.is_empty() && active >= PERSON_ERASURE.level {
+    if has_other_offices && !addresses.is_empty() {
         warnings.push(format!(
             "if a user at another office has the address {}, that office destroys their private appointments, which this plan cannot list",
             addresses.join(" or ")

@@ -2,8 +2,7 @@
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use fasti_base::level::Level;
-use fasti_core::command::{SignatureView, StatusWithoutConflicts, UnusedTicket, UnusedTickets};
+use fasti_core::command::{SignatureView, UnusedTicket, UnusedTickets};
 use fasti_replication::statement::Role;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -14,9 +13,6 @@ use crate::http::operation::Doc;
 use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::state::AppState;
-
-/// From this level on, every member refuses a revoked ticket.
-const ENFORCED: Level = Level(3);
 
 /// An unused ticket, without its secret.
 #[derive(Serialize, JsonSchema)]
@@ -73,23 +69,11 @@ pub(crate) async fn revoke(
         let detail = "no unused ticket has this ID; see fasti member tickets";
         return Err(Problem::new(StatusCode::NOT_FOUND, "unknown-ticket", detail));
     };
-    let warnings = Vec::from_iter(end(&app, &ticket).await?);
+    app.handle.ask(ticket.revocation()).await?;
     let done = audit::did(format!("revoked ticket {wanted} for office {:?}", ticket.invite.name));
-    Ok((done, Json(RevokedTicket { name: ticket.invite.name, warnings })))
+    Ok((done, Json(RevokedTicket { name: ticket.invite.name, warnings: Vec::new() })))
 }
 
 pub(super) fn id(ticket: &UnusedTicket) -> String {
     hex::encode(&ticket.invite.ticket.0[..8])
-}
-
-/// Revokes a ticket. Returns a warning if an office may ignore that.
-pub(super) async fn end(app: &AppState, ticket: &UnusedTicket) -> Result<Option<String>, Problem> {
-    let level = app.handle.ask(StatusWithoutConflicts).await?.level.active;
-    app.handle.ask(ticket.revocation()).await?;
-    let name = &ticket.invite.name;
-    Ok((level < ENFORCED).then(|| {
-        format!(
-            "an office that runs release 0.2 or earlier may still accept the ticket for {name:?}"
-        )
-    }))
 }

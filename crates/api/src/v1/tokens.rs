@@ -6,7 +6,6 @@
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_base::error::CommandError;
-use fasti_base::level::Level;
 use fasti_core::command::{
     CheckAdmission, EditSubscription, Person, StatusWithoutConflicts, Subscriptions,
 };
@@ -172,13 +171,10 @@ async fn check_publisher(app: &AppState) -> Result<(), CommandError> {
     let has = |role: Role| {
         status.members.iter().any(|member| member.this && member.roles.contains(&role))
     };
-    let problem = if !has(Role::Admin) || !has(Role::Approver) {
-        "a publisher token bypasses the four-eyes rule, so only an office that is both admin and approver can create one"
-    } else if status.level.active < Level(3) {
-        "publisher tokens need feature level 3"
-    } else {
+    if has(Role::Admin) && has(Role::Approver) {
         return Ok(());
-    };
+    }
+    let problem = "a publisher token bypasses the four-eyes rule, so only an office that is both admin and approver can create one";
     Err(CommandError::NotAllowed(problem.into()))
 }
 

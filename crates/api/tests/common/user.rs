@@ -13,9 +13,7 @@ pub(crate) struct User<'a> {
 
 impl<'a> User<'a> {
     pub(crate) fn office(node: &'a TestNode) -> Self {
-        let office = Self { node, authorization: format!("Bearer {}", TestNode::TOKEN) };
-        office.ok("PUT /v1/level", json!({ "level": 3, "force": true }));
-        office
+        Self { node, authorization: format!("Bearer {}", TestNode::TOKEN) }
     }
 
     pub(crate) fn add(&self, name: &str, role: &str) -> Self {

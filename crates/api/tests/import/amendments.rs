@@ -11,7 +11,6 @@ const ORIGINAL: &str = "A,,2020-01-01,50,";
 
 fn start() -> TestNode {
     let node = TestNode::start();
-    json(&node, "PUT /v1/level", r#"{"level": 3, "force": true}"#);
     node
 }
 

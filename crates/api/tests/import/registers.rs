@@ -11,7 +11,6 @@ use crate::common::json;
 
 fn start() -> TestNode {
     let node = TestNode::start();
-    json(&node, "PUT /v1/level", r#"{"level": 3, "force": true}"#);
     node
 }
 
@@ -312,10 +311,6 @@ fn statuses_can_be_mapped_and_an_old_version_yields_to_the_current_one() {
         );
     }
     assert_eq!(policy(&node, "B")["fasti:policy"]["start"], "2020-01-06");
-    assert_warns(
-        &run(&TestNode::start(), "policies", "3-status.csv", ""),
-        "drafts need feature level 3",
-    );
 }
 
 #[test]

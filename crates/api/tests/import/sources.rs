@@ -198,7 +198,6 @@ fn the_overview_csv_changes_only_the_edited_field_in_every_language() {
         "Número,Título,Estado,Entrada en vigor,Fecha de fin,Fecha límite de implantación,Boston,Denver",
     ] {
         let (node, file) = (TestNode::start(), format!("{header}\n{rows}"));
-        json(&node, "PUT /v1/level", r#"{"level": 2, "force": true}"#);
         import(&node, "policies", &case("round-trip-1.csv"));
         let report = import(&node, "policies?source=export", file.as_bytes());
         assert_eq!(

@@ -14,8 +14,8 @@ use fasti_base::error::{CommandError, clock_difference};
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_base::level::Level;
 use fasti_base::time::{Instant, Now, SECOND};
+use fasti_replication::gossip::Gossip;
 use fasti_replication::gossip::clocks::ClockView;
-use fasti_replication::gossip::{Gossip, polls};
 use fasti_replication::notice::{SignedNotice, Topic};
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::{BOOKING_KINDS, EDIT, RECEIPT};
@@ -24,7 +24,6 @@ use jiff::civil::Date;
 use crate::model::Appended;
 use crate::outbox::flags::flags;
 use crate::outbox::{Outbox, status};
-use crate::query::views::levels;
 use crate::state::CalendarState;
 use crate::state::calendars::rows::{LEVEL, MAY_WRITE};
 
@@ -187,7 +186,7 @@ pub(super) fn edit_to_poll(
     gossip: &Gossip,
     changes: &[Appended],
 ) -> Option<EntryHash> {
-    if gossip.overlay.mesh || log.levels().active() < polls::LEVEL {
+    if gossip.overlay.mesh {
         return None;
     }
 
@@ -196,9 +195,7 @@ pub(super) fn edit_to_poll(
     // Offices report a policy's edit at once, so that needs no poll.
     let edit =
         changes.iter().rfind(|change| is_own_edit(change) && !needs_receipts(calendars, change))?;
-
-    let can_all_offices_reply = levels::below(log, gossip, polls::LEVEL).is_empty();
-    can_all_offices_reply.then_some(edit.hash)
+    Some(edit.hash)
 }
 
 /// Tells the authors of recent edits the delivery status of this office's subscriptions.

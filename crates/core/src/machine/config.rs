@@ -33,6 +33,11 @@ pub struct Config {
     pub rules: u8,
     /// The highest feature level that it supports: [`Level::NEWEST`], except in tests of older releases.
     pub level: Level,
+    /// The lowest feature level at which users write: [`Level::FLOOR`], except in tests that need older entries.
+    pub floor: Level,
+    /// The lowest feature level from which an admin's node activates later ones by itself: [`Level::FLOOR`], except in tests.
+    /// The step to that level changes the meaning of senders' times, so it is an operator's decision.
+    pub automatic_from: Level,
 }
 
 impl Config {
@@ -49,6 +54,8 @@ impl Config {
             room: Limits::default().cached_entries,
             rules: RULES,
             level: Level::NEWEST,
+            floor: Level::FLOOR,
+            automatic_from: Level::FLOOR,
         }
     }
 }

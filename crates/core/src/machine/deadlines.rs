@@ -1,14 +1,15 @@
 //! Tells the driver when the core next has work without an input.
 //!
-//! Work that cannot run must have no deadline, or the driver would tick in a busy loop. Three conditions suspend work:
+//! Work that cannot run must have no deadline, or the driver would tick in a busy loop. Four conditions suspend work:
 //!
 //! - The node is catching up after a restore. It delivers nothing, and does no background writes.
 //! - The write *gate* is closed. That is so after a start, until the node knows which log to append to.
 //! - The node's clock disagrees with its peers', which stops writes.
+//! - The network is below the feature level at which users write. That stops grants, rebooking and retention.
 
 use fasti_base::time::Instant;
 
-use super::Core;
+use super::{Core, upkeep};
 
 /// A time, and the work that is due then. The text is for diagnosis.
 type Deadline = (Instant, &'static str);
@@ -20,7 +21,7 @@ impl Core {
     /// When to give [`Input::Tick`](super::Input::Tick) at the latest, and why.
     pub fn next_due(&self) -> (Instant, &'static str) {
         let is_active = !self.recovery.is_catching_up();
-        let may_write = self.gate.is_open() && !self.gossip.clock_stops_writes();
+        let may_write = self.gate.is_open() && upkeep::may_write(&self.log, &self.gossip);
         let earliest_write = if self.gate.is_open() { AT_ONCE } else { self.gate.deadline() };
 
         let calendars = &self.calendars;
@@ -32,6 +33,7 @@ impl Core {
             self.announcer.next_due(),
             self.audit.next_due(),
             self.receipt_due().map(|due| (due.max(earliest_write), "write a receipt")),
+            self.activation_due().map(|due| (due, "activate a feature level")),
             // These long tasks advance by one batch at a time.
             calendars.merge_queue().is_pending().then_some((AT_ONCE, "merge the queued events")),
             calendars.people().backfill().map(|_| (AT_ONCE, "index older events")),

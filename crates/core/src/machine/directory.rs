@@ -6,19 +6,14 @@
 use std::collections::BTreeMap;
 
 use fasti_base::ids::OfficeId;
-use fasti_base::level::Level;
 use fasti_base::time::Now;
 use fasti_events::address;
 use fasti_replication::gossip::Gossip;
 use fasti_replication::notice::{SignedNotice, Topic, Users};
 use fasti_replication::replica::Replica;
 
-use crate::query::views::levels;
 use crate::state::CalendarState;
 use crate::state::calendars::seen_addresses;
-
-/// Release 0.1 drops every frame that has a notice of [`Topic::Users`].
-const LEVEL: Level = Level(2);
 
 #[derive(Default)]
 pub(super) struct DirectorySync {
@@ -26,14 +21,12 @@ pub(super) struct DirectorySync {
     last_inputs: Option<Inputs>,
 }
 
-/// Counters that change whenever the addresses, or the right to announce them, may have changed.
+/// Counters that change whenever the addresses may have changed.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct Inputs {
     local_users: u64,
     remote_users: u64,
-    presences: u64,
     member_count: usize,
-    level: Level,
 }
 
 impl DirectorySync {
@@ -51,9 +44,7 @@ impl DirectorySync {
         let inputs = Inputs {
             local_users: directory.version(),
             remote_users: latest.user_lists(),
-            presences: latest.presences(),
             member_count: members.len(),
-            level: log.levels().active(),
         };
         let has_no_users = inputs.local_users == 0 && inputs.remote_users == 0;
         if has_no_users || self.last_inputs == Some(inputs) {
@@ -74,7 +65,7 @@ impl DirectorySync {
         }
 
         // The accounts are unknown until the API server has stated them.
-        if accounts.is_some() && can_all_offices_read_users(log, gossip) {
+        if accounts.is_some() {
             gossip.announce_users(log, now, &Users::with_approvers(&local, &local_approvers));
         }
 
@@ -121,8 +112,4 @@ fn remember_new_addresses<'a>(
             seen_addresses::remember(calendars.people_mut().pages_mut(), addresses);
         }
     }
-}
-
-fn can_all_offices_read_users(log: &Replica, gossip: &Gossip) -> bool {
-    log.levels().active() >= LEVEL && levels::below(log, gossip, LEVEL).is_empty()
 }

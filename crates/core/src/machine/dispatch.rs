@@ -23,7 +23,7 @@ mod users;
 mod whole_lists;
 mod wrappers;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::actor::Actor;
 use fasti_base::disk::Pages;
@@ -33,6 +33,7 @@ use fasti_base::time::{Now, Rng};
 use fasti_replication::gossip::Gossip;
 use fasti_replication::gossip::clocks::ClockView;
 use fasti_replication::replica::Replica;
+use fasti_replication::statement::Role;
 
 use super::introductions::Introductions;
 use super::loops::Loops;
@@ -110,6 +111,9 @@ impl Dispatcher<'_> {
         } else {
             self.refresh_bookings();
         }
+        if command.is_edit() {
+            self.check_floor()?;
+        }
         if command.can_fail_after_writing() {
             self.on_copy(|copy| command.clone().route(copy, actor))?;
         }
@@ -154,6 +158,27 @@ impl Dispatcher<'_> {
             return Err(CommandError::NotAllowed(problem.into()));
         }
         write_blocker(self.log, self.gossip, self.sponsor).map_or(Ok(()), Err)
+    }
+
+    /// Refuses an edit in a network whose feature level is too low.
+    fn check_floor(&self) -> Result<(), CommandError> {
+        let levels = self.log.levels();
+        if !levels.is_below_floor() {
+            return Ok(());
+        }
+        // The backup may be older than the activation.
+        if self.recovery.is_catching_up() {
+            return Err(CommandError::CatchingUp);
+        }
+
+        // By name, because an office has two keys during a rotation.
+        let members = self.log.roster().members().values();
+        let admins = members.filter(|member| member.roles.contains(&Role::Admin));
+        let names: BTreeSet<_> = admins.map(|member| member.name.clone()).collect();
+        Err(CommandError::BelowFloor {
+            active: levels.active(),
+            admins: names.into_iter().collect(),
+        })
     }
 
     fn transaction(&mut self, actor: &Actor) -> Transaction<'_> {

@@ -12,6 +12,7 @@ use fasti_replication::notice::SignedNotice;
 use fasti_replication::replica::{Limits, Replica};
 
 use super::ack_keeper::AckKeeper;
+use super::activation::Activation;
 use super::announcer::Announcer;
 use super::audit_queue::AuditQueue;
 use super::directory::DirectorySync;
@@ -48,6 +49,8 @@ impl Core {
             room,
             rules,
             level,
+            floor,
+            automatic_from,
         } = config;
         let mut rng = Rng(fold_seed(&seed));
         // Separate streams, so that deliveries and receipts do not change the rest of a simulated run.
@@ -55,7 +58,7 @@ impl Core {
         let receipt_seed = outbox_seed.rotate_left(16);
         let numbering_seed = rng.0.rotate_left(32);
 
-        let limits = Limits { rules, cached_entries: room, level, ..Limits::default() };
+        let limits = Limits { rules, cached_entries: room, level, floor, ..Limits::default() };
         let mut log = Replica::new(network, signer, verifier, Arc::clone(&disk), seed, limits);
         let mut calendars = CalendarState::open(network, &disk);
         load_calendars(&mut log, &mut calendars, now)?;
@@ -85,6 +88,7 @@ impl Core {
             pages,
             gate: WriteGate::default(),
             upkeep: Upkeep::default(),
+            activation: Activation::new(automatic_from),
             topology: Topology::new(bootstrap),
             announcer: Announcer::new(now.monotonic),
             parked: Vec::new(),

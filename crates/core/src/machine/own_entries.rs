@@ -89,7 +89,7 @@ impl Core {
     }
 
     /// Whether all conditions but the gate allow it. The gate is tried last, because opening it can start a new log.
-    fn may_write_own_entries(&self) -> bool {
+    pub(super) fn may_write_own_entries(&self) -> bool {
         !self.recovery.is_catching_up() && !self.gossip.clock_stops_writes()
     }
 }

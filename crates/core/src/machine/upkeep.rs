@@ -58,19 +58,19 @@ impl Upkeep {
         now: Now,
     ) {
         // Opening the gate can start a new log, so each task asks only when it is due.
-        let mut may_write =
-            |log: &mut Replica| !gossip.clock_stops_writes() && gate.try_open(log, gossip, now);
+        let mut try_write =
+            |log: &mut Replica| may_write(log, gossip) && gate.try_open(log, gossip, now);
 
         if !self.has_booking_requests(log, calendars) {
             self.grants_checked_up_to = log.graph().len();
-        } else if may_write(log) {
+        } else if try_write(log) {
             claims::grant_requests(&mut transaction(log, calendars, notes, now));
             self.grants_checked_up_to = log.graph().len();
         }
 
         self.queue_rebooking(log, calendars, now);
         let is_rebooking_due = self.following.next_due().is_some_and(|due| due <= now.monotonic);
-        if is_rebooking_due && may_write(log) {
+        if is_rebooking_due && try_write(log) {
             self.rebook(&mut transaction(log, calendars, notes, now), now.monotonic);
         }
 
@@ -80,7 +80,7 @@ impl Upkeep {
             // Otherwise the node may lack a legal hold that an admin has set.
             let has_previews = calendars.projection().unverified() > 0;
             let may_erase =
-                gossip.is_current_with_admins(log, has_previews, now.wall) && may_write(log);
+                gossip.is_current_with_admins(log, has_previews, now.wall) && try_write(log);
             let tx = &mut transaction(log, calendars, notes, now);
             self.sweep.run(tx, now.monotonic, clock, may_erase);
         }
@@ -116,7 +116,9 @@ impl Upkeep {
 
     /// Whether other offices wait for grants from this one.
     pub(super) fn has_booking_requests(&self, log: &Replica, calendars: &CalendarState) -> bool {
-        self.grants_checked_up_to != log.graph().len() && claims::has_requests(log, calendars)
+        let has_new_entries = self.grants_checked_up_to != log.graph().len();
+        // An activation is a new entry too, so the requests are found then.
+        has_new_entries && !log.levels().is_below_floor() && claims::has_requests(log, calendars)
     }
 
     pub(super) fn retention_status(
@@ -128,7 +130,7 @@ impl Upkeep {
     }
 
     /// `is_active` is false while the node catches up after a restore. `may_write` is false while the write gate is closed or
-    /// the clock is wrong.
+    /// [`may_write`] is false.
     pub(super) fn next_due(
         &self,
         calendars: &CalendarState,
@@ -177,6 +179,11 @@ impl Upkeep {
             }
         }
     }
+}
+
+/// Whether the clock and the feature level allow background writes. Until then, the work stays queued.
+pub(super) fn may_write(log: &Replica, gossip: &Gossip) -> bool {
+    !gossip.clock_stops_writes() && !log.levels().is_below_floor()
 }
 
 /// The time that retention uses: this node's, but at most [`CLOCK_LEAD_MAX`] after its peers'. A clock that runs ahead must

@@ -348,6 +348,27 @@ impl Command {
         self.right() != Right::Anyone
     }
 
+    /// Whether it is a write that a network below [`Level::FLOOR`](fasti_base::level::Level::FLOOR) refuses.
+    pub(crate) fn is_edit(&self) -> bool {
+        match self {
+            // The inner command is checked when it runs. A retry of a write that has succeeded thus still gets its result.
+            Self::By { .. }
+            | Self::Once { .. }
+            | Self::WithEffects(_)
+            | Self::WithReason(..)
+            | Self::DryRun(_) => false,
+            // An admin needs these to reach the floor, and to shut out a stolen key or ticket meanwhile.
+            Self::ActivateLevel(_)
+            | Self::Invite(_)
+            | Self::Admit(_)
+            | Self::EditMember(_)
+            | Self::Remove(_)
+            | Self::Succeed(_)
+            | Self::ReplaceKey(_) => false,
+            other => other.writes(),
+        }
+    }
+
     /// Whether it makes several writes, and only the result of one shows whether the next is allowed.
     pub(crate) fn can_fail_after_writing(&self) -> bool {
         match self {

@@ -37,8 +37,8 @@ pub struct Question {
 }
 
 impl Question {
-    /// Whether the bundle contains a report with the logic of Fasti 0.1, so that 0.1 can verify it. Other bundles need not
-    /// contain one, because the verifier computes it.
+    /// Whether the bundle is from feature level 1, and so contains a report with the logic of Fasti 0.1. Other bundles need
+    /// not contain one, because the verifier computes it.
     pub fn has_legacy_report(&self) -> bool {
         !ReportRules::of_bundle(&self.version).has_versions
     }

@@ -118,29 +118,11 @@ impl ReportRules {
             has_adopted_states: has_tag(POLICIES_TAG),
         }
     }
-
-    /// The rules for the report that a node shows its users, where a bundle would have this version.
-    pub(crate) fn of_node(version: &str) -> Self {
-        if Self::of_bundle(version).has_versions {
-            return Self::CURRENT;
-        }
-        // At feature level 1, release 0.1 must be able to verify a bundle. The node's own report still has every part.
-        Self {
-            has_selections: false,
-            has_stay_grace: false,
-            has_current_names: false,
-            ..Self::CURRENT
-        }
-    }
 }
 
 /// The version of this release's bundles in a network at this level.
 pub(crate) fn bundle_version(level: Level) -> String {
-    let mut version = env!("CARGO_PKG_VERSION").to_owned();
-    if level > Level::BASE {
-        version.push_str(&TAGS.concat());
-    }
-    level.tag(&version)
+    level.tag(&format!("{}{}", env!("CARGO_PKG_VERSION"), TAGS.concat()))
 }
 
 /// A bundle's version without its tags.

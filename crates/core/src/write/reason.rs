@@ -40,11 +40,10 @@ impl PendingReason {
         if is_first { self.text.clone() } else { String::new() }
     }
 
-    /// Notes an entry that was given the reason. Below feature level 4, an entry cannot store it.
-    pub(super) fn note_entry(&mut self, uid: &str, is_level_4: bool) {
+    /// Notes an entry that was given the reason.
+    pub(super) fn note_entry(&mut self, uid: &str) {
         self.recorded.insert(uid.to_owned());
-        let outcome = if is_level_4 { ReasonOutcome::Recorded } else { ReasonOutcome::NeedsLevel };
-        self.outcome = self.outcome.max(outcome);
+        self.outcome = self.outcome.max(ReasonOutcome::Recorded);
     }
 
     /// Returns what became of the reason. `uid` is the command's event, if it has one.

@@ -32,7 +32,6 @@ use fasti_replication::bodies::receipts::SignOff;
 use fasti_replication::bodies::resource::Reservation;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
-use fasti_replication::statement::annotation::ANNOTATIONS;
 use fasti_replication::statement::{
     Admit, Amend, Erase, Invite, Remove, Replace, Review, Setting, Statement, Succeed,
 };
@@ -118,7 +117,6 @@ records!(
     Reservation,
     Review,
     Setting,
-    SignOff,
     Succeed
 );
 
@@ -220,11 +218,6 @@ impl<'a> Transaction<'a> {
     /// Whether no entry has taken the salt of [`Self::set_next_salt`] yet.
     pub(crate) fn has_next_salt(&self) -> bool {
         self.next_salt.is_some()
-    }
-
-    /// Whether the network's feature level is at least 4, so that it has authors' times and merges values by their parts.
-    pub(crate) fn is_level_4(&self) -> bool {
-        self.log.levels().active() >= ANNOTATIONS.level
     }
 
     /// Whether the node was restored and may still lack later entries, including its own.

@@ -17,7 +17,7 @@ use fasti_events::participant::{Participant, Response};
 use serde_json::{Value, json};
 
 use crate::common::World;
-use crate::common::records::{activate, heal, isolate};
+use crate::common::records::{heal, isolate};
 
 const UID: &str = "m";
 const MEETING: &str = "BEGIN:VCALENDAR
@@ -243,11 +243,10 @@ fn the_organizer_overrules_a_copy_imported_across_a_partition() {
     assert_eq!([offices.field("title"), offices.field("start")], ["Budget", "2036-03-10T16:00:00"]);
 }
 
-/// At level 5, other copies leave conflicts open.
+/// Other copies leave conflicts open.
 #[test]
 fn a_guests_title_is_no_choice_after_the_organizer_overruled_it() {
     let mut offices = Offices::new();
-    activate(&mut offices.world, offices.denver);
     offices.world.settle();
     isolate(&mut offices.world, offices.boston);
     offices.has("bob", &[("Budget", "Mine")]);

@@ -165,6 +165,10 @@ pub struct World {
     pub rules: u8,
     /// The feature level that offices support from their next start.
     pub level: Level,
+    /// The lowest level at which offices write from their next start.
+    pub floor: Level,
+    /// The level from which admins activate later ones by themselves, from their next start.
+    pub automatic_from: Level,
 }
 
 pub fn signer(seed: u8) -> Signer {
@@ -190,9 +194,16 @@ fn kind(message: &Message) -> &'static str {
 impl World {
     /// A network founded by office 1.
     pub fn new() -> (Self, OfficeId) {
+        Self::at_level(Level::NEWEST)
+    }
+
+    /// A network that an older release founded, and whose offices write at that level. It is only for tests of stored entries'
+    /// results, of mixed levels and of activation.
+    pub fn at_level(level: Level) -> (Self, OfficeId) {
         let now = Now { monotonic: Instant(0), wall: 1_700_000_000_000 };
         let founder = signer(1);
-        let (network, writes) = fasti_core::found(&founder, "Core", [7; 16], now.wall).unwrap();
+        let (network, writes) =
+            fasti_core::found_at_level(&founder, "Core", [7; 16], now.wall, level).unwrap();
         let mut world = Self {
             version: String::new(),
             network,
@@ -209,6 +220,8 @@ impl World {
             verifier: Arc::new(Ed25519),
             rules: RULES,
             level: Level::NEWEST,
+            floor: level.min(Level::FLOOR),
+            automatic_from: Level::FLOOR,
         };
         let disk = Disk::default();
         disk.0.commit(&writes);
@@ -218,7 +231,12 @@ impl World {
 
     /// A network of this many offices, all linked.
     pub fn of(count: u8) -> (Self, Vec<OfficeId>) {
-        let (mut world, founder) = Self::new();
+        Self::of_at_level(count, Level::NEWEST)
+    }
+
+    /// Like [`Self::of`], founded like [`Self::at_level`].
+    pub fn of_at_level(count: u8, level: Level) -> (Self, Vec<OfficeId>) {
+        let (mut world, founder) = Self::at_level(level);
         let mut ids = vec![founder];
         for seed in 2..=count {
             let id = world.join(founder, seed, &format!("Office {seed}"));
@@ -250,6 +268,8 @@ impl World {
         config.verifier = self.verifier.clone();
         config.rules = self.rules;
         config.level = self.level;
+        config.floor = self.floor;
+        config.automatic_from = self.automatic_from;
         // Nothing stays in memory that need not.
         config.room = 0;
         let meter = Arc::new(BodyMeter { disk: disk.0.clone(), bytes: AtomicUsize::new(0) });
@@ -378,6 +398,8 @@ impl World {
             verifier: self.verifier.clone(),
             rules: self.rules,
             level: self.level,
+            floor: self.floor,
+            automatic_from: self.automatic_from,
         };
         let disk = self.offices[&id].disk.clone();
         disk.forget("incarnation");

@@ -13,12 +13,11 @@ use serde_json::{Value, json};
 
 use super::World;
 
-/// Two admins and an ordinary office, fully linked, at the newest level.
+/// Two admins and an ordinary office, fully linked.
 pub fn network() -> (World, [OfficeId; 3]) {
     let (mut world, founder) = World::new();
     let admin = world.join_as(founder, 2, &[Role::Admin, Role::Office]);
     let ids = [founder, admin, world.join(founder, 3, "Boston")];
-    activate(&mut world, founder);
     heal(&mut world);
     (world, ids)
 }

@@ -30,7 +30,6 @@ use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
 
 use crate::common::World;
-use crate::common::records::activate;
 use crate::common::systems::confirm_all;
 
 const WEBHOOK: &str = "https://crm.example";
@@ -42,7 +41,7 @@ const PLAIN: &str = r#"{"format":"plain","effective":false}"#;
 /// The effective version in the plain format, with first proposals.
 const EFFECTIVE: &str = r#"{"format":"plain","proposals":true}"#;
 
-/// Three offices at level 2. The core publishes and decides, and the branch has the systems.
+/// Three offices. The core publishes and decides, and the branch has the systems.
 struct Network {
     world: World,
     core: OfficeId,
@@ -53,7 +52,6 @@ struct Network {
 impl Network {
     fn new() -> Self {
         let (mut world, ids) = World::of(3);
-        activate(&mut world, ids[0]);
         world.settle();
         Self { world, core: ids[0], branch: ids[1], other: ids[2] }
     }

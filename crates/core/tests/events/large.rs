@@ -1,4 +1,4 @@
-//! Edits above the limits of feature level 1.
+//! Large edits, and their limits.
 #![allow(clippy::unwrap_used)]
 
 use fasti_base::error::CommandError;
@@ -8,8 +8,6 @@ use fasti_core::command::{ActivateLevel, Put};
 use serde_json::{Map, Value, json};
 
 use crate::common::World;
-
-const ACTIVATE: ActivateLevel = ActivateLevel { level: Level(2), force: true };
 
 fn with_text(bytes: usize) -> Value {
     json!({ "start": "2030-04-01T09:00:00", "description": "x".repeat(bytes) })
@@ -28,16 +26,12 @@ fn refusal(world: &mut World, office: OfficeId, event: &Value) -> String {
 }
 
 #[test]
-fn large_events_are_refused_by_name_until_level_2_and_then_take_one_entry() {
-    let (mut world, ids) = World::of(2);
+fn large_events_take_one_entry_and_arrive_together_with_their_activation() {
+    let (mut world, ids) = World::of_at_level(2, Level::BASE);
     let events = [with_text(200_000), with_fields(5000)];
-    for event in &events {
-        let error = refusal(&mut world, ids[0], event);
-        assert!(error.ends_with("large events require feature level 2"), "{error}");
-    }
     // The other office receives the activation together with the large entries.
     world.cut(ids[0], ids[1]);
-    world.ask(ids[0], ACTIVATE).unwrap();
+    world.ask(ids[0], ActivateLevel { level: Level::NEWEST, force: true }).unwrap();
     let entries = world.status(ids[0]).entries;
     for (uid, event) in ["text", "fields"].into_iter().zip(&events) {
         world.put(ids[0], uid, event.clone());
@@ -55,9 +49,8 @@ fn large_events_are_refused_by_name_until_level_2_and_then_take_one_entry() {
 }
 
 #[test]
-fn the_limit_of_level_2_also_holds_over_several_edits() {
+fn the_limit_also_holds_over_several_edits() {
     let (mut world, office) = World::new();
-    world.ask(office, ACTIVATE).unwrap();
     assert!(refusal(&mut world, office, &with_text(3_000_001)).ends_with("the limit is 3000000"));
     assert!(refusal(&mut world, office, &with_fields(32_769)).ends_with("at most 32768 fields"));
     world.put(office, "a", with_text(2_000_000));
@@ -70,9 +63,9 @@ fn a_new_attachment_that_does_not_fit_becomes_a_note() {
     let (mut world, office) = World::new();
     let file = |data: &str, bytes| json!({ "href": format!("data:image/png;base64,{}", data.repeat(bytes)) });
     let mut event =
-        json!({ "start": "2030-04-01T09:00:00", "links": { "old": file("A", 100_000) } });
+        json!({ "start": "2030-04-01T09:00:00", "links": { "old": file("A", 1_000_000) } });
     assert_eq!(world.put(office, "a", event.clone()).warnings, [""; 0]);
-    event["links"]["new"] = file("B", 200_000);
+    event["links"]["new"] = file("B", 2_500_000);
     let warnings = world.put(office, "a", event.clone()).warnings;
     assert!(warnings.iter().any(|warning| warning.contains("attachments")), "{warnings:?}");
     let links = &world.event(office, "a").unwrap().event["links"];

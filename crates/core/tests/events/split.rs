@@ -86,7 +86,7 @@ fn a_dry_run_or_a_refusal_writes_nothing() {
         for (office, request, reason) in [
             (boston, split.clone(), reason_elsewhere),
             (denver, patched(json!({"start": "noon"})), "local date-time"),
-            (denver, patched(json!({"description": "x".repeat(200_000)})), "bytes"),
+            (denver, patched(json!({"description": "x".repeat(3_000_001)})), "bytes"),
             (denver, patched(json!({"privacy": "secret"})), "cannot be secret"),
             (denver, Split { new_uid: "old".into(), ..split.clone() }, "in use"),
             (

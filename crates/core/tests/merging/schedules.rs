@@ -30,18 +30,20 @@ struct Offices {
 
 impl Offices {
     fn at_level_1() -> Self {
-        let (world, ids) = World::of(2);
+        Self::at_level(Level::BASE)
+    }
+
+    fn at_level(level: Level) -> Self {
+        let (world, ids) = World::of_at_level(2, level);
         Self { world, denver: ids[0], boston: ids[1] }
     }
 
     fn new() -> Self {
-        let mut offices = Self::at_level_1();
-        offices.activate();
-        offices
+        Self::at_level(Level::NEWEST)
     }
 
     fn activate(&mut self) {
-        self.world.ask(self.denver, ActivateLevel { level: Level(2), force: true }).unwrap();
+        self.world.ask(self.denver, ActivateLevel { level: Level::NEWEST, force: true }).unwrap();
         self.world.settle();
     }
 
@@ -638,7 +640,6 @@ fn text_with_a_side_from_before_the_activation_conflicts() {
 #[test]
 fn three_offices_merge_text_in_any_order_of_arrival() {
     let (mut world, ids) = World::of(3);
-    world.ask(ids[0], ActivateLevel { level: Level(2), force: true }).unwrap();
     world.put(ids[0], SERIES, json!({"start": SECOND, "description": "a\nb\nc"}));
     world.settle();
     let pairs = [(0, 1), (1, 2), (0, 2)];

@@ -48,15 +48,14 @@ struct Network {
 
 impl Network {
     fn new(fields: Value) -> Self {
-        Self::at_level(4, fields)
+        Self::at_level(Level::NEWEST.0, fields)
     }
 
     fn at_level(level: u16, fields: Value) -> Self {
-        let (mut world, core) = World::new();
+        let (mut world, core) = World::at_level(Level(level));
         let [erie, waco, reno] = [(2, "Erie"), (3, "Waco"), (4, "Reno")]
             .map(|(seed, name)| world.join(core, seed, name));
         let mut network = Self { world, core, erie, waco, reno };
-        network.activate(level);
         network.heal();
         let mut payload = json!({"start_date": "2023-11-01"});
         payload.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());

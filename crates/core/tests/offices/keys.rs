@@ -5,9 +5,9 @@ use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
 use fasti_core::command::{
-    AcceptIntroduction, ActivateLevel, AsOf, Condition, EditMember, Erase, ErasureBacklog,
-    Introduce, Members, Offices, Policy, Propose, Reach, ReceiptProofQuery, ReplaceKey,
-    RetractProposal, StatusWithoutConflicts,
+    AcceptIntroduction, AsOf, Condition, EditMember, Erase, ErasureBacklog, Introduce, Members,
+    Offices, Policy, Propose, Reach, ReceiptProofQuery, ReplaceKey, RetractProposal,
+    StatusWithoutConflicts,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
 use fasti_core::{Input, backup};
@@ -19,10 +19,9 @@ use crate::common::history::History;
 use crate::common::systems::confirm_all;
 use crate::common::{World, signer};
 
-/// The founder, a junior admin and two branches, at level 3.
+/// The founder, a junior admin and two branches.
 fn network() -> (World, [OfficeId; 4]) {
     let (mut world, founder) = World::new();
-    world.ask(founder, ActivateLevel { level: Level(3), force: true }).unwrap();
     let [admin, erie, waco] = [(2, Role::Admin), (3, Role::Office), (4, Role::Office)]
         .map(|(seed, role)| world.join_as(founder, seed, &[role]));
     let all = [founder, admin, erie, waco];
@@ -160,7 +159,7 @@ fn invalid_replacements_are_refused_and_rejected() {
         world.input(founder, Input::Received(waco, Message::Push(vec![run]).encode()));
         assert_eq!(world.status(founder).rejected, count);
     }
-    let (mut world, old) = World::of(2);
+    let (mut world, old) = World::of_at_level(2, Level(2));
     assert!(matches!(
         replace(&mut world, old[0], old[1], 60),
         Err(CommandError::FeatureInactive { .. })

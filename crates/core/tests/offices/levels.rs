@@ -36,7 +36,7 @@ fn waiting(world: &mut World, office: OfficeId) -> Vec<String> {
 
 /// The founder, a second admin and an office, linked in a line in that order.
 fn two_admins() -> (World, [OfficeId; 3]) {
-    let (mut world, founder) = World::new();
+    let (mut world, founder) = World::at_level(Level::BASE);
     let admin = world.join_as(founder, 2, &[Role::Admin]);
     world.link(founder, admin);
     world.settle();
@@ -48,7 +48,7 @@ fn two_admins() -> (World, [OfficeId; 3]) {
 
 #[test]
 fn activation_waits_for_outdated_and_silent_members() {
-    let (mut world, ids) = World::of(3);
+    let (mut world, ids) = World::of_at_level(3, Level::BASE);
     install(&mut world, ids[0], 2);
     install(&mut world, ids[1], 1);
     let entries = world.status(ids[0]).entries;
@@ -78,7 +78,7 @@ fn activation_waits_for_outdated_and_silent_members() {
 
 #[test]
 fn lower_and_unsupported_levels_are_refused() {
-    let (mut world, founder) = World::new();
+    let (mut world, founder) = World::at_level(Level::BASE);
     world.ask(founder, ACTIVATE).unwrap();
     for level in [0, 1, Level::NEWEST.0 + 1] {
         let result = world.ask(founder, ActivateLevel { level: Level(level), force: true });
@@ -88,7 +88,7 @@ fn lower_and_unsupported_levels_are_refused() {
 
 #[test]
 fn an_office_admitted_after_activation_is_not_outdated() {
-    let (mut world, founder) = World::new();
+    let (mut world, founder) = World::at_level(Level::BASE);
     world.join(founder, 2, "Before");
     world.ask(founder, ActivateLevel { level: Level::NEWEST, force: true }).unwrap();
     world.join(founder, 3, "After");
@@ -97,7 +97,7 @@ fn an_office_admitted_after_activation_is_not_outdated() {
 
 #[test]
 fn an_office_left_behind_catches_up_when_upgraded() {
-    let (mut world, ids) = World::of(2);
+    let (mut world, ids) = World::of_at_level(2, Level::BASE);
     install(&mut world, ids[1], 1);
     world.ask(ids[0], FORCE).unwrap();
     world.publish(ids[0], "NEW", "2024-04-01");
@@ -149,7 +149,7 @@ fn a_concurrent_removal_of_the_admin_does_not_lower_the_level() {
 
 #[test]
 fn a_restored_office_learns_the_level_again() {
-    let (mut world, ids) = World::of(2);
+    let (mut world, ids) = World::of_at_level(2, Level::BASE);
     let backup = world.offices[&ids[0]].disk.clone();
     world.ask(ids[0], FORCE).unwrap();
     world.settle();
@@ -172,7 +172,7 @@ fn an_invalid_activation_hides_no_work_from_outdated_offices() {
         (Role::Admin, 2, |link| link.body.as_mut().unwrap().statement.push(0), 1),
     ];
     for (case, (role, level, change, expected)) in cases.into_iter().enumerate() {
-        let (mut world, mut ids) = World::of(2);
+        let (mut world, mut ids) = World::of_at_level(2, Level::BASE);
         ids.push(world.join_as(ids[0], 3, &[role]));
         world.link(ids[0], ids[2]);
         world.publish(ids[0], "A", "2024-04-01");
@@ -192,7 +192,7 @@ fn an_invalid_activation_hides_no_work_from_outdated_offices() {
 #[test]
 fn the_body_of_an_activation_is_fetched_if_a_relay_omits_it() {
     for restart in [false, true] {
-        let (mut world, ids) = World::of(2);
+        let (mut world, ids) = World::of_at_level(2, Level::BASE);
         world.ask(ids[0], FORCE).unwrap();
         world.lose_mail();
         let row = world.offices[&ids[0]].disk.rows().pop().unwrap();
@@ -216,7 +216,7 @@ fn the_body_of_an_activation_is_fetched_if_a_relay_omits_it() {
 
 #[test]
 fn a_different_time_zone_database_causes_one_warning() {
-    let (mut world, ids) = World::of(3);
+    let (mut world, ids) = World::of_at_level(3, Level::BASE);
     // The second office runs Fasti 0.1, which reports none.
     for (office, tzdb, level) in
         [(0, Some("2026b"), 2), (1, None, 1), (2, Some("2025a"), 2), (1, None, 2)]

@@ -1,5 +1,7 @@
 //! Membership, keys, roles and feature levels.
 
+mod activation;
+mod floor;
 mod keys;
 mod levels;
 mod membership;

@@ -6,8 +6,8 @@ use fasti_base::ids::{OfficeId, TicketId};
 use fasti_base::level::Level;
 use fasti_core::Input;
 use fasti_core::command::{
-    ActivateLevel, Approve, AsOf, Condition, EditMember, FourEyes, Members, Policy, PolicyState,
-    Propose, ReceiptProofQuery, ReportQuery, ReportView, Reported, Revoke,
+    Approve, AsOf, Condition, EditMember, FourEyes, Members, Policy, PolicyState, Propose,
+    ReceiptProofQuery, ReportQuery, ReportView, Reported, Revoke,
 };
 use fasti_core::query::Reader;
 use fasti_replication::gossip::message::Message;
@@ -19,10 +19,9 @@ use serde_json::json;
 use crate::common::history::History;
 use crate::common::{World, signer};
 
-/// The founder, a second admin, an approver and an office, at level 2 and with the policy `A`.
+/// The founder, a second admin, an approver and an office, with the policy `A`.
 fn network() -> (World, [OfficeId; 4]) {
     let (mut world, founder) = World::new();
-    world.ask(founder, ActivateLevel { level: Level(2), force: true }).unwrap();
     world.ask(founder, FourEyes { on: false }).unwrap();
     let others = [(2, Admin), (3, Approver), (4, Office)]
         .map(|(seed, role)| world.join_as(founder, seed, &[role]));
@@ -92,7 +91,7 @@ fn amend(office: OfficeId, grant: &[Role], revoke: &[Role]) -> Statement {
 
 #[test]
 fn edits_need_level_two() {
-    let (mut world, founder) = World::new();
+    let (mut world, founder) = World::at_level(Level(1));
     let refused = world
         .ask(founder, EditMember { name: Some("Denver".into()), ..change(founder) })
         .unwrap_err();

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::common::World;
 use crate::common::planned::{disk, plan};
-use crate::common::records::{activate, approve, heal, isolate, pass_days};
+use crate::common::records::{approve, heal, isolate, pass_days};
 
 struct Network {
     world: World,
@@ -55,7 +55,6 @@ impl Network {
         let (mut world, core) = World::new();
         let erie = world.join(core, 2, "Erie");
         world.join(core, 3, "Hub");
-        activate(&mut world, core);
         heal(&mut world);
         let mut network = Self { world, core, erie };
         fields["start_date"] = json!("2023-01-01");
@@ -373,7 +372,6 @@ fn measure_time_of_effects_with_500_amendments_and_100_offices() {
     for seed in 2..=100 {
         world.join(core, seed, &format!("Office {seed}"));
     }
-    activate(&mut world, core);
     let day = |number: i32| (jiff::civil::date(2020, 1, 1) + (3 * number).days()).to_string();
     let compare = |world: &mut World, name: &str, payload: &dyn Fn(i32) -> Value| {
         let mut times: [Vec<Duration>; 2] = Default::default();

@@ -644,15 +644,3 @@ fn a_move_that_a_concurrent_weekday_leaves_without_its_day_is_a_conflict() {
         assert!(meeting.starts().contains(&"12-13 09".to_owned()));
     }
 }
-
-#[test]
-fn a_move_needs_level_3() {
-    for route in ROUTES {
-        let mut meeting = Meeting::among(Offices::at_level(2), route, "FREQ=WEEKLY;BYDAY=MO");
-        let told =
-            meeting.save(&[(END, &meeting.exception(&denver("1127T09"), &denver("1128T14")))]);
-        assert!(told.contains("needs feature level 3"), "{route:?}: {told}");
-        assert_eq!(told.starts_with("refused"), route != Route::Synced, "{told}");
-        assert_eq!(meeting.starts(), MONDAYS);
-    }
-}

@@ -9,7 +9,7 @@ use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::{Value, json};
 
 use crate::common::systems::confirm_all;
-use crate::policies::effective::offices::{Offices, UID, reject, revoke};
+use crate::policies::effective::offices::{Offices, UID, revoke};
 
 fn meeting(rule: &str) -> Value {
     json!({"time": "09:00", "timeZone": "America/Denver", "duration": "PT1H", "rule": rule, "title": "Sync"})
@@ -228,17 +228,4 @@ fn invalid_terms_are_refused_by_their_published_names() {
         let refusal = offices.publish("policy_update", payload).unwrap_err().to_string();
         assert!(refusal.contains(expected), "{expected}: {refusal}");
     }
-}
-
-#[test]
-fn new_terms_and_rejections_wait_for_activation() {
-    let mut offices = Offices::before_activation();
-    let refusal = offices.publish("policy_update", json!({"fasti:offices": ["Core"]})).unwrap_err();
-    assert!(refusal.to_string().contains("audiences of policies"), "{refusal}");
-    offices.approve("YSP", &[]);
-    offices.publish("policy_cancel", json!({})).unwrap();
-    let refusal =
-        offices.by(offices.all[0], "ann", PersonRole::Approver, reject("No")).unwrap_err();
-    assert!(refusal.to_string().contains("rejecting policies"), "{refusal}");
-    assert!(offices.policy().changed);
 }

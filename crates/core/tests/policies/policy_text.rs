@@ -163,13 +163,12 @@ fn edits_of_one_paragraph_are_one_conflict() {
 
 #[test]
 fn a_text_can_fill_an_entry() {
-    for (mut offices, size) in [(Offices::before_activation(), 120_000), (Offices::new(), 900_000)]
-    {
-        publish_text(&mut offices, "a".repeat(size));
-        patch(&mut offices, json!({"description": "b".repeat(size)}));
-        offices.approve("YSP", &[]);
-        assert!(offices.shown()["description"] == "b".repeat(size));
-    }
+    let mut offices = Offices::new();
+    let size = 900_000;
+    publish_text(&mut offices, "a".repeat(size));
+    patch(&mut offices, json!({"description": "b".repeat(size)}));
+    offices.approve("YSP", &[]);
+    assert!(offices.shown()["description"] == "b".repeat(size));
 }
 
 #[test]

@@ -26,7 +26,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use crate::common::planned::{disk, plan};
-use crate::common::records::{activate, approve, heal, isolate, pass_days, period, set, stores};
+use crate::common::records::{approve, heal, isolate, pass_days, period, set, stores};
 use crate::common::systems::confirm_all;
 use crate::common::{World, signer};
 
@@ -39,8 +39,7 @@ struct Network {
 
 impl Network {
     fn new(mut fields: Value) -> Self {
-        let (mut world, ids) = World::of(2);
-        activate(&mut world, ids[0]);
+        let (world, ids) = World::of(2);
         let mut network = Self { world, core: ids[0], branch: ids[1] };
         network.subscribe("crm", r#"{"format":"plain","proposals":true}"#);
         fields["start_date"] = json!("2023-11-01");

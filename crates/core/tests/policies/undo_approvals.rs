@@ -11,7 +11,7 @@ use fasti_core::command::{
 use serde_json::json;
 
 use crate::common::World;
-use crate::common::records::{activate, approve};
+use crate::common::records::approve;
 
 /// Policy `A` is approved at headquarters.
 struct Offices {
@@ -21,17 +21,11 @@ struct Offices {
 }
 
 impl Offices {
-    fn at_level_1() -> Self {
+    fn new() -> Self {
         let (mut world, ids) = World::of(2);
         world.publish(ids[0], "A", "2030-04-01");
         approve(&mut world, ids[0], "A");
         Self { world, hq: ids[0], boston: ids[1] }
-    }
-
-    fn new() -> Self {
-        let mut offices = Self::at_level_1();
-        activate(&mut offices.world, offices.hq);
-        offices
     }
 
     fn ask<R: Request>(&mut self, user: &str, request: R) -> Result<R::Answer, CommandError> {
@@ -79,31 +73,28 @@ fn approval(policy: &str) -> Approve {
 
 #[test]
 fn undoing_a_proposal_keeps_the_approval() {
-    for (mut offices, ends) in [(Offices::new(), true), (Offices::at_level_1(), false)] {
-        offices.propose("ed", "Second");
-        let undone = offices.undo("omar", "ed").remove(0);
-        assert_eq!((undone.withdrawn, undone.problem.is_none()), (ends, ends));
-        let policy = offices.assert_first_version_in_force();
-        // The undo discards the change, even if it cannot withdraw the proposal.
-        assert_eq!((policy.changed, policy.proposed.is_empty()), (false, true));
-    }
+    let mut offices = Offices::new();
+    offices.propose("ed", "Second");
+    let undone = offices.undo("omar", "ed").remove(0);
+    assert_eq!((undone.withdrawn, undone.problem.is_none()), (true, true));
+    let policy = offices.assert_first_version_in_force();
+    assert_eq!((policy.changed, policy.proposed.is_empty()), (false, true));
 }
 
 #[test]
 fn undoing_a_second_approval_restores_the_first_and_four_eyes_still_applies() {
-    for mut offices in [Offices::new(), Offices::at_level_1()] {
-        offices.propose("ed", "Second");
-        offices.ask("ann", approval("A")).unwrap();
-        offices.undo("ann", "ann");
-        let policy = offices.assert_first_version_in_force();
-        assert_eq!((policy.changed, &*policy.title), (true, "Second"));
-        assert_eq!(offices.undo("ann", "ann"), []);
-        assert!(matches!(offices.ask("ed", approval("A")), Err(CommandError::Only { .. })));
-        offices.ask("ann", approval("A")).unwrap();
-        // That approval did review Ed's change.
-        offices.propose("ann", "Third");
-        offices.ask("ed", approval("A")).unwrap();
-    }
+    let mut offices = Offices::new();
+    offices.propose("ed", "Second");
+    offices.ask("ann", approval("A")).unwrap();
+    offices.undo("ann", "ann");
+    let policy = offices.assert_first_version_in_force();
+    assert_eq!((policy.changed, &*policy.title), (true, "Second"));
+    assert_eq!(offices.undo("ann", "ann"), []);
+    assert!(matches!(offices.ask("ed", approval("A")), Err(CommandError::Only { .. })));
+    offices.ask("ann", approval("A")).unwrap();
+    // That approval did review Ed's change.
+    offices.propose("ann", "Third");
+    offices.ask("ed", approval("A")).unwrap();
 }
 
 #[test]

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use crate::common::World;
 use crate::common::records::{
-    activate, approve, erase_person, heal, hold, isolate, network, old, set, stores,
+    approve, erase_person, heal, hold, isolate, network, old, set, stores,
 };
 use crate::common::systems::{confirm_all, sent};
 
@@ -340,18 +340,6 @@ fn an_audit_record_survives_a_crash_after_the_commit() {
 }
 
 #[test]
-fn the_request_is_refused_by_name_before_activation() {
-    let (mut world, admin) = World::new();
-    let refused = world.ask(admin, RequestPersonErasure { names: ["Kim Lee".into()].into() });
-    assert!(
-        refused
-            .unwrap_err()
-            .to_string()
-            .contains("\"erasing a person at other offices\" requires feature level 2")
-    );
-}
-
-#[test]
 fn a_name_is_redacted_and_erased_in_every_unicode_form() {
     let forms = ["Jos\u{e9} O'Neil", "Jose\u{301} O\u{2019}Neil"];
     for typed in forms {
@@ -379,7 +367,6 @@ fn a_name_is_redacted_and_erased_in_every_unicode_form() {
 /// A policy with approved amendments of 2 kB each. All of them name Kim Lee.
 fn with_approved_amendments(count: usize) -> (World, OfficeId) {
     let (mut world, at) = World::new();
-    activate(&mut world, at);
     world.ask(at, FourEyes { on: false }).unwrap();
     world.publish(at, "P", "2030-01-01");
     for number in 0..count {

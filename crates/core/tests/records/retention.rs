@@ -12,7 +12,7 @@ use serde_json::json;
 
 use crate::common::World;
 use crate::common::records::{
-    activate, approve, heal, hold, isolate, network, old, pass_days, period, set, stores,
+    approve, heal, hold, isolate, network, old, pass_days, period, set, stores,
 };
 use crate::common::systems::{answer, sent};
 
@@ -37,15 +37,6 @@ fn private_events_expire_only_at_the_request_of_their_office() {
     }
     pass_days(&mut world, 40);
     assert!(world.event(admin, "own").is_none());
-    assert!(world.event(boston, "default").is_some());
-    assert!(
-        world
-            .alarms(boston)
-            .concat()
-            .contains("\"expiry of private events\" requires feature level 2")
-    );
-
-    activate(&mut world, admin);
     world.settle();
     assert!(world.event(admin, "default").is_none() && !stores(&world, boston, "zebra-default"));
     for uid in ["legal", "staff", "annotated", "relabeled", "rewritten"] {
@@ -58,7 +49,6 @@ fn private_events_expire_only_at_the_request_of_their_office() {
 #[test]
 fn a_revoked_proposal_expires_unless_it_is_proposed_again() {
     let (mut world, admin) = World::new();
-    activate(&mut world, admin);
     let propose = |policy: &str| Propose { policy: policy.into(), condition: Default::default() };
     for policy in ["REVOKED", "OPEN"] {
         world.publish(admin, policy, "2010-04-01");

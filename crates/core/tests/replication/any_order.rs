@@ -10,11 +10,8 @@ use common::history::{History, Places, places};
 use common::mallory::{Rng, shown};
 use common::{World, signer};
 use fasti_base::ids::{OfficeId, TicketId};
-use fasti_base::level::Level;
 use fasti_core::Input;
-use fasti_core::command::{
-    ActivateLevel, AsOf, FormerMembers, Members, Policies, ReportQuery, Reported,
-};
+use fasti_core::command::{AsOf, FormerMembers, Members, Policies, ReportQuery, Reported};
 use fasti_events::event::Leaf;
 use fasti_replication::bodies::approval::{Approval, Approve, Propose, Withdraw, content};
 use fasti_replication::gossip::message::Message;
@@ -66,9 +63,7 @@ impl Worlds {
     }
 
     fn with_role_changes() -> Self {
-        let mut worlds = Self { amends: true, ..Self::new() };
-        worlds.base.ask(worlds.founder, ActivateLevel { level: Level(2), force: true }).unwrap();
-        worlds
+        Self { amends: true, ..Self::new() }
     }
 
     fn office(&self, seed: u8) -> OfficeId {

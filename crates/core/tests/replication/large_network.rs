@@ -4,9 +4,8 @@
 use std::collections::BTreeSet;
 
 use fasti_base::ids::{Digest, EntryHash, OfficeId};
-use fasti_base::level::Level;
 use fasti_core::Input;
-use fasti_core::command::{ActivateLevel, Erase, Erasures, Reach};
+use fasti_core::command::{Erase, Erasures, Reach};
 use fasti_core::outbox::{DeliveryState, Filter, NewSubscription, Secret, Start, Target};
 use fasti_replication::gossip::message::Message;
 use fasti_replication::gossip::overlay::Overlay;
@@ -121,13 +120,10 @@ fn ordinary_edits_are_acknowledged_in_rounds_and_policies_at_once() {
     assert_eq!((acknowledged(&mut world, observer), confirmed(&mut world, "YSP")), (32, 32));
 }
 
-/// A network at level 3 with one webhook per office, whose next round is at least five minutes away.
+/// A network with one webhook per office, whose next round is at least five minutes away.
 fn polling_network() -> (World, Vec<OfficeId>) {
     let (mut world, offices) = network();
-    world.ask(offices[0], ActivateLevel { level: Level(3), force: true }).unwrap();
     for office in &offices {
-        // Its presence advertises the level.
-        world.input(*office, Input::Listening(Vec::new()));
         subscribe(&mut world, *office);
     }
     world.settle();
@@ -218,7 +214,6 @@ fn an_announcement_settles_only_its_authors_edits_and_never_an_erasure() {
     // The rules for announcements are the same in a mesh.
     let (mut world, offices) = World::of(4);
     let [author, observer, other, absent] = offices[..] else { unreachable!() };
-    world.ask(author, ActivateLevel { level: Level(3), force: true }).unwrap();
     put_call(&mut world, author, "erased");
     world.settle();
     subscribe(&mut world, observer);

@@ -330,9 +330,10 @@ fn bad_edits_are_refused_with_what_would_be_right() {
     assert!(error(json!({"start": null})).contains("missing"));
     assert!(error(json!({"duration": "P1M"})).contains("duration"));
     assert!(error(json!({"x": 18446744073709551615u64})).contains("64-bit"));
-    let long = "x".repeat(200_000);
-    assert!(error(json!({"description": long})).contains("the limit is 131072"));
-    assert_eq!(world.status(id).entries, 2);
+    let long = "x".repeat(3_000_001);
+    assert!(error(json!({"description": long})).contains("the limit is 3000000"));
+    // The founding, its activation and the one valid event.
+    assert_eq!(world.status(id).entries, 3);
     let error = world.try_patch(id, "nothing", json!({})).unwrap_err();
     assert_eq!(error, CommandError::UnknownEvent("nothing".into()));
     let condition = Condition::Matches(vec!["old".into()]);

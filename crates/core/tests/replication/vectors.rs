@@ -63,7 +63,8 @@ fn computed() -> BTreeMap<String, String> {
     put("founder.peer_id", peer_id(&office.0));
 
     let now = Now { wall: WALL, ..Now::default() };
-    let (network, writes) = fasti_core::found(&founder, "Core", [7; 16], now.wall).unwrap();
+    let (network, writes) =
+        fasti_core::found_at_level(&founder, "Core", [7; 16], now.wall, Level::BASE).unwrap();
     let disk = Arc::new(Memory::default());
     disk.commit(&writes);
     let row = log::row(&*disk, 0).unwrap();
@@ -73,6 +74,7 @@ fn computed() -> BTreeMap<String, String> {
 
     let mut config = Config::new(network, founder.clone(), [4; 32]);
     config.version = "0.1.0".into();
+    config.floor = Level::BASE;
     let mut core = Core::open(config, disk.clone(), now).unwrap();
     put("found.frontier", core.frontier().to_string());
 

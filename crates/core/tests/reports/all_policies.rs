@@ -13,14 +13,12 @@ use fasti_replication::statement::{EDIT, RECEIPT};
 use serde_json::{Value, json};
 
 use crate::common::World;
-use crate::common::records::activate;
 
 const SECRET: &str = "SECRET";
 
-/// Core and a branch at the newest level, which both have the policy A.
+/// Core and a branch, which both have the policy A.
 fn network() -> (World, OfficeId, OfficeId) {
     let (mut world, ids) = World::of(2);
-    activate(&mut world, ids[0]);
     world.publish(ids[0], "A", "2024-04-01");
     world.settle();
     (world, ids[0], ids[1])

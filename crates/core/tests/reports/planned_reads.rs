@@ -17,7 +17,6 @@ use serde_json::json;
 
 use crate::common::World;
 use crate::common::planned::{assert_snapshot_agrees, disk, plan};
-use crate::common::records::activate;
 
 /// Counts the rows that are read, and fails after a limit.
 struct Metered {
@@ -246,7 +245,6 @@ fn a_conflict_that_is_resolved_after_its_selection_is_not_described() {
 fn edits_decisions_and_sign_offs_affect_only_their_own_policies() {
     let (mut world, ids) = World::of(2);
     let [admin, second] = ids[..] else { unreachable!() };
-    activate(&mut world, admin);
     for id in ["A", "B", "C", "D"] {
         world.publish(second, id, "2036-04-01");
     }

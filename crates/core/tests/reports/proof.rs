@@ -70,7 +70,11 @@ fn approve(world: &mut World, at: OfficeId, policy: &str) {
 
 /// Two offices, a policy that is approved and edited since; and when it was approved.
 fn approved() -> (World, OfficeId, OfficeId, i64) {
-    let (mut world, ids) = World::of(2);
+    approved_at_level(Level::NEWEST)
+}
+
+fn approved_at_level(level: Level) -> (World, OfficeId, OfficeId, i64) {
+    let (mut world, ids) = World::of_at_level(2, level);
     let [founder, second] = ids[..] else { unreachable!() };
     world.publish(second, "A", "2024-04-01");
     world.settle();
@@ -88,35 +92,9 @@ fn said(report: &ReportView) -> serde_json::Value {
     json!({"policies": report.policies, "heads": report.heads})
 }
 
-/// A bundle's report equals the node's. At level 1 it is the report of Fasti 0.1, which has no versions and may date a
-/// holder by later evidence.
 #[track_caller]
 fn assert_same(verified: &Verified, live: &ReportView) {
-    let mut expected = live.clone();
-    if verified.question.has_legacy_report() {
-        for (policy, bundled) in expected.policies.iter_mut().zip(&verified.report.policies) {
-            policy.versions.clear();
-            for (holder, bundled) in policy.holders.iter_mut().zip(&bundled.holders) {
-                assert!(
-                    holder.since.is_some() == bundled.since.is_some()
-                        && holder.since <= bundled.since
-                );
-                holder.since = bundled.since;
-            }
-        }
-    }
-    assert_eq!(said(&verified.report), said(&expected));
-}
-
-#[test]
-fn a_level_1_bundle_has_only_the_fields_of_release_0_1() {
-    let (mut world, founder, ..) = approved();
-    let verified = verify(&bundle(&mut world, founder, query(None, AsOf::Now))).unwrap();
-    assert!(verified.report.policies[0].policy.changed);
-    let json: serde_json::Value = serde_json::from_slice(&verified.json).unwrap();
-    let fields = Vec::from_iter(json["policies"][0].as_object().unwrap().keys().cloned());
-    let expected = "approved changed content disputed etag holders policy proposed state superseded_by title uid version written";
-    assert_eq!(fields.join(" "), expected);
+    assert_eq!(said(&verified.report), said(live));
 }
 
 #[test]
@@ -422,15 +400,15 @@ fn what_a_stranger_wrote_is_void_and_keeps_nothing_from_being_proved() {
 
 #[test]
 fn a_bundle_is_verified_at_the_feature_level_of_its_author() {
-    let (mut world, founder, outdated, _) = approved();
-    world.level = Level::BASE;
+    let (mut world, founder, outdated, _) = approved_at_level(Level(2));
+    world.level = Level(2);
     world.restart(outdated);
-    world.ask(founder, ActivateLevel { level: Level(2), force: true }).unwrap();
+    world.ask(founder, ActivateLevel { level: Level(3), force: true }).unwrap();
     approve(&mut world, founder, "A");
     world.settle();
     for policy in [None, Some("A")] {
-        // The activation, the approval, and the founder's receipt for the other office's edits.
-        for (office, deferred) in [(founder, 0), (outdated, 3)] {
+        // The activation and the approval.
+        for (office, deferred) in [(founder, 0), (outdated, 2)] {
             let verified = verify(&bundle(&mut world, office, query(policy, AsOf::Now))).unwrap();
             let live = report(&mut world, office, query(policy, AsOf::Now)).unwrap();
             assert_same(&verified, &live);
@@ -455,7 +433,6 @@ fn a_bundle_is_verified_at_the_feature_level_of_its_author() {
 #[test]
 fn a_bundle_shows_which_approvals_lacked_four_eyes_and_cannot_hide_the_setting() {
     let (mut world, founder) = World::new();
-    world.ask(founder, ActivateLevel { level: Level(3), force: true }).unwrap();
     let steps = [("BEFORE", true), ("DURING", false), ("AFTER", true)];
     for (policy, on) in steps {
         world.ask(founder, FourEyes { on }).unwrap();

@@ -37,11 +37,9 @@ use crate::common::{World, signer};
 const UID: &str = "policy-A";
 const DAY: u64 = 86_400;
 
-/// Core, Office 2 and Office 3 at the newest level.
+/// Core, Office 2 and Office 3.
 fn network() -> (World, [OfficeId; 3]) {
-    let (mut world, ids) = World::of(3);
-    activate(&mut world, ids[0]);
-    world.settle();
+    let (world, ids) = World::of(3);
     (world, ids.try_into().unwrap())
 }
 
@@ -96,9 +94,6 @@ fn verified(world: &World, at: OfficeId, evidence: &Evidence) -> Verified {
     for notice in &evidence.notices {
         check.take(Record::Notice(notice.clone())).unwrap();
     }
-    if evidence.question.has_legacy_report() {
-        return check.judge().unwrap().clone();
-    }
     check.finish().unwrap()
 }
 
@@ -147,11 +142,9 @@ fn lunch(world: &mut World, at: OfficeId) {
 
 #[test]
 fn a_past_report_survives_later_edits_and_restarts_at_both_levels() {
-    for is_activated in [false, true] {
-        let (mut world, ids) = World::of(3);
-        if is_activated {
-            activate(&mut world, ids[0]);
-        }
+    // Level 1 has no receipts.
+    for level in [Level::BASE, Level::NEWEST] {
+        let (mut world, ids) = World::of_at_level(3, level);
         publish_and_approve(&mut world, ids[0]);
         world.settle();
         let then = AsOf::Time(world.wall());
@@ -165,6 +158,7 @@ fn a_past_report_survives_later_edits_and_restarts_at_both_levels() {
         world.settle();
         world.restart(ids[0]);
         assert_eq!(report(&mut world, ids[0], then.clone()), before);
+        activate(&mut world, ids[0]);
         let bundled = from_bundle(&mut world, ids[0], Some("A"), then).policies.remove(0);
         assert!(bundled.holders.iter().all(|holder| holder.since.is_some()));
 
@@ -269,7 +263,6 @@ fn a_receipt_that_is_due_at_a_crash_is_written_at_startup() {
 #[test]
 fn a_newcomer_needs_few_receipts_for_many_policies() {
     let (mut world, core) = World::new();
-    activate(&mut world, core);
     for number in 0..1100 {
         world.publish(core, &format!("P{number}"), "2024-04-01");
     }
@@ -469,7 +462,7 @@ fn evidence_and_audience_follow_an_office_to_its_new_key() {
 
 #[test]
 fn acknowledgments_stand_in_for_receipts_until_an_office_upgrades() {
-    let (mut world, ids) = World::of(3);
+    let (mut world, ids) = World::of_at_level(3, Level::BASE);
     let [core, second, outdated] = ids[..] else { unreachable!() };
     world.level = Level::BASE;
     world.restart(outdated);
@@ -477,8 +470,6 @@ fn acknowledgments_stand_in_for_receipts_until_an_office_upgrades() {
     publish_and_approve(&mut world, core);
     world.settle();
     assert_eq!(receipts(&world, core), BTreeMap::new());
-    let refused = sign_off(&mut world, second, None, "").unwrap_err();
-    assert!(matches!(refused, CommandError::FeatureInactive { .. }), "{refused}");
     let before = current(&mut world, core);
     assert!(row(&before, second).received.as_ref().unwrap().entry.is_none());
 

@@ -8,7 +8,6 @@
 //! response to the series or to one occurrence. An occurrence without a response of its own inherits that of the series.
 
 use fasti_base::error::Object;
-use fasti_base::level::Level;
 
 use super::{Slot, dangling, escape, leaf};
 use crate::event::{self, FieldEdits, Flat, Leaf};
@@ -18,8 +17,6 @@ use crate::timing;
 
 /// The member that holds the stamps, by the path of their response.
 const STAMPS: &str = "fasti:responses";
-/// Release 0.1 would show stamps as content.
-const STAMPS_LEVEL: Level = Level(2);
 
 /// Removes the stamps, and shows each response to another time as unanswered.
 pub fn settle(mut fields: Flat) -> Flat {
@@ -62,7 +59,7 @@ pub fn settle(mut fields: Flat) -> Flat {
 }
 
 /// The changes to stamps that go with an edit. `stored` has the stamps, and `after` is the visible result.
-pub fn stamps(stored: &Flat, after: &Flat, edits: &FieldEdits, level: Level) -> FieldEdits {
+pub fn stamps(stored: &Flat, after: &Flat, edits: &FieldEdits) -> FieldEdits {
     let event = event::unflatten(after);
     let meeting = Meeting::of(&event);
     let moved = moved_occurrences(&event);
@@ -83,7 +80,7 @@ pub fn stamps(stored: &Flat, after: &Flat, edits: &FieldEdits, level: Level) -> 
         let participant = meeting.get(slot.occurrence.as_deref(), &slot.participant);
         let is_attendee = participant.is_some_and(|one| meeting.is_attendee(one));
 
-        let needs_stamp = level >= STAMPS_LEVEL && is_answered(&path) && is_attendee;
+        let needs_stamp = is_answered(&path) && is_attendee;
         if needs_stamp && let Some(status) = after.get(&path).and_then(Leaf::as_str) {
             changes.insert(stamp_path, Some(new_stamp(status, &slot, after, &event, &moved)));
         } else if stored.contains_key(&stamp_path) {

@@ -98,7 +98,6 @@ fn hint(problem: &str) -> Option<&'static str> {
         "unknown-member" | "admin-only" | "approver-only" => {
             "see `fasti member list` for offices and their roles"
         }
-        "feature-inactive" => "an admin can run `fasti member activate-level`",
         "offices-outdated" => "upgrade them first, or add --force to proceed without them",
         "four-eyes" => {
             "ask another approver, such as a user at this office (`fasti user add NAME --role approver`); `fasti policy \

@@ -214,10 +214,6 @@ impl Merger<'_> {
     /// whole text, so it would otherwise bring the typo back.
     pub(super) fn merge_into_new_amendment(&self, plan: &mut PlannedWrite) {
         let Self { salt, held, working_copy, history, .. } = *self;
-        if !history.merges_parts() {
-            return;
-        }
-
         for (path, leaf) in &mut plan.changes {
             let (listed_day, name) = paths::split(path);
             // The terms that the author had on the amendment's first day, and that day.

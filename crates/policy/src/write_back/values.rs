@@ -11,7 +11,7 @@ use fasti_base::level::Level;
 use fasti_calendar::three_way::normalized;
 use fasti_events::event::Leaf;
 use fasti_events::event::LeafExt as _;
-use fasti_events::merge::{PARTS_LEVEL, Shape, merge_at};
+use fasti_events::merge::{Shape, merge_at};
 use jiff::civil::Date;
 use serde_json::Value;
 
@@ -23,10 +23,6 @@ use crate::{amendments, carry, paths};
 pub trait History {
     /// The network's active feature level.
     fn level(&self) -> Level;
-    /// False below feature level 4, where values are replaced whole.
-    fn merges_parts(&self) -> bool {
-        self.level() >= PARTS_LEVEL
-    }
     /// The adopted version, if the write-back takes effect at once. A merge must not put a pending passage in force.
     fn protected(&self) -> Option<&Object>;
     /// The stored form of a value from a payload, for the field with this path within an amendment.

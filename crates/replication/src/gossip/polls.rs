@@ -14,7 +14,6 @@ use std::cell::LazyCell;
 use std::collections::BTreeMap;
 
 use fasti_base::ids::{Digest, EntryHash, OfficeId};
-use fasti_base::level::Level;
 use fasti_base::time::{Instant, MILLISECOND, Now};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -29,9 +28,6 @@ use crate::log::graph::Index;
 use crate::notice::{Acknowledgement, SignedNotice, Topic};
 use crate::replica::Replica;
 use crate::statement::Role;
-
-/// Nodes below this level cannot decode polls.
-pub const LEVEL: Level = Level(3);
 
 /// Only an author's newest poll is forwarded after this delay, which limits the rate at which a member can flood.
 const FORWARD_DELAY: u64 = 50 * MILLISECOND;

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use fasti_base::error::CommandError;
 use fasti_base::level::{Feature, Level};
 
+use super::Limits;
 use crate::log::entry::Capacity;
 use crate::log::graph::{Graph, Index};
 use crate::statement::may_be_large;
@@ -20,17 +21,25 @@ use crate::statement::may_be_large;
 pub struct Levels {
     activations: BTreeMap<Index, Level>,
     supported: Level,
+    floor: Level,
     gated_kinds: &'static [(u16, Feature)],
 }
 
 impl Levels {
-    pub(super) fn new(supported: Level, gated_kinds: &'static [(u16, Feature)]) -> Self {
-        Self { activations: BTreeMap::new(), supported, gated_kinds }
+    pub(super) fn new(&Limits { level, floor, gated_kinds, .. }: &Limits) -> Self {
+        Self { activations: BTreeMap::new(), supported: level, floor, gated_kinds }
     }
 
     /// The network's level. It never decreases.
     pub fn active(&self) -> Level {
         self.activations.values().copied().max().unwrap_or_default()
+    }
+
+    /// Whether the network's level is too low for edits.
+    ///
+    /// Above the floor, an entry on a branch can still have a lower level, because its parents may precede the activation.
+    pub fn is_below_floor(&self) -> bool {
+        self.active() < self.floor
     }
 
     /// The entries of the valid activations.

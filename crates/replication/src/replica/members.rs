@@ -10,7 +10,7 @@ use super::Replica;
 use crate::log::graph::Index;
 use crate::membership::Membership;
 use crate::membership::roster::{Member, Roster};
-use crate::statement::{KEY_REPLACEMENT, Role};
+use crate::statement::Role;
 
 /// The prefix of the `Meta` rows that name the keys with which a database was used before.
 pub const EARLIER_KEYS: &[u8] = b"earlier key ";
@@ -53,14 +53,6 @@ impl Replica {
         *key != self.office()
             && !self.roster().old_keys(key).is_empty()
             && self.graph().last_of(*key).next().is_none()
-    }
-
-    /// Whether this node can retract a key's proposals. Below level 3, only that key can.
-    pub fn acts_for(&self, key: &OfficeId) -> bool {
-        if *key == self.office() {
-            return true;
-        }
-        self.levels().active() >= KEY_REPLACEMENT.level && self.is_own_key(key)
     }
 
     /// This office, whatever its key.

@@ -26,20 +26,8 @@ pub fn is_initialized(dir: impl AsRef<Path>) -> bool {
 ///
 /// # Errors
 /// If the name is invalid, or the directory already holds a node or cannot be written.
+#[tracing::instrument(target = "fasti_node::embed::setup", skip(dir))]
 pub async fn init(dir: impl AsRef<Path>, office: &str) -> Result<NetworkId, InitError> {
-    init_at_level(dir, office, Level::NEWEST).await
-}
-
-/// Like [`init`], but at a feature level that offices with an older version can join.
-///
-/// # Errors
-/// Those of [`init`], or if this version does not support the level.
-#[tracing::instrument(target = "fasti_node::embed::setup", skip(dir, level))]
-pub async fn init_at_level(
-    dir: impl AsRef<Path>,
-    office: &str,
-    level: Level,
-) -> Result<NetworkId, InitError> {
     fasti_core::check_name(office)?;
     let dir = dir.as_ref().to_owned();
     let name = office.to_owned();
@@ -48,7 +36,7 @@ pub async fn init_at_level(
         let mut nonce = [0; 16];
         getrandom::fill(&mut nonce).map_err(|error| InitError::Random(error.into()))?;
         let now = Timestamp::now().as_millisecond();
-        let (network, writes) = fasti_core::found_at_level(&signer, &name, nonce, now, level)?;
+        let (network, writes) = fasti_core::found(&signer, &name, nonce, now)?;
         Store::create(&dir, &Meta { network, office: signer.office(), name }, &[], &writes)?;
         Ok(network)
     })

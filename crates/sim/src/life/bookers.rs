@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 
 use fasti_base::error::CommandError;
 use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
-use fasti_base::level::Level;
 use fasti_calendar::ical;
 use fasti_core::command::{
     ApprovalView, Approve, BookRequest, CancelBooking, Condition, EditResource, NewResource,
@@ -238,9 +237,7 @@ impl Life {
                 };
                 Command::Approve(Approve { policy, supersedes, condition })
             }
-            8 if self.world.scenario.level > Level::BASE => {
-                Command::Reject(Reject { policy, reason: "Not yet".into(), condition })
-            }
+            8 => Command::Reject(Reject { policy, reason: "Not yet".into(), condition }),
             _ if self.world.rng.chance(0.5) => RetractProposal { policy }.into(),
             _ => Revoke { policy }.into(),
         };

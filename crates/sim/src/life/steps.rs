@@ -41,6 +41,7 @@ impl Life {
         let seed = self.world.rng.bytes();
         let office = &self.world.offices[at];
         let mut config = Config::new(self.world.network, office.signer.clone(), seed);
+        config.floor = self.world.scenario.level;
         // Every other office caches nothing in memory.
         if !at.is_multiple_of(2) {
             config.room = 0;

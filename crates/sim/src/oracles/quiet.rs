@@ -113,6 +113,7 @@ impl Oracles {
             | CommandError::Collection(_)
             | CommandError::TooLarge { .. }
             | CommandError::FeatureInactive { .. }
+            | CommandError::BelowFloor { .. }
             | CommandError::OfficesOutdated { .. }
             | CommandError::Only { .. }
             | CommandError::NotAllowed(_)

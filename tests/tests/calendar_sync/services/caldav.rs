@@ -561,14 +561,10 @@ fn an_oversized_attachment_costs_neither_the_event_nor_the_original_file() {
 
 #[test]
 #[ignore = "needs Radicale from PyPI: .ci/test has it"]
-fn at_level_1_an_attachment_costs_neither_the_event_nor_the_original_file() {
-    let mut cluster = Cluster::found(&fasti(), "Unused").unwrap();
-    let dir = cluster.folder_of("Core");
-    fasti().prints(&dir, &["init", "--office", "Core", "--level", "1"]);
-    cluster.nodes[0] = Node::new(&fasti(), "Core", &dir);
-    cluster.nodes[0].start().unwrap();
-    let world = World::of(cluster);
-    let (fitting, large) = ("QUFB".repeat(2_000), "QkJC".repeat(50_000));
+fn a_large_attachment_costs_neither_the_event_nor_the_original_file() {
+    let world = World::of(Cluster::found(&fasti(), "Core").unwrap());
+    // An iCalendar line has at most 1 MiB.
+    let (fitting, large) = ("QUFB".repeat(2_000), "QkJC".repeat(300_000));
     let write = |title: &str, files: &[&str]| {
         let line = |data| format!("ATTACH;ENCODING=BASE64;VALUE=BINARY:{data}\n");
         let files: String = files.iter().map(line).collect();

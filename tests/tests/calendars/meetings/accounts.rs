@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::network::{ANN, BOB, CY, Network, User, answered, case, with};
 use crate::common::files::unpack;
-use crate::compatibility::upgrade::{releases, tar};
+use crate::compatibility::upgrade::{activate_floor, releases, tar};
 
 const FIXTURE: &str = "levels/2-namesakes.tar.gz";
 const SMITHS: [&str; 2] = ["j.smith", "j_smith"];
@@ -232,6 +232,7 @@ fn a_user_whom_an_earlier_release_removed_is_erased_apart_from_a_newcomer() {
     unpack(&releases().join(FIXTURE), home.path());
     let mut node = Node::new(&fasti(), "Denver", &home.path().join("denver"));
     node.start().unwrap();
+    activate_floor(&node);
     User::add(&node, "gone", "editor");
     assert_eq!(node.api().get("/v1/records?person=gone").unwrap()["records"], json!([]));
     let output = run(&node, "event erase --person gone --yes");
@@ -255,6 +256,7 @@ fn an_address_finds_a_user_whom_an_earlier_release_removed() {
     };
     assert_eq!(records("gone@denver.fasti.invalid"), records("gone"));
     assert_eq!(records("gone@boston.fasti.invalid"), json!([]));
+    activate_floor(&node);
     let output = run(&node, "event erase --person gone@denver.fasti.invalid --yes");
     assert!(output.contains("erased entirely: 2 events"), "{output}");
 }

@@ -7,7 +7,7 @@ use fasti_tests::{Cluster, Fasti, Node, fasti, says, wait_for};
 use serde_json::Value;
 
 use super::Release;
-use crate::compatibility::upgrade::releases;
+use crate::compatibility::upgrade::{activate_floor, releases};
 
 /// Each list's subject, header and length. The events need more than one step of indexing.
 const LISTS: [(&str, &str, u64); 2] =
@@ -39,6 +39,7 @@ fn lists_of_the_previous_release_do_not_double() {
 }
 
 fn assert_recognized(node: &Node) {
+    activate_floor(node);
     for list @ (subject, _, count) in LISTS {
         // An import has no report while the node is indexing.
         wait_for("the index", || Ok(import(&fasti(), node, list, "new", &["--dry-run"]).is_some()))

@@ -99,7 +99,8 @@ async fn write_batch(
 
 /// Whether the import goes on after this error, because the item is at fault rather than the node.
 fn concerns_one_item(problem: &Problem) -> bool {
-    matches!(problem.status().as_u16(), 400 | 403 | 404 | 409 | 412 | 413 | 422)
+    let is_refusal = matches!(problem.status().as_u16(), 400 | 403 | 404 | 409 | 412 | 413 | 422);
+    is_refusal && !problem.is_temporary()
 }
 
 /// The core's request, and a message without a reason that locates the item.

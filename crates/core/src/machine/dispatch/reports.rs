@@ -16,6 +16,9 @@ use crate::query::report;
 const NETWORK_DOCUMENT: Feature =
     Feature { name: "the network's Automerge document", level: RECEIPTS.level };
 
+/// A bundle's evidence is the receipts.
+const BUNDLES: Feature = Feature { name: "report bundles", level: RECEIPTS.level };
+
 impl Handler<PlanRead> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: PlanRead) -> Handled<PlanRead> {
         Ok(ReadPlan::new(self.context(actor), query.scope).into())
@@ -55,6 +58,7 @@ impl Handler<ReportQuery> for Dispatcher<'_> {
 impl Handler<EvidenceQuery> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: EvidenceQuery) -> Handled<EvidenceQuery> {
         self.context(actor).check_evidence(query.policy.as_deref())?;
+        self.log.levels().require(self.log.graph(), BUNDLES)?;
         report::evidence(self.log, self.calendars, query, self.now.wall)
     }
 }

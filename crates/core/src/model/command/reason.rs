@@ -35,8 +35,6 @@ pub enum ReasonOutcome {
     Recorded,
     /// The write changed a private or ordinary event, whose entries never have a reason.
     NotPolicy,
-    /// The network is below feature level 4.
-    NeedsLevel,
 }
 
 impl Reason {
@@ -68,9 +66,6 @@ impl ReasonOutcome {
             Self::Unchanged => ", because no policy changed",
             Self::NotPolicy => {
                 " for private or ordinary events, because only policies have reasons"
-            }
-            Self::NeedsLevel => {
-                ", because reasons need feature level 4; an admin can run `fasti member activate-level`"
             }
         };
         Some(format!("the reason was not recorded{cause}"))

@@ -2,8 +2,6 @@
 
 use fasti_base::disk::{DiskError, Table, read};
 use fasti_base::level::Level;
-use fasti_events::event::ICALENDAR_BYTES_MAX;
-use fasti_replication::log::entry::Capacity;
 use serde::de::DeserializeOwned;
 
 use super::Reader;
@@ -18,12 +16,6 @@ impl Reader<'_> {
     /// The network's active feature level.
     pub fn level(&self) -> Result<Level, DiskError> {
         self.fact(LEVEL)
-    }
-
-    /// The size of the largest iCalendar object that the network's feature level allows, in bytes.
-    pub fn upload_bytes_max(&self) -> Result<usize, DiskError> {
-        let level = self.level()?;
-        Ok(Capacity::at(level).bytes.min(ICALENDAR_BYTES_MAX))
     }
 
     /// This office's name in its users' addresses.

@@ -75,7 +75,7 @@ pub(super) fn describe(
     let includes = |at| is_whole_log || cut.has(log.graph(), at);
     let rules = match bundle {
         Some(bundle) => bundle.rules,
-        None => ReportRules::of_node(&question.version),
+        None => ReportRules::CURRENT,
     };
     let scope = Scope { includes: &includes, rules, ..Scope::now(log, calendars) };
     let mut builder = Builder::new(scope, cut, question, selection, bundle);

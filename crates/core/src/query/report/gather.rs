@@ -56,7 +56,7 @@ pub(super) fn gather(
         .chain(decisions)
         .collect();
 
-    let notices = acknowledgments(log, calendars, &cut, &question, uids.as_deref());
+    let notices = acknowledgments(log, calendars, &cut, uids.as_deref());
     let selection = Selection { inside: cut.inside, length: log.graph().len(), bodies, statements };
     Evidence::new(question, selection, notices, &log.writer().signer)
 }
@@ -109,12 +109,11 @@ pub(super) fn check_bodies(
     Ok(())
 }
 
-/// Sorted by office and time. Fasti 0.1 accepts only one for each office.
+/// Sorted by office and time.
 fn acknowledgments(
     log: &Replica,
     calendars: &CalendarState,
     cut: &Cut,
-    question: &Question,
     uids: Option<&[String]>,
 ) -> Vec<SignedNotice> {
     let Some(until) = cut.until else { return Vec::new() };
@@ -122,9 +121,6 @@ fn acknowledgments(
     let kept = calendars.acknowledgments();
     let keys = log.roster().offices();
     let notices: Vec<SignedNotice> = match uids {
-        _ if question.has_legacy_report() => {
-            keys.filter_map(|key| kept.until(key, until).next_back()).collect()
-        }
         None => keys.flat_map(|key| kept.until(key, until)).collect(),
         Some(uids) => {
             // Each office's first acknowledgment of each reported entry.

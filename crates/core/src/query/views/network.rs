@@ -13,7 +13,7 @@ use fasti_replication::log::graph::{Graph, Index};
 use fasti_replication::membership::roster::Member;
 use fasti_replication::notice::{Acknowledgement, Presence, SignedNotice, Topic};
 use fasti_replication::replica::Replica;
-use fasti_replication::statement::{MEMBER_EDITS, Role};
+use fasti_replication::statement::Role;
 
 use super::{levels, systems};
 use crate::model::{
@@ -154,13 +154,12 @@ fn member_actions(log: &Replica, actor: &Actor, is_this_office: bool) -> Option<
     let is_admin = log.has_role(Role::Admin);
     // An admin can remove any office but its own, and any other office only itself.
     let may_remove = is_admin != is_this_office;
-    let may_edit = is_admin && log.levels().active() >= MEMBER_EDITS.level;
     permissions::actions(
         log,
         actor,
         [
             (Act::Remove, PersonRole::Operator, may_remove),
-            (Act::Edit, PersonRole::Operator, may_edit),
+            (Act::Edit, PersonRole::Operator, is_admin),
         ],
     )
 }

@@ -12,13 +12,11 @@ use fasti_base::person::PersonRole;
 use fasti_events::parsed::Event;
 use fasti_events::policy_terms::Policy;
 use fasti_policy::duties::may_sign;
-use fasti_replication::bodies::receipts::SIGN_OFFS;
 use fasti_replication::replica::Replica;
 
 use crate::model::read_cache::{Openings, Review};
 use crate::model::{Act, EventView, PolicyState, PolicyView};
 use crate::state::CalendarState;
-use crate::state::approvals::REJECTIONS;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::present::{Access, Outlet, present};
 use crate::state::rules::adoption::Scope;
@@ -87,12 +85,9 @@ pub(crate) fn openings(record: &PolicyRecord<'_>, actor: &Actor) -> Openings {
         Policy::of(&view.content).is_some() || policies::has_approvals(calendars, &record.uid);
 
     let is_open = is_public && !is_settled;
-    let level = log.levels().active();
-    let can_be_rejected = is_public && view.can_be_rejected() && level >= REJECTIONS.level;
-    let can_be_signed_off = is_public
-        && is_policy
-        && level >= SIGN_OFFS.level
-        && may_sign(record.timeline(), &log.origin(), record.today);
+    let can_be_rejected = is_public && view.can_be_rejected();
+    let can_be_signed_off =
+        is_public && is_policy && may_sign(record.timeline(), &log.origin(), record.today);
 
     // A review is costly, and only an approver's actions depend on it.
     let needs_review = is_open && permissions::is_approving_user(log, actor);

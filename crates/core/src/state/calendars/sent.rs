@@ -13,8 +13,6 @@ use fasti_policy::sender_time::SentTimes;
 
 /// The limit on the field timestamps that are kept for one policy, over all sources. The oldest are dropped.
 const FIELDS_MAX: usize = 4096;
-/// The limit on the entry timestamps that are kept for one policy. The oldest are dropped.
-const ENTRIES_MAX: usize = 64;
 
 #[derive(Clone)]
 pub(crate) struct SentIndex {
@@ -27,7 +25,6 @@ impl SentIndex {
     }
 
     pub(crate) fn set(&mut self, uid: &str, mut times: SentTimes) {
-        times.entries.truncate(ENTRIES_MAX);
         if times.fields.len() > FIELDS_MAX {
             let mut fields = Vec::from_iter(times.fields);
             fields.sort_by_key(|(_, time)| *time);

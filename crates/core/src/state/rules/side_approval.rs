@@ -9,7 +9,6 @@ use fasti_base::error::CommandError;
 use fasti_replication::log::graph::Index;
 
 use super::adoption::{Scope, decisions_in};
-use super::conflicts::choosing;
 use super::conflicts::subject::ConflictTopic;
 use super::record::PolicyRecord;
 use super::{four_eyes, permissions};
@@ -39,10 +38,6 @@ pub(crate) fn check(
     permissions::check_approver(scope.log, actor, "approve policies")?;
     if !four_eyes::applies(scope, actor) {
         return Ok(());
-    }
-    if !choosing::can_be_recorded(scope) {
-        let problem = "below feature level 5, choosing a side counts as writing; ask another user to resolve the conflict, then approve the result";
-        return Err(CommandError::NotAllowed(problem.into()));
     }
 
     four_eyes::check_entries(scope, actor, contributions(record, subject))?;

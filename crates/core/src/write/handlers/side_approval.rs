@@ -38,8 +38,8 @@ use crate::query::views::cards::shown::ShownFields;
 use crate::query::views::{self, cards, terms};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::outdated::{self, AS_WRITTEN};
+use crate::state::rules::conflicts::sides;
 use crate::state::rules::conflicts::subject::ConflictTopic;
-use crate::state::rules::conflicts::{choosing, sides};
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::pending::Change;
 use crate::state::rules::{four_eyes, permissions, side_approval};
@@ -136,9 +136,8 @@ impl Choice {
     /// Writes the edit that resolves the conflict, and passes on its warnings.
     fn write(&self, tx: &mut Transaction<'_>) -> Result<(), CommandError> {
         // The authors of all sides were refused, so an earlier decision does not make this choice count as writing.
-        let is_choice = choosing::can_be_recorded(Scope::now(tx.log(), tx.calendars()));
         let offered = Some(self.subject.clone());
-        tx.set_resolution(Resolution { conflict: self.conflict.clone(), is_choice, offered });
+        tx.set_resolution(Resolution { conflict: self.conflict.clone(), is_choice: true, offered });
 
         let mut written = conflicts::apply(tx, &self.conflict, &self.keep)?;
         if written.pending {

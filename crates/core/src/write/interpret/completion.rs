@@ -24,7 +24,6 @@ use fasti_events::status::Status;
 use fasti_events::{responses, schedule_input, series_edit};
 use fasti_policy::{advice, marks};
 use fasti_replication::replica::Branch;
-use fasti_replication::statement::annotation::ANNOTATIONS;
 
 use super::privacy::{self, PrivateUpdate};
 use super::target::EditTarget;
@@ -181,10 +180,6 @@ fn complete(
     if let Some(policy) = target.current().filter(|current| current.event.policy().is_some()) {
         let before = policy.event.object();
         warnings.extend(advice::on_edit(before, &after, edits));
-        // From this level on, the write itself takes a removed change out of later amendments.
-        if log.levels().active() < ANNOTATIONS.level {
-            warnings.extend(advice::on_removal(before, &after));
-        }
         review::hold_back_if_revoked(log, calendars, target.uid(), edits);
     }
 
@@ -216,10 +211,9 @@ fn complete_responses(
 
     let stored = calendars.local_fields(log.graph(), target.uid());
     let after = event::edited(before.clone(), edits);
-    let level = log.levels().active();
     Some(match channel {
-        Channel::Sync(copy) => import::stamps(copy, &stored, after, edits, level),
-        _ => responses::stamps(&stored, &after, edits, level),
+        Channel::Sync(copy) => import::stamps(copy, &stored, after, edits),
+        _ => responses::stamps(&stored, &after, edits),
     })
 }
 

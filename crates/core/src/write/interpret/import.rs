@@ -38,7 +38,6 @@ use fasti_events::status::Status;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 use fasti_replication::replica::erasures::is_erased;
-use fasti_replication::statement::annotation::ANNOTATIONS;
 use serde_json::json;
 
 use self::answered_time::answers_earlier_time;
@@ -273,9 +272,8 @@ impl Comparison<'_> {
             return FieldEdits::new();
         }
 
-        let level = log.levels().active();
-        let merges = level >= ANNOTATIONS.level && !record.applies_edits_at_once();
-        let merge_level = merges.then_some(level);
+        let merges = !record.applies_edits_at_once();
+        let merge_level = merges.then(|| log.levels().active());
         seen::merge_copy(common_version, current.event.object(), base, merge_level, wanted)
     }
 

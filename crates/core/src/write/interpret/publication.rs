@@ -18,7 +18,7 @@ use fasti_policy::amendments::{self, is_substantive, path_in};
 use fasti_policy::dating::Dated;
 use fasti_policy::fields::{AMENDMENTS, REPLACES, REVIEW, SUSPENDED};
 use fasti_policy::marks::{DRAFT, REVIEW_PATH, under};
-use fasti_policy::{PolicyEvent, TIMELINES, text};
+use fasti_policy::{PolicyEvent, text};
 use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 use serde_json::json;
@@ -131,9 +131,6 @@ fn edits_in(
     }
 
     // Then the dated fields. `review` asks for a draft or a proposal in place of an immediate change.
-    if !amendments.is_empty() || review.is_some() {
-        log.levels().require(log.graph(), TIMELINES)?;
-    }
     let dated = terms::resolve(log, calendars, fields, amendment_edits(fields, amendments)?)?;
     add_dated(&mut edits, dated)?;
     check_review(log, calendars, target, review, &edits)?;

@@ -5,7 +5,7 @@
 //! otherwise bypass an approver.
 
 use fasti_events::event::{self, FieldEdits, Leaf};
-use fasti_policy::{TIMELINES, amendments, marks};
+use fasti_policy::{amendments, marks};
 use fasti_replication::replica::Replica;
 
 use crate::state::CalendarState;
@@ -76,7 +76,6 @@ pub(super) fn hold_back_if_revoked(
     edits: &mut FieldEdits,
 ) {
     if calendars.approvals().knows(uid)
-        && log.levels().active() >= TIMELINES.level
         && edits.keys().any(|path| amendments::is_substantive(path))
         && is_revoked_publication(&PolicyRecord::now(log, calendars, uid))
     {

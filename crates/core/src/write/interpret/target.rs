@@ -9,7 +9,7 @@ use fasti_calendar::Kind;
 use fasti_events::event::{self, FieldEdits, Flat};
 use fasti_events::participant::PARTICIPANTS;
 use fasti_events::place::{Place, is_calendar};
-use fasti_policy::{self as policy, TIMELINES, amendments, marks, parts, text};
+use fasti_policy::{self as policy, amendments, marks, parts, text};
 use fasti_replication::log::entry::Capacity;
 use fasti_replication::replica::{Branch, Replica};
 use jiff::civil::Date;
@@ -26,8 +26,8 @@ pub(crate) struct EditTarget<'a> {
     current: Option<WorkingCopy>,
     /// The log's size limits, which the edited event must meet.
     capacity: Capacity,
-    /// The network's day. `None` below the feature level of timelines, where policies have no amendments or sign-off requests.
-    today: Option<Date>,
+    /// The network's day.
+    today: Date,
 }
 
 /// A change, resolved against its target.
@@ -53,7 +53,7 @@ impl<'a> EditTarget<'a> {
             fields,
             current: calendars.event(log, uid),
             capacity: log.capacity(),
-            today: today(log, calendars),
+            today: calendars.today(),
         }
     }
 
@@ -72,7 +72,7 @@ impl<'a> EditTarget<'a> {
             fields: event::flatten(&content)?,
             current,
             capacity: log.capacity(),
-            today: today(log, calendars),
+            today: calendars.today(),
         })
     }
 
@@ -202,7 +202,7 @@ impl<'a> EditTarget<'a> {
 
     /// Adds the sign-off requests that edits of an existing policy open.
     pub(super) fn open_requests(&self, edits: &mut FieldEdits) {
-        if self.today.is_some() && self.current.is_some() {
+        if self.current.is_some() {
             amendments::open_requests(&self.fields, edits);
         }
     }
@@ -211,11 +211,11 @@ impl<'a> EditTarget<'a> {
     ///
     /// For example, if an amendment raised a limit last month, an edit of the limit changes that amendment.
     pub(super) fn correct(&self, edits: FieldEdits) -> FieldEdits {
-        let Some((copy, today)) = self.current().zip(self.today) else { return edits };
+        let Some(copy) = self.current() else { return edits };
         let before = copy.event.object();
         let after = event::unflatten(&event::edited(self.fields.clone(), &edits));
         let first = policy::new_first_day(before, &after);
-        amendments::correct(&amendments::correctable(before, first, today), edits, today)
+        amendments::correct(&amendments::correctable(before, first, self.today), edits, self.today)
     }
 
     /// The result of these edits, if it is valid.
@@ -270,8 +270,4 @@ pub(crate) fn check_condition(
     } else {
         Err(CommandError::Precondition { now: etag.cloned() })
     }
-}
-
-fn today(log: &Replica, calendars: &CalendarState) -> Option<Date> {
-    (log.levels().active() >= TIMELINES.level).then(|| calendars.today())
 }

@@ -8,12 +8,12 @@ mod values;
 use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, invalid};
-use fasti_base::level::{Feature, Level};
+use fasti_base::level::Level;
 use fasti_events::event::{self, FieldEdits, Flat, Leaf, LeafExt as _};
 use fasti_policy::amendments::AMENDMENTS_MAX;
 use fasti_policy::fields::{AMENDMENTS, DEADLINES, Kind, MOVES, Term};
+use fasti_policy::marks;
 use fasti_policy::parts::{DEADLINES_MAX, MOVES_MAX};
-use fasti_policy::{TIMELINES, marks};
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::Role;
 use serde_json::Value;
@@ -23,10 +23,6 @@ use self::values::validate;
 use super::target::EditTarget;
 use crate::state::CalendarState;
 use crate::state::rules::{adoption, office_names};
-
-/// Release 0.1 would store these terms, but its calendars would ignore them.
-const TERMS: Feature =
-    Feature { name: "meetings, deadlines and audiences of policies", level: Level(2) };
 
 /// Validates the edits and returns them in their stored form, without those that only repeat a stored value. `fields` is
 /// the event before them.
@@ -42,10 +38,9 @@ pub(super) fn resolve(
         _ => true,
     });
 
-    // Only the terms that came with a later feature level have a stored form.
     let mut written = Vec::new();
     for (path, leaf) in &edits {
-        if level_of(path) > Level::BASE
+        if has_stored_form(path)
             && let Some(leaf) = leaf
         {
             written.push((path.clone(), leaf.clone()));
@@ -56,9 +51,6 @@ pub(super) fn resolve(
     }
 
     for (path, leaf) in written {
-        let feature = if level_of(&path) > TERMS.level { TIMELINES } else { TERMS };
-        log.levels().require(log.graph(), feature)?;
-
         let stored = validate(log, calendars, &path, leaf)?;
         if is_unchanged(log, &path, fields.get(&path), stored.as_ref()) {
             edits.remove(&path);
@@ -102,12 +94,11 @@ pub(super) fn check_stay(
     }
 }
 
-/// The feature level that a write to this path requires.
-fn level_of(path: &str) -> Level {
-    if path.starts_with(event::AMENDMENTS) || marks::is_mark(path) {
-        return TIMELINES.level;
-    }
-    Term::at(path).map_or(Level::BASE, |term| term.level)
+/// Whether a path's values are validated and converted. The terms of feature level 1 are stored as they are.
+fn has_stored_form(path: &str) -> bool {
+    path.starts_with(event::AMENDMENTS)
+        || marks::is_mark(path)
+        || Term::at(path).is_some_and(|term| term.level > Level::BASE)
 }
 
 /// Whether two stored forms mean the same. Two lists of offices can name the same offices differently, as after a renaming.

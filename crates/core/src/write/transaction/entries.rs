@@ -8,7 +8,6 @@ use fasti_base::ids::EntryHash;
 use fasti_events::event::FieldEdits;
 use fasti_events::parsed::Event;
 use fasti_events::place::{Place, known_as};
-use fasti_events::undecided;
 use fasti_policy::id_in;
 use fasti_replication::replica::{Branch, Draft};
 use fasti_replication::statement::annotation::Annotation;
@@ -146,15 +145,13 @@ impl Transaction<'_> {
             None if effect.settles_conflicts => false,
             None => self.is_from_copy || effect.is_from_copy,
         };
-        // Below this feature level, an edit from a copy ends conflicts like any other edit.
-        let can_keep_unseen = scope.log.levels().active() >= undecided::LEVEL;
 
         let new = NewEdit {
             scope,
             uid,
             parents: parents.as_deref(),
             resolved: self.resolution.as_ref().map(|resolution| &resolution.conflict),
-            is_from_copy: is_from_copy && can_keep_unseen,
+            is_from_copy,
         };
         let mut open = OpenConflicts::keep(new, edits, effect);
         self.keeping_marks.append(&mut open.added_marks);
@@ -174,7 +171,7 @@ impl Transaction<'_> {
 
         // An edit on a branch replaces other values than the current ones.
         let replaces_current_values = effect.before.is_some() && branch.is_none();
-        if self.is_level_4() && replaces_current_values {
+        if replaces_current_values {
             let now_micros = self.time.saturating_mul(1000);
             self.author_time.note_later(
                 self.log,
@@ -229,10 +226,7 @@ impl Transaction<'_> {
         if let (Some(reason), Some(uid)) = (&mut self.notes.reason, reason_subject(statement))
             && !annotation.reason.is_empty()
         {
-            let graph = self.log.graph();
-            let documents = self.calendars.documents();
-            let is_level_4 = |at| documents.rules(graph).is_level_4(at);
-            reason.note_entry(uid, graph.index(&entry).is_some_and(is_level_4));
+            reason.note_entry(uid);
         }
         Ok(entry)
     }

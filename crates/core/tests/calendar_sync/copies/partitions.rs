@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::{Offices, UID, copy, owner};
 use crate::common::mallory::Rng;
-use crate::common::records::{activate, heal, isolate};
+use crate::common::records::{heal, isolate};
 
 const USERS: [&str; 2] = ["ann", "bob"];
 
@@ -46,7 +46,6 @@ impl Server {
 /// Returns Bob's response in Fasti and on the server.
 fn run(steps: &[Step]) -> (Response, Response) {
     let mut offices = Offices::new();
-    activate(&mut offices.world, offices.denver);
     offices.world.settle();
     let (mut server, mut synced) =
         (Server { minute: 0, response: Response::NeedsAction, is_deleted: false }, [None, None]);

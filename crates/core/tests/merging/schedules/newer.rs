@@ -1,4 +1,4 @@
-//! At feature level 3, the newer of two concurrent edits wins.
+//! The newer of two concurrent edits wins.
 
 use fasti_base::level::Level;
 use fasti_core::command::{ActivateLevel, AsOf, Condition, ConflictKind, Restore};
@@ -9,15 +9,9 @@ use super::{Offices, POLICY, SECOND, SERIES, assert_choices, second_meeting, tim
 use crate::common::World;
 use crate::common::records::{activate, heal, isolate};
 
-fn at_level_3() -> Offices {
-    let mut offices = Offices::at_level_1();
-    activate(&mut offices.world, offices.denver);
-    offices
-}
-
 /// Denver edits the series during a partition, and Boston a second later.
 fn series_edited(older: &Value, newer: &Value) -> Offices {
-    at_level_3().with_series(json!({})).apart(|offices| {
+    Offices::new().with_series(json!({})).apart(|offices| {
         offices.world.patch(offices.denver, SERIES, older.clone());
         offices.world.pass(1000);
         offices.world.patch(offices.boston, SERIES, newer.clone());
@@ -25,7 +19,7 @@ fn series_edited(older: &Value, newer: &Value) -> Offices {
 }
 
 fn crossed_days() -> Offices {
-    at_level_3().with_policy(Some("2030-12-31")).apart(|offices| {
+    Offices::new().with_policy(Some("2030-12-31")).apart(|offices| {
         offices.publish(offices.denver, "policy_update", json!({"start_date": "2030-09-01"}));
         offices.world.pass(1000);
         offices.publish(offices.boston, "policy_end", json!({"end_date": "2030-06-30"}));
@@ -38,7 +32,7 @@ fn the_protocols_merge_vectors_hold() {
         include_str!("../../../../../docs/protocol.md").split_once("```merges\n").unwrap();
     for line in block.lines().take_while(|line| *line != "```") {
         let (sides, expected) = line.split_once("=>").unwrap();
-        let (mut world, founder) = World::new();
+        let (mut world, founder) = World::at_level(Level::BASE);
         let mut ids = vec![founder];
         for (seed, _) in (2..).zip(sides.matches('|')) {
             ids.push(world.join_as(founder, seed, &[Role::Admin]));
@@ -87,7 +81,7 @@ fn the_newer_value_shows_and_the_conflict_lists_both() {
 
 #[test]
 fn a_clock_in_the_future_cannot_pin_a_schedule() {
-    let mut offices = at_level_3().with_series(json!({})).apart(|offices| {
+    let mut offices = Offices::new().with_series(json!({})).apart(|offices| {
         offices.world.pass(600_000);
         offices.world.patch(offices.denver, SERIES, json!({"start": "2030-01-07T14:00:00"}));
         offices.world.pass(-600_000);
@@ -141,7 +135,7 @@ fn occurrences_follow_the_newer_edit() {
 
 #[test]
 fn a_newer_move_does_not_duplicate_the_meetings_of_a_split() {
-    let mut offices = at_level_3().with_series(json!({})).apart(|offices| {
+    let mut offices = Offices::new().with_series(json!({})).apart(|offices| {
         offices.split(offices.denver, SECOND, "later", json!({"start": "2030-01-14T10:00:00"}));
         offices.world.pass(1000);
         offices.world.patch(offices.boston, SERIES, json!({"start": "2030-01-07T11:00:00"}));
@@ -171,8 +165,7 @@ fn hidden_days_can_be_chosen_and_never_return_by_themselves() {
 
 #[test]
 fn a_rejected_edit_leaves_no_policy_that_ends_before_it_starts() {
-    let (mut world, ids) = World::of(3);
-    activate(&mut world, ids[0]);
+    let (world, ids) = World::of(3);
     let mut offices = Offices { world, denver: ids[0], boston: ids[1] }.with_policy(None);
     offices.world.settle();
     isolate(&mut offices.world, ids[0]);

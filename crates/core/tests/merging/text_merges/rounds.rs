@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
-use fasti_core::command::{ActivateLevel, ConflictKind};
+use fasti_core::command::ConflictKind;
 use fasti_policy::{PolicyEvent, published_fields};
 use serde_json::{Value, json};
 
@@ -97,8 +97,7 @@ struct Network {
 
 impl Network {
     fn new(level: Level, document: &Document) -> Self {
-        let (mut world, offices) = World::of(OFFICES);
-        world.ask(offices[0], ActivateLevel { level, force: true }).unwrap();
+        let (mut world, offices) = World::of_at_level(OFFICES, level);
         let payload = json!({"start_date": "2023-11-01", "description": render(document)});
         world.ask(offices[0], publication("policy_start", payload)).unwrap();
         world.settle_for(2);

@@ -27,8 +27,7 @@ fn vectors() -> Vec<(Option<u16>, Vec<u8>)> {
 #[test]
 fn only_a_well_formed_annotation_at_its_level_is_accepted() {
     for level in [3, 4, 5] {
-        let (mut world, ids) = World::of(3);
-        world.ask(ids[0], ActivateLevel { level: Level(level), force: true }).unwrap();
+        let (mut world, ids) = World::of_at_level(3, Level(level));
         world.publish(ids[0], "A", "2030-04-01");
         world.settle();
         let mut mallory = Mallory::in_world_of(&mut world, &ids);

@@ -106,7 +106,7 @@ impl Network {
 
 /// Edits are paired within their group. Returns the cards' labels.
 fn take_each_choice(prefix: &str, original: &Value, groups: &Value) -> BTreeSet<String> {
-    let (mut network, mut cases) = (Network::at_level(5, json!({})), Vec::new());
+    let (mut network, mut cases) = (Network::new(json!({})), Vec::new());
     for edits in groups.as_array().unwrap().iter().map(|group| group.as_array().unwrap()) {
         for (nth, older) in edits.iter().enumerate() {
             cases.extend(edits[nth + 1..].iter().flat_map(|newer| [[older, newer]; CHOICES_MAX]));

@@ -114,7 +114,7 @@ fn a_choice_that_is_concurrent_with_an_approval_counts_as_writing() {
 
 #[test]
 fn a_decision_on_another_change_frees_no_writer_of_the_chosen_value() {
-    let mut network = Network::at_level(5, json!({"contact": 1}));
+    let mut network = Network::new(json!({"contact": 1}));
     network.approve(&[]).unwrap();
     network.partition();
     network.propose(network.core, "ana", json!({"contact": 2}));

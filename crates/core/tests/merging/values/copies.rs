@@ -195,7 +195,7 @@ fn is_offered(change: &Change, conflicts: &[ConflictView], earlier: &[ConflictVi
 
 /// Makes each later change to a meeting of its own, after these two. Returns how many of them met a conflict.
 fn check_later_changes(sides: [&Change; 2], first_route: usize, faults: &mut Vec<String>) -> usize {
-    let mut network = Network::at_level(5, json!({}));
+    let mut network = Network::new(json!({}));
     let calendar = network.sync_calendar();
     let routes = ROUTES.into_iter().cycle().skip(first_route);
     let cases = Vec::from_iter(later_changes().into_iter().zip(routes).enumerate());
@@ -256,7 +256,7 @@ fn no_edit_from_a_copy_ends_a_conflict_or_loses_its_hidden_value() {
 
 /// Erie and then Waco have patched the meeting `e` during a partition.
 fn with_rivals(patches: [Value; 2]) -> Network {
-    let mut network = Network::at_level(5, json!({}));
+    let mut network = Network::new(json!({}));
     network.world.put(network.core, "e", weekly_meeting());
     network.partition();
     for (office, patch) in [network.erie, network.waco].into_iter().zip(patches) {
@@ -336,7 +336,7 @@ fn a_series_is_split_only_after_its_schedule_is_decided() {
 
 #[test]
 fn a_publication_with_an_etag_from_before_the_conflict_leaves_it_open() {
-    let mut network = Network::at_level(5, json!({"budget": 1}));
+    let mut network = Network::new(json!({"budget": 1}));
     network.partition();
     network.update(network.erie, json!({"budget": 2}));
     let etag = network.update(network.waco, json!({"budget": 3})).answer.etag;

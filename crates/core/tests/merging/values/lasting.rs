@@ -59,7 +59,7 @@ fn a_conflict_keeps_its_authors_through_many_edits() {
 
 #[test]
 fn generated_edits_of_other_sections_keep_the_conflict() {
-    let mut network = Network::at_level(5, json!({}));
+    let mut network = Network::new(json!({}));
     let authors = (0..30).map(|seed| Author::new(seed, 0));
     let mut all = Vec::from_iter(
         authors
@@ -117,7 +117,7 @@ fn concurrent_edits_reach_both_values() {
 
 #[test]
 fn an_office_that_never_saw_the_conflict_does_not_end_it() {
-    let mut network = Network::at_level(5, text(TRAVEL));
+    let mut network = Network::new(text(TRAVEL));
     network.diverge(text(&travel(60, &[])), text(&travel(70, &[])));
     network.exchange(network.erie, network.core);
     network.exchange(network.waco, network.core);
@@ -143,7 +143,7 @@ fn a_concurrent_edit_does_not_reopen_a_resolved_conflict() {
 
 #[test]
 fn a_write_back_that_clashes_hides_no_value() {
-    let mut network = Network::at_level(5, text(TRAVEL));
+    let mut network = Network::new(text(TRAVEL));
     let delivery = network.subscribe(network.reno, Filter::default());
     network.diverge(text(&travel(60, &[])), text(&travel(70, &[])));
     network.heal();
@@ -154,7 +154,7 @@ fn a_write_back_that_clashes_hides_no_value() {
 
 #[test]
 fn rewriting_a_clashing_passage_settles_only_that_one() {
-    let mut network = Network::at_level(5, text(TRAVEL));
+    let mut network = Network::new(text(TRAVEL));
     network.diverge(text(&travel(60, &[("15", "20")])), text(&travel(70, &[DEADLINE])));
     network.heal();
     assert!(warns(&network.update(network.core, text(&travel(65, &[DEADLINE])))));
@@ -164,21 +164,17 @@ fn rewriting_a_clashing_passage_settles_only_that_one() {
 }
 
 #[test]
-fn level_4_and_an_erasure_end_the_conflict() {
-    for level in [4, 5] {
-        let mut network = Network::with_disputed_meals(level, text);
-        assert_eq!(warns(&network.update(network.core, text(&travel(70, &[TYPO])))), level == 4);
-        if level == 5 {
-            network.erase_history();
-        }
-        assert_eq!(network.disputed(), json!([]));
-    }
+fn an_erasure_ends_the_conflict() {
+    let mut network = Network::with_disputed_meals(5, text);
+    assert!(!warns(&network.update(network.core, text(&travel(70, &[TYPO])))));
+    network.erase_history();
+    assert_eq!(network.disputed(), json!([]));
 }
 
 #[test]
 fn an_amendment_keeps_its_conflict_with_an_earlier_period() {
     for (is_concurrent, choice) in [(false, "earlier"), (true, "both")] {
-        let mut network = Network::at_level(5, text(TRAVEL));
+        let mut network = Network::new(text(TRAVEL));
         network.approve(&[]).unwrap();
         network.propose(network.erie, "dana", amended(FEBRUARY, "description", travel(60, &[])));
         let meals = if is_concurrent { 60 } else { 65 };
@@ -206,7 +202,7 @@ fn an_amendment_keeps_its_conflict_with_an_earlier_period() {
 
 #[test]
 fn an_edit_warns_exactly_if_it_ends_a_conflict() {
-    let mut network = Network::at_level(5, json!({}));
+    let mut network = Network::new(json!({}));
     let cases = json!([
         [{"title": "One"}, {"title": "Two"}, {"title": "Three"}],
         [{"start": "2024-01-08T10:00:00"}, {"duration": "PT2H"}, {"start": "2024-01-09T10:00:00"}],

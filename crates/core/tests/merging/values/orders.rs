@@ -26,7 +26,7 @@ impl Network {
 fn every_order_of_the_same_decisions_gives_the_same_terms() {
     for order in [[0, 1, 2], [0, 2, 1], [1, 0, 2], [1, 2, 0], [2, 0, 1], [2, 1, 0]] {
         for approvals in 1..8 {
-            let mut network = Network::at_level(5, text(TRAVEL));
+            let mut network = Network::new(text(TRAVEL));
             network.approve(&[]).unwrap();
             let mut edits = Vec::new();
             for ((name, edit), office) in
@@ -65,7 +65,7 @@ fn every_order_of_the_same_decisions_gives_the_same_terms() {
 
 #[test]
 fn one_save_of_two_periods_is_approved_in_order_or_together() {
-    let mut network = Network::at_level(5, text(TRAVEL));
+    let mut network = Network::new(text(TRAVEL));
     network.approve(&[]).unwrap();
     let amendments = json!({FEBRUARY: text(&travel(60, &[])), MARCH: text(&travel(60, &[TYPO]))});
     network.propose(network.erie, "dana", json!({"fasti:amendments": amendments, "budget": 1}));
@@ -80,7 +80,7 @@ fn an_amendment_that_was_edited_during_its_rejection_needs_a_resolution() {
         [(true, FEBRUARY), (false, FEBRUARY), (true, "2024-02-01/description")]
     {
         for keeps in [false, true] {
-            let mut network = Network::at_level(5, text(TRAVEL));
+            let mut network = Network::new(text(TRAVEL));
             if is_approved {
                 network.approve(&[]).unwrap();
             }

@@ -43,33 +43,25 @@ fn one_side_of_level_4_decides_the_rules_also_for_a_later_base() {
 
 #[test]
 fn a_write_back_merges_by_the_active_level() {
-    for (level, shown, disputed) in expectations() {
-        let mut network = Network::at_level(4, text(BASE));
-        let delivery = network.subscribe(network.erie, Filter::default());
-        network.update(network.core, text(LATER_DAY));
-        if level > 4 {
-            network.activate(level);
-        }
-        network.world.settle_for(2);
-        network.write_back(network.erie, (&delivery, None), text(LATER_MONTH));
-        assert_eq!(network.terms()["description"], shown);
-        assert_eq!(network.disputed(), disputed);
-    }
+    let mut network = Network::at_level(4, text(BASE));
+    let delivery = network.subscribe(network.erie, Filter::default());
+    network.update(network.core, text(LATER_DAY));
+    network.activate(5);
+    network.world.settle_for(2);
+    network.write_back(network.erie, (&delivery, None), text(LATER_MONTH));
+    assert_eq!(network.terms()["description"], LATER_MONTH);
+    assert_eq!(network.disputed(), json!([[LATER_MONTH, LATER_DAY]]));
 }
 
 #[test]
 fn a_rejection_takes_no_part_of_a_sentence_out_of_a_later_amendment() {
     let march = "Apply by Apr. 30 each year. Ask HR.";
-    for (level, expected, conflicts) in
-        [(4, "Apply by Mar. 30 each year. Ask HR.", 0), (5, march, 1)]
-    {
-        let mut network = Network::at_level(level, text(BASE));
-        network.propose(network.erie, "dana", amended(FEBRUARY, "description", LATER_MONTH));
-        network.propose(network.waco, "maria", amended(MARCH, "description", march));
-        assert_eq!(network.reject(FEBRUARY).len(), conflicts);
-        assert_eq!(network.terms()[MARCH], text(expected));
-        assert_eq!(network.conflicts_at(network.core).len(), conflicts);
-    }
+    let mut network = Network::new(text(BASE));
+    network.propose(network.erie, "dana", amended(FEBRUARY, "description", LATER_MONTH));
+    network.propose(network.waco, "maria", amended(MARCH, "description", march));
+    assert_eq!(network.reject(FEBRUARY).len(), 1);
+    assert_eq!(network.terms()[MARCH], text(march));
+    assert_eq!(network.conflicts_at(network.core).len(), 1);
 }
 
 #[test]
@@ -94,7 +86,7 @@ fn an_unknown_base_is_a_conflict_and_loses_no_edit() {
     let gate =
         |state: &str, fee: usize| format!("The gate is {state}.\n\nThe fee is {fee} dollars.");
     let state = |round: usize| ["shut", "open"][round % 2];
-    let mut network = Network::at_level(5, text(&gate(state(0), 0)));
+    let mut network = Network::new(text(&gate(state(0), 0)));
     for round in 1..=5 {
         network.diverge(text(&gate(state(round - 1), round)), text(&gate(state(round), round - 1)));
         assert_eq!(network.terms()["description"], gate(state(round), round));
@@ -108,7 +100,7 @@ fn an_unknown_base_is_a_conflict_and_loses_no_edit() {
 #[test]
 fn rewrapping_a_sentence_takes_no_credit_for_it() {
     let wrapped = "Visitors must not enter the\nlab after six.\n\nAsk HR.";
-    let mut network = Network::at_level(5, text("Ask HR."));
+    let mut network = Network::new(text("Ask HR."));
     let rewrapped = wrapped.replace("the\nlab ", "the lab\n");
     let extended = format!("{rewrapped} Sign in.");
     for (office, version) in

@@ -12,7 +12,7 @@ impl Network {
             "start_date": "2024-01-01", "description": TRAVEL, "budget": 1, "contact": "HR", "steps": ["Ask", "Book"],
             "limits": {"meals": 5, "taxi": 6}, "fasti:amendments": {MARCH: {"budget": 9}},
         });
-        let mut network = Self::at_level(5, original);
+        let mut network = Self::new(original);
         network.world.ask(network.core, FourEyes { on: true }).unwrap();
         if is_approved {
             network.approve(&[]).unwrap();
@@ -307,7 +307,7 @@ fn the_author_of_a_rejected_passage_cannot_approve_a_side_that_has_it() {
 
 #[test]
 fn a_first_proposal_is_approved_whole_and_only_on_request() {
-    let mut network = Network::at_level(5, json!({"contact": "HR", "fasti:review": "proposal"}));
+    let mut network = Network::new(json!({"contact": "HR", "fasti:review": "proposal"}));
     network.partition();
     network.propose(network.core, "ana", json!({"budget": 2}));
     network.propose(network.erie, "dana", json!({"budget": 3}));
@@ -329,7 +329,7 @@ fn a_first_proposal_is_approved_whole_and_only_on_request() {
 #[test]
 fn either_side_of_a_cancellation_can_be_approved() {
     for (keep, budget) in [("cancelled", 1), ("confirmed", 2)] {
-        let mut network = Network::at_level(5, json!({"budget": 1}));
+        let mut network = Network::new(json!({"budget": 1}));
         network.approve(&[]).unwrap();
         network.partition();
         network.send(network.erie, json!({"type": "policy_cancel", "payload": {}}));

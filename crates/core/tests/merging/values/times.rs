@@ -174,18 +174,14 @@ fn a_time_counts_as_now_only_beyond_five_minutes() {
 
 #[test]
 fn a_fast_clock_does_not_reinstate_a_canceled_policy() {
-    for level in [3, 4] {
-        let mut network = Network::at_level(level, json!({}));
-        let ahead = network.world.wall() + MINUTE;
-        for (kind, time) in [("policy_cancel", ahead + 1), ("policy_start", ahead)] {
-            let payload = json!({"start_date": "2023-11-01"});
-            network.send(
-                network.core,
-                json!({"type": kind, "payload": payload, "time": rfc3339(time)}),
-            );
-        }
-        assert_eq!(network.world.event(network.core, UID).unwrap().event["status"], "cancelled");
+    let mut network = Network::new(json!({}));
+    let ahead = network.world.wall() + MINUTE;
+    for (kind, time) in [("policy_cancel", ahead + 1), ("policy_start", ahead)] {
+        let payload = json!({"start_date": "2023-11-01"});
+        network
+            .send(network.core, json!({"type": kind, "payload": payload, "time": rfc3339(time)}));
     }
+    assert_eq!(network.world.event(network.core, UID).unwrap().event["status"], "cancelled");
 }
 
 #[test]

@@ -4,7 +4,7 @@ use super::*;
 
 impl Network {
     fn with_conflict(original: Value, name: &str, [older, newer]: [&Value; 2]) -> Self {
-        let mut network = Self::at_level(5, original);
+        let mut network = Self::new(original);
         network.partition();
         network.update(network.erie, json!({name: older}));
         network.update(network.waco, json!({name: newer}));

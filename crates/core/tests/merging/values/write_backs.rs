@@ -8,7 +8,7 @@ const JULY: &str = "2024-07-01";
 
 /// Erie's system holds a delivery, and Core has changed the policy since.
 fn stale(fields: Value, change: Value) -> (Network, Delivery) {
-    stale_at(4, fields, change)
+    stale_at(5, fields, change)
 }
 
 fn stale_at(level: u16, fields: Value, change: Value) -> (Network, Delivery) {

@@ -2,11 +2,10 @@
 
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
-use fasti_base::level::Level;
 use fasti_calendar::ical;
 use fasti_core::command::{
-    ActivateLevel, Approve, Condition, Object, Person, PersonRole, Policy, PolicyView, Propose,
-    PutObject, Reject, RetractProposal, Revoke, SchedulingContext, Version, Written,
+    Approve, Condition, Object, Person, PersonRole, Policy, PolicyView, Propose, PutObject, Reject,
+    RetractProposal, Revoke, SchedulingContext, Version, Written,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, SubscriptionId, Target};
 use fasti_core::query::{Reader, Snapshot, Viewer};
@@ -26,11 +25,6 @@ pub(crate) struct Offices {
 }
 
 impl Offices {
-    /// The network is at level 1.
-    pub(crate) fn before_activation() -> Self {
-        Self::published_by(1, "")
-    }
-
     fn published_by(office: usize, author: &str) -> Self {
         let (mut world, core) = World::new();
         let denver = world.join_as(core, 2, &[Role::Office]);
@@ -53,16 +47,6 @@ impl Offices {
 
     pub(crate) fn with_author(office: usize, author: &str) -> Self {
         let mut offices = Self::published_by(office, author);
-        let activate = ActivateLevel { level: Level::NEWEST, force: true };
-        offices.world.ask(offices.all[0], activate).unwrap();
-        offices.world.settle();
-        offices
-    }
-
-    pub(crate) fn at_level(level: u16) -> Self {
-        let mut offices = Self::before_activation();
-        let activate = ActivateLevel { level: Level(level), force: true };
-        offices.world.ask(offices.all[0], activate).unwrap();
         offices.world.settle();
         offices
     }

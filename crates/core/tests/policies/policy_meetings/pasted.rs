@@ -124,11 +124,9 @@ fn several_meetings_are_cut_and_pasted_at_once() {
 #[test]
 fn halves_that_make_no_move_are_both_undone() {
     for (route, is_reversed) in routes_and_orders() {
-        // Too far apart, after the last day, and below the feature level.
-        for (pause, time, level) in [(600_000, "1129T09", 4), (0, "1227T09", 4), (0, "1129T09", 2)]
-        {
-            let mut meeting =
-                Meeting::among(Offices::at_level(level), route, "FREQ=WEEKLY;BYDAY=MO");
+        // Too far apart, and after the last day.
+        for (pause, time) in [(600_000, "1129T09"), (0, "1227T09")] {
+            let mut meeting = Meeting::among(Offices::new(), route, "FREQ=WEEKLY;BYDAY=MO");
             // The stamps in the saved texts must not be near either save.
             meeting.offices.world.pass(600_000);
             let halves = vec![meeting.cut(&["1127T09"]), meeting.pasted("copy", time, &[])];

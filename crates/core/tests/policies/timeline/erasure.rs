@@ -29,10 +29,8 @@ const HISTORIES: [(&str, bool); 12] = [
 
 impl Network {
     /// The limit is 50 until `raise` or `submit` sets it to 5000.
-    fn after(history: &str, has_timelines: bool) -> Self {
-        let (mut world, ids) = World::of(2);
-        let level = fasti_base::level::Level(if has_timelines { 3 } else { 2 });
-        world.ask(ids[0], fasti_core::command::ActivateLevel { level, force: true }).unwrap();
+    fn after(history: &str) -> Self {
+        let (world, ids) = World::of(2);
         let mut network = Self { world, core: ids[0], branch: ids[1] };
         network.subscribe("crm", r#"{"format":"plain","effective":true}"#);
         let start = json!({"start_date": "2023-11-01", "limit": 50, "contact": "Kim Lee"});
@@ -100,8 +98,8 @@ impl Network {
     }
 }
 
-fn check_erasure(history: &str, route: &str, has_timelines: bool, stays: bool) {
-    let mut network = Network::after(history, has_timelines);
+fn check_erasure(history: &str, route: &str, stays: bool) {
+    let mut network = Network::after(history);
     let (before, warnings) = (network.in_force(), network.erasure_warnings());
     network.calls("limit");
     network.erase_by(route);
@@ -115,11 +113,9 @@ fn check_erasure(history: &str, route: &str, has_timelines: bool, stays: bool) {
     assert_eq!(warnings.contains("out of force"), goes_out, "{case}: {warnings}");
     let policy = network.world.ask(network.branch, Policy { policy: "A".into() }).unwrap();
     assert_eq!(policy.approved, [], "{case}");
-    if has_timelines {
-        let limit = before[5].as_ref().filter(|_| stays).map(|terms| &terms["limit"]);
-        for call in network.calls("limit").as_array().unwrap() {
-            assert!(call[0] == "policy_cancel" || Some(&call[1]) == limit, "{case}: {call}");
-        }
+    let limit = before[5].as_ref().filter(|_| stays).map(|terms| &terms["limit"]);
+    for call in network.calls("limit").as_array().unwrap() {
+        assert!(call[0] == "policy_cancel" || Some(&call[1]) == limit, "{case}: {call}");
     }
 }
 
@@ -127,7 +123,7 @@ fn check_erasure(history: &str, route: &str, has_timelines: bool, stays: bool) {
 fn the_terms_stay_as_they_were_or_the_policy_goes_out_of_force() {
     for (history, stays) in HISTORIES {
         for route in ["history", "person", "hold"] {
-            check_erasure(history, route, true, stays);
+            check_erasure(history, route, stays);
         }
     }
 }
@@ -135,23 +131,15 @@ fn the_terms_stay_as_they_were_or_the_policy_goes_out_of_force() {
 #[test]
 fn with_required_approval_nothing_stays_in_force() {
     for (history, _) in HISTORIES {
-        check_erasure(&format!("{history} require"), "history", true, false);
+        check_erasure(&format!("{history} require"), "history", false);
     }
-}
-
-#[test]
-fn the_same_holds_without_drafts() {
-    for (history, stays) in HISTORIES.into_iter().filter(|(history, _)| *history != "submit") {
-        check_erasure(history, "history", false, stays);
-    }
-    assert!(Network::after("approve raise", false).erasure_warnings().contains("discards"));
 }
 
 #[test]
 fn a_pending_change_still_awaits_approval() {
     for history in ["approve raise", "approve raise require"] {
         for route in ["history", "person", "hold"] {
-            let mut network = Network::after(history, true);
+            let mut network = Network::after(history);
             network.erase_by(route);
             let policy = network.world.ask(network.branch, Policy { policy: "A".into() }).unwrap();
             assert_eq!(policy.proposed.len(), 1, "{history}, by {route}");
@@ -176,7 +164,7 @@ fn a_name_in_the_approved_version_is_reported_until_its_removal_is_approved() {
 
 #[test]
 fn a_successors_erasure_does_not_put_a_revoked_predecessor_in_force_on_past_days() {
-    let mut network = Network::after("approve", true);
+    let mut network = Network::after("approve");
     network.supersede(json!({"start_date": "2023-11-10"}));
     network.perform("revoke");
     let erase = Erase { uids: ["policy-B".into()].into(), keep: true };

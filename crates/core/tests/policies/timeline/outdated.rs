@@ -261,7 +261,6 @@ fn a_stay_that_lifts_a_concurrent_one_is_a_conflict() {
     ] {
         // The branch may write stays because it creates the policy.
         let (mut world, ids) = World::of(2);
-        activate(&mut world, ids[0]);
         world.settle();
         world.publish(ids[1], "A", "2023-11-01");
         world.settle();

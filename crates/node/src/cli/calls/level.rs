@@ -1,7 +1,7 @@
 //! Feature levels: `fasti member activate-level`, and the upgrade state in `fasti status`.
 //!
-//! A level is a set of features that a network may use. Each node *supports* the levels of its release, and an admin makes one
-//! *active* for all, permanently.
+//! A level is a set of features that a network may use. Each node *supports* the levels of its release, and an admin's node
+//! makes one *active* for all, permanently.
 
 use fasti_base::error::CommandError;
 use fasti_base::level::{Level, LevelView, OfficeLevel};
@@ -54,9 +54,13 @@ pub(crate) fn activate(
 pub(crate) fn facts(view: &LevelView) -> Vec<(&'static str, Cell)> {
     let LevelView { active, supported, waiting_for } = view;
     let mut facts = vec![("level", cell(active.to_string()))];
+    if *active < Level::FLOOR {
+        let text = format!("until an admin runs `fasti member activate-level {}`", Level::FLOOR);
+        facts.push(("read-only", styled(text, RED)));
+    }
     if active < supported {
         let text = if waiting_for.is_empty() {
-            format!("level {supported} is ready: an admin can run `fasti member activate-level`")
+            format!("level {supported} is ready, and is waiting for an admin office")
         } else {
             format!("level {supported} is waiting for {}", names(waiting_for.iter()))
         };

@@ -4,7 +4,6 @@ use std::time::{Duration, Instant};
 
 use fasti_api::internal::HeadsReport;
 use fasti_api::{Client, NetworkDocument, NetworkState, NetworkStatus};
-use fasti_base::level::Level;
 use fasti_core::command::StatusWithoutConflicts;
 use fasti_net::Key;
 
@@ -14,8 +13,6 @@ use super::message::Message;
 const POLL: Duration = Duration::from_secs(5);
 /// How often it repeats a report, since a push can be lost.
 const REPEAT: Duration = Duration::from_secs(60);
-/// Below this feature level, a peer may count a frame of the transfers as unreadable.
-const LEVEL_MIN: Level = Level(3);
 
 /// The last report.
 struct Sent {
@@ -43,11 +40,9 @@ pub(super) async fn report(document: NetworkDocument, client: Client, net: fasti
         let Some(report) = HeadsReport::new(&status, node.frontier, node.entries) else { continue };
         document.note_own_heads(report);
 
-        if node.level.active >= LEVEL_MIN {
-            let frame = Message::Heads(report).encode();
-            for peer in &peers {
-                net.push(*peer, frame.clone());
-            }
+        let frame = Message::Heads(report).encode();
+        for peer in &peers {
+            net.push(*peer, frame.clone());
         }
         last = Some(Sent { status, peers, at: Instant::now() });
     }

@@ -3,7 +3,6 @@
 //! An approver who only picks one of a conflict's sides has written nothing, and so may still approve the result.
 
 use fasti_policy::candidate_id;
-use fasti_replication::statement::annotation::Cause;
 use serde_json::Value;
 
 use super::outdated;
@@ -12,11 +11,6 @@ use crate::model::Conflict;
 use crate::state::rules::adoption::{Scope, decisions_in};
 use crate::state::rules::policies;
 use crate::state::rules::record::PolicyRecord;
-
-/// Whether the network's level lets an edit state that its user only chose its values.
-pub(crate) fn can_be_recorded(scope: Scope<'_>) -> bool {
-    scope.log.levels().active() >= Cause::Chosen.level()
-}
 
 /// Whether a user can keep one of a conflict's offered values without becoming its author.
 ///
@@ -33,7 +27,7 @@ pub(crate) fn is_free(scope: Scope<'_>, conflict: &Conflict, subject: &ConflictT
         Conflict::Field { uid, .. } | Conflict::Time { uid, .. } => uid,
         _ => return false,
     };
-    if subject.sides.is_empty() || !can_be_recorded(scope) {
+    if subject.sides.is_empty() {
         return false;
     }
 

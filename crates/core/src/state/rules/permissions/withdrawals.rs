@@ -3,8 +3,6 @@
 //! - A proposer's withdrawal is a retraction, which ends only this office's proposals.
 //! - An approver's withdrawal is a revocation, which ends all proposals and the policy itself.
 //!
-//! Retractions exist from the feature level of [`REJECTIONS`]. Below it, every withdrawal is written in the same way.
-//!
 //! A [`Policy`] has the policy's statements in `accepted`: its proposals, retractions and decisions, each with the key that signed
 //! it (`by`) and its `kind`. Its `proposals` and `decisions` are those that no later statement has ended.
 
@@ -16,7 +14,7 @@ use fasti_replication::replica::Replica;
 
 use super::check_approver;
 use crate::state::CalendarState;
-use crate::state::approvals::{Policy, REJECTIONS, StatementKind};
+use crate::state::approvals::{Policy, StatementKind};
 use crate::state::rules::policies;
 
 /// Whether a withdrawal by this actor is a retraction.
@@ -33,7 +31,7 @@ pub(crate) fn withdraws_as_proposer(
         let is_proposer = !actor.has_role(PersonRole::Approver) || actor.wrote(&proposer);
         is_by_this_office(log, policy, *at) && is_proposer
     };
-    log.levels().active() >= REJECTIONS.level && policy.proposals.iter().any(is_own)
+    policy.proposals.iter().any(is_own)
 }
 
 /// Checks that the actor may withdraw a policy, and that there is something to withdraw.
@@ -47,7 +45,7 @@ pub(crate) fn check_withdrawal(
     let policy = calendars.approvals().policy(uid).unwrap_or(&none);
 
     // Ana, an approver, means to retract her proposal, but Ben's has replaced it. Her request must not revoke the policy instead.
-    if log.levels().active() >= REJECTIONS.level && is_proposal_replaced(log, policy, actor) {
+    if is_proposal_replaced(log, policy, actor) {
         return Err(CommandError::NotAllowed(format!(
             "your proposal for policy {:?} has already ended, because another user proposed again; to revoke the policy \
              itself, an approver must first reject that proposal",
@@ -105,5 +103,5 @@ fn is_proposal_replaced(log: &Replica, policy: &Policy, actor: &Actor) -> bool {
 }
 
 fn is_by_this_office(log: &Replica, policy: &Policy, statement: Index) -> bool {
-    log.acts_for(&policy.accepted[&statement].by)
+    log.is_own_key(&policy.accepted[&statement].by)
 }

@@ -151,8 +151,8 @@ impl Carried {
     ) -> Option<Self> {
         let before = effect.before.as_ref()?.object();
         let after = effect.after.object();
-        // Carrying needs feature level 4. The mutation is a deliberate bug, which tests switch on to show that they catch it.
-        if !tx.is_level_4() || amendments::all(after).is_empty() || is(Mutation::KeepRejected) {
+        // The mutation is a deliberate bug, which tests switch on to show that they catch it.
+        if amendments::all(after).is_empty() || is(Mutation::KeepRejected) {
             return None;
         }
 

@@ -7,10 +7,9 @@
 //! the new title with 60, and the approval signs the new title with 50.
 
 use fasti_base::error::{CommandError, Who, Written, only};
-use fasti_base::level::Feature;
 use fasti_base::person::Person;
+use fasti_policy::PolicyEvent;
 use fasti_policy::fields::REVIEW;
-use fasti_policy::{PolicyEvent, TIMELINES};
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::Role;
 
@@ -120,7 +119,6 @@ fn check_may_adopt(log: &Replica) -> Result<(), CommandError> {
     if !log.has_role(Role::Approver) {
         return Err(only(Who::ApprovingOffices, ACTION));
     }
-    log.levels().require(log.graph(), Feature { name: "publisher tokens", ..TIMELINES })?;
     Ok(())
 }
 

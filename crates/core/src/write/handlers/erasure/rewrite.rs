@@ -20,7 +20,7 @@ use fasti_events::event::{self, Flat, Leaf, LeafExt as _};
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
 use fasti_policy::timeline::Timeline;
-use fasti_policy::{self as policy, TIMELINES, amendments, carry, marks};
+use fasti_policy::{self as policy, amendments, carry, marks};
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::ERASED_MAX;
@@ -135,7 +135,7 @@ impl Rewrite {
 
         // A policy can get both versions back.
         let adopted = adopted_fields(record, &working);
-        if is_policy && log.levels().active() >= TIMELINES.level {
+        if is_policy {
             let was_running = record.lifecycle.was_adopted() && !is_canceled;
             let needs_new_approval = is_draft && was_running;
             let is_proposed = adopted.is_some() || needs_new_approval;
@@ -144,7 +144,7 @@ impl Rewrite {
             return Self { versions, warnings, blocked, is_draft, is_proposed };
         }
 
-        // An ordinary event, or a policy below the level of timelines, gets only one version, and that cannot be a draft.
+        // An ordinary event gets only one version, and that cannot be a draft.
         if let Some(adopted) = adopted {
             warnings.push(format!(
                 "the erasure discards the pending change to {name:?}; approve it first to keep it"

@@ -26,7 +26,7 @@ use super::hold_edits;
 use super::rewrite::Rewrite;
 use crate::model::KeptView;
 use crate::state::CalendarState;
-use crate::state::retention::cleanup::{Cleanup, PRIVATE_EXPIRY};
+use crate::state::retention::cleanup::Cleanup;
 use crate::state::retention::{Kept, Rule};
 use crate::state::rules::expiry::{Expiry, assess, has_requested};
 use crate::state::rules::{holds, privacy};
@@ -65,8 +65,6 @@ struct Scan {
     /// The last UID that was examined.
     after: String,
     upcoming: BTreeMap<String, Upcoming>,
-    /// Whether operators were told that the network's feature level is too low to expire private events.
-    warned_of_level: bool,
 }
 
 /// A calendar's events that are overdue or expire within a month.
@@ -153,7 +151,12 @@ impl Sweep {
         let warn_at = *self.warn_at.get_or_insert(instant.after(WARN_AFTER));
         if warn_at <= instant {
             self.warn_at = Some(instant.after(SCAN_INTERVAL));
-            tx.alarm("retention and person erasure are paused until this node has caught up with every admin office".into());
+            let awaited = if tx.log().levels().is_below_floor() {
+                "an admin runs `fasti member activate-level`"
+            } else {
+                "this node has caught up with every admin office"
+            };
+            tx.alarm(format!("retention and person erasure are paused until {awaited}"));
         }
     }
 
@@ -231,15 +234,6 @@ impl Sweep {
             }
         }
 
-        if !expired.to_request.is_empty()
-            && let Err(error) = tx.log().levels().require(tx.log().graph(), PRIVATE_EXPIRY)
-        {
-            expired.to_request.clear();
-            if !scan.warned_of_level {
-                scan.warned_of_level = true;
-                tx.alarm(format!("expired private events are kept: {error}"));
-            }
-        }
         if !is_ready {
             self.postponed |= !expired.is_empty();
         } else if let Err(error) = expired.carry_out(tx) {

@@ -1,7 +1,7 @@
 //! Builds the first entries of a new network, and the rows that store them.
 //!
 //! No node runs yet, so this file signs the entries itself, in a log in memory. The first entry founds the network, and its hash is
-//! the network's ID. A second one activates a higher feature level, if that is requested. The caller writes the rows to an empty disk.
+//! the network's ID. A second one activates its feature level. The caller writes the rows to an empty disk.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use super::levels::check_supported;
 use crate::state::calendars::people;
 use crate::state::calendars::rows::{ChangeRow, LAST_NUMBER, NUMBERING, change_place};
 
-/// Founds a network at [`Level::BASE`]. Returns its ID, and the first rows for the founder's disk.
+/// Founds a network at [`Level::NEWEST`]. Returns its ID, and the first rows for the founder's disk.
 ///
 /// `name` is the founding office's, `nonce` must be random, and `wall` is the Unix time in milliseconds.
 ///
@@ -32,10 +32,10 @@ pub fn found(
     nonce: [u8; 16],
     wall: i64,
 ) -> Result<(NetworkId, Vec<Write>), CommandError> {
-    found_at_level(signer, name, nonce, wall, Level::BASE)
+    found_at_level(signer, name, nonce, wall, Level::NEWEST)
 }
 
-/// Like [`found`], but the network starts at this feature level.
+/// Like [`found`], but the network starts at this feature level. Only tests need another level.
 ///
 /// # Errors
 /// [`CommandError::Invalid`] for an invalid name or an unsupported level.

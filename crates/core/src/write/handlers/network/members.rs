@@ -10,7 +10,7 @@ use fasti_base::error::{CommandError, Who, invalid, only};
 use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_replication::membership::roster::tickets::{TicketFault, is_sound};
 use fasti_replication::statement::{
-    Admit, Amend, Invite, KEY_REPLACEMENT, MEMBER_EDITS, Remove, Replace, Role, Succeed, WRITERS,
+    Admit, Amend, Invite, KEY_REPLACEMENT, Remove, Replace, Role, Succeed, WRITERS,
 };
 
 use super::found::check_name;
@@ -59,7 +59,6 @@ pub(crate) fn edit(tx: &mut Transaction<'_>, edit: EditMember) -> Result<(), Com
     let log = tx.log();
     let roster = log.roster();
     check_admin(log, "change an office's role or name")?;
-    log.levels().require(log.graph(), MEMBER_EDITS)?;
     edit.name.as_deref().map(check_name).transpose()?;
     if roster.member(&edit.office).is_none() {
         return Err(CommandError::UnknownMember(edit.office.to_string()));

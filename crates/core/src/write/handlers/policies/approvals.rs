@@ -8,18 +8,16 @@
 use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Condition, Object, invalid};
-use fasti_base::level::Feature;
 use fasti_events::policy_terms::Policy;
 use fasti_policy::fields::REVIEW;
+use fasti_policy::marks;
 use fasti_policy::selection::{combine, covers, key_of};
-use fasti_policy::{TIMELINES, marks};
 use fasti_replication::statement::Role;
 
 use super::selection::{self, check_order, keys};
 use crate::model;
 use crate::state::approvals::{
-    Approval, FourEyes, Propose, REASON_BYTES_MAX, REJECTIONS, Reject, SUPERSEDED_MAX, Withdraw,
-    content,
+    Approval, FourEyes, Propose, REASON_BYTES_MAX, Reject, SUPERSEDED_MAX, Withdraw, content,
 };
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
 use crate::state::rules::conflicts::outdated::{self, Outdated};
@@ -159,7 +157,6 @@ pub(crate) fn retract(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandE
     let log = tx.log();
     let calendars = tx.calendars();
     let uid = policies::find(log, calendars, id)?.uid;
-    log.levels().require(log.graph(), REJECTIONS)?;
     if !withdraws_as_proposer(log, calendars, tx.actor(), &uid) {
         return Err(CommandError::NotAllowed(format!(
             "you have no open proposal for policy {id:?}"
@@ -194,12 +191,6 @@ pub(crate) fn revoke(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandEr
         };
         return Err(CommandError::NotAllowed(format!("policy {id:?} {problem}")));
     }
-    if !record.lifecycle.was_approved() {
-        tx.log().levels().require(
-            tx.log().graph(),
-            Feature { name: "revoking unapproved policies", ..TIMELINES },
-        )?;
-    }
     tx.append(Approval::Withdraw(Withdraw { uid })).map(drop)
 }
 
@@ -210,7 +201,6 @@ pub(crate) fn reject(
     only: Option<&[String]>,
 ) -> Result<(), CommandError> {
     check_approver(tx.log(), tx.actor(), "reject policies")?;
-    tx.log().levels().require(tx.log().graph(), REJECTIONS)?;
     let reason = reason.trim().to_owned();
     if !(1..=REASON_BYTES_MAX).contains(&reason.len()) {
         let problem = format!("expected an explanation of 1 to {REASON_BYTES_MAX} bytes");

@@ -6,8 +6,8 @@
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::EntryHash;
 use fasti_policy::duties::{Request, may_sign};
-use fasti_policy::{DutyState, TIMELINES, documents};
-use fasti_replication::bodies::receipts::{NOTE_BYTES_MAX, SIGN_OFFS, SignOff};
+use fasti_policy::{DutyState, documents};
+use fasti_replication::bodies::receipts::{NOTE_BYTES_MAX, SignOff};
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 
@@ -28,7 +28,6 @@ pub(crate) fn sign_off(
     AnswerRequests { sign_off: input, requests: names }: AnswerRequests,
 ) -> Result<AnsweredRequests, CommandError> {
     let log = tx.log();
-    log.levels().require(log.graph(), SIGN_OFFS)?;
     let note = check_note(&input.note)?;
     let record = find_with_version(tx, &input.policy, input.version.as_deref())?;
     let policy = record.view();
@@ -102,15 +101,13 @@ pub(crate) fn retract(
     Ok(view)
 }
 
-/// Writes a sign-off. It names the requests that it answers only from the feature level that has requests.
+/// Writes a sign-off that names the requests that it answers.
 fn append(
     tx: &mut Transaction<'_>,
     sign_off: SignOff,
     request_ids: Vec<String>,
 ) -> Result<Index, CommandError> {
-    let has_requests = tx.log().levels().active() >= TIMELINES.level;
-    let record = if has_requests { Record::answer(sign_off, request_ids) } else { sign_off.into() };
-    let entry = tx.append(record)?;
+    let entry = tx.append(Record::answer(sign_off, request_ids))?;
     Ok(tx.log().graph().index(&entry).unwrap_or_default())
 }
 

@@ -5,7 +5,7 @@
 //!
 //! - A [`Sender`] has the publication's time, and the paths that were changed later. Its times are in Unix microseconds, while entries'
 //!   headers and the transaction count milliseconds.
-//! - From feature level 4, entries carry their authors' times. Below that level, this node keeps the senders' times itself.
+//! - Entries carry their authors' times. For those below feature level 4, this node may have stored the senders' times itself.
 //! - A write-back edits a record that this node delivered, and that delivery's version follows the clock.
 
 use std::collections::BTreeSet;
@@ -65,17 +65,11 @@ pub(super) fn warning(tx: &Transaction<'_>, request: &PolicyEvent) -> Option<Str
     is_too_far_ahead(tx, Sent::of(request)?.time).then(|| AHEAD.to_owned())
 }
 
-/// Records the times of a publication that has succeeded. Its entries begin at `first_new_entry`.
-pub(super) fn store(tx: &mut Transaction<'_>, uid: &str, sender: Sender, first_new_entry: Index) {
-    let Sender { time: Some(time), mut times, .. } = sender else { return };
-    let graph = tx.log().graph();
-    // From level 4, the entries have the time.
-    if !tx.is_level_4() {
-        for at in (first_new_entry..graph.len()).filter(|at| edit_of(graph, *at).is_some()) {
-            times.entries.push_front((graph.node(at).hash, time));
-        }
+/// Records the times of a publication that has succeeded.
+pub(super) fn store(tx: &mut Transaction<'_>, uid: &str, sender: Sender) {
+    if sender.time.is_some() {
+        tx.sent_mut().set(uid, sender.times);
     }
-    tx.sent_mut().set(uid, times);
 }
 
 /// A field of an edit.

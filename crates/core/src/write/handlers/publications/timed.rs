@@ -50,7 +50,6 @@ pub(crate) fn publish(
 
     let uid = request.uid();
     let today = tx.calendars().today();
-    let first_new_entry = tx.log().graph().len();
     meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid)?;
     let event = tx.event(&uid).map(|copy| copy.event.into_object()).unwrap_or_default();
     let mut kind = request.kind;
@@ -67,7 +66,7 @@ pub(crate) fn publish(
     };
 
     // A matching ETag shows that the sender has seen every value, so no field is dropped.
-    let has_seen_all = tx.is_level_4() && has_etag;
+    let has_seen_all = has_etag;
     let exists = !event.is_empty();
 
     // Drop the fields that a later publication of the same sender has set.
@@ -78,7 +77,7 @@ pub(crate) fn publish(
 
     // Drop the fields that would replace any author's newer value.
     let mut repeats = Vec::new();
-    if exists && tx.is_level_4() && sender.time.is_some() {
+    if exists && sender.time.is_some() {
         let adopted = Adopted::of(tx, request);
         repeats = adopted.repeats(kind, &fields);
         if !has_seen_all {
@@ -120,7 +119,7 @@ pub(crate) fn publish(
     }
 
     written.warnings.extend(sender::warning(tx, request));
-    sender::store(tx, &uid, sender, first_new_entry);
+    sender::store(tx, &uid, sender);
     tx.report(outcomes, false, &mut written.warnings);
     Ok(written)
 }

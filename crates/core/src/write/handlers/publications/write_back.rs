@@ -165,7 +165,7 @@ pub(super) fn apply(
         written.warnings.push(OVERWROTE.into());
     }
 
-    sender::store(tx, &uid, sender, first_new_entry);
+    sender::store(tx, &uid, sender);
     written.warnings.extend_from_slice(&request.warnings);
     written.warnings.extend(sender::warning(tx, request));
     let merges = write.map(|write| write.merges).unwrap_or_default();

@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::CommandError;
 use fasti_base::ids::{OfficeId, ResourceId};
-use fasti_booking::{EXCHANGE_LEVEL, Flag, Key, ResourceBookings, Span, State};
+use fasti_booking::{Flag, Key, ResourceBookings, Span, State};
 use fasti_events::parsed::Event;
 use fasti_replication::bodies::resource::{Book, CLAIMS_MAX, ClaimId, Reservation, Slot};
 
@@ -53,9 +53,7 @@ pub(crate) fn reconcile(
     let plan = |wanted| ClaimDifference::new(register, &office, wanted, refused);
     let mut plans: Vec<ClaimDifference<'_>> = wanted.into_iter().map(plan).collect();
 
-    let can_exchange = tx.log().levels().active() >= EXCHANGE_LEVEL;
-    let exchanged =
-        if can_exchange { exchange(register, &office, &mut plans) } else { BTreeSet::new() };
+    let exchanged = exchange(register, &office, &mut plans);
 
     let mut books: Vec<Book> =
         plans.into_iter().flat_map(|plan| plan.into_books(register, &exchanged)).collect();

@@ -28,7 +28,7 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::statement::Role;
 
 use crate::state::approvals::{
-    Approval, Approve, Policy, REJECTIONS, StatementKind, Withdraw, content, version,
+    Approval, Approve, Policy, StatementKind, Withdraw, content, version,
 };
 use crate::state::rules::adoption::{Scope, approvals_in, matching};
 use crate::state::rules::permissions::check_approver;
@@ -42,12 +42,11 @@ pub(super) struct Reversal {
     pub(super) effect: String,
 }
 
-/// `None` if no selected act is in force. `is_canceled` says that the undo cancels the event anyway.
+/// `None` if no selected act is in force.
 pub(super) fn plan(
     tx: &Transaction<'_>,
     uid: &str,
     is_selected: &dyn Fn(Index) -> bool,
-    is_canceled: bool,
 ) -> Result<Option<Reversal>, CommandError> {
     let Some(policy) = tx.calendars().approvals().policy(uid) else { return Ok(None) };
     // A decision also ends the proposals.
@@ -59,7 +58,7 @@ pub(super) fn plan(
     let Some(proposal) = policy.proposals.iter().find(|at| is_selected(**at)) else {
         return Ok(None);
     };
-    end_proposal(tx, uid, policy, *proposal, is_canceled).map(Some)
+    end_proposal(tx, uid, policy, *proposal).map(Some)
 }
 
 /// The statement that ends a proposal without revoking the policy.
@@ -68,28 +67,20 @@ fn end_proposal(
     uid: &str,
     policy: &Policy,
     proposal: Index,
-    is_canceled: bool,
 ) -> Result<Reversal, CommandError> {
     let log = tx.log();
     let withdraw = Withdraw { uid: uid.to_owned() };
-    if !log.acts_for(&policy.accepted[&proposal].by) {
+    if !log.is_own_key(&policy.accepted[&proposal].by) {
         return Err(refusal(
             "the proposal has this office's former key; an approver can reject it",
         ));
     }
 
     // An approving office's withdrawal would also revoke the policy.
-    let statement = if !log.has_role(Role::Approver) {
-        Approval::Withdraw(withdraw)
-    } else if log.levels().active() >= REJECTIONS.level {
+    let statement = if log.has_role(Role::Approver) {
         Approval::Retract(withdraw)
-    } else if is_canceled && policy.decisions.is_empty() {
-        // Level 1 has no retraction, but here a revocation loses nothing.
-        Approval::Withdraw(withdraw)
     } else {
-        return Err(refusal(
-            "the proposal is not retracted, because at feature level 1 that would revoke the policy",
-        ));
+        Approval::Withdraw(withdraw)
     };
     Ok(Reversal { statement, effect: "only the proposal ends".into() })
 }

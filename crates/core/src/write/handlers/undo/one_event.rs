@@ -101,7 +101,7 @@ fn plan_event(tx: &Transaction<'_>, uid: &str, selection: &Selection<'_>) -> Opt
 
     // Plan the changes to proposals and approvals.
     let cancels_event = !existed && !edits.is_empty();
-    let reversal = approvals::plan(tx, uid, &is_selected, cancels_event).transpose();
+    let reversal = approvals::plan(tx, uid, &is_selected).transpose();
     let mut reopening = approvals::reopening(tx, uid, &selected, &is_selected);
     if cancels_event {
         reopening.needs_proposal = false;

@@ -10,7 +10,6 @@ use fasti_events::place::{KNOWN_AS, Place, content};
 use fasti_events::time_fields::LAST_DAY;
 use fasti_policy::{FieldOutcome, marks, text};
 use fasti_replication::replica::Replica;
-use fasti_replication::statement::annotation::ANNOTATIONS;
 use serde_json::{Value, json};
 
 use crate::state::CalendarState;
@@ -152,14 +151,9 @@ fn merge_with_pending(
     let Some(adopted) = record.protected() else { return Ok(None) };
     let mut adopted = event::flatten(adopted)?;
 
-    let level = log.levels().active();
-    let can_merge_values = level >= ANNOTATIONS.level;
-    if can_merge_values {
-        let awaits_approval =
-            edits.contains_key(marks::REVIEW_PATH) || !record.applies_edits_at_once();
-        if awaits_approval {
-            seen::merge_with_pending(level, target.fields(), &mut adopted, edits);
-        }
+    let awaits_approval = edits.contains_key(marks::REVIEW_PATH) || !record.applies_edits_at_once();
+    if awaits_approval {
+        seen::merge_with_pending(log.levels().active(), target.fields(), &mut adopted, edits);
     }
     Ok(Some(adopted))
 }

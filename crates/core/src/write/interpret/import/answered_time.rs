@@ -9,7 +9,6 @@
 //! A response is stamped with the time that it was given for. If the meeting has another time, the response counts as unanswered.
 
 use fasti_base::error::Object;
-use fasti_base::level::Level;
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};
 use fasti_events::origin::{is_external_meeting, is_invited_elsewhere};
 use fasti_events::overrides;
@@ -34,7 +33,6 @@ pub(crate) fn stamps(
     stored: &Flat,
     mut after: Flat,
     edits: &FieldEdits,
-    level: Level,
 ) -> FieldEdits {
     // A response survives the organizer's move only if the organizer's copy still has it.
     if import.owner == CopyOwner::Organizer
@@ -47,7 +45,7 @@ pub(crate) fn stamps(
         });
     }
 
-    let stamps = responses::stamps(stored, &after, edits, level);
+    let stamps = responses::stamps(stored, &after, edits);
     if !answers_uncertain_time(&after, import) {
         return stamps;
     }

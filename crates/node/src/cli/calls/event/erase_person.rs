@@ -24,8 +24,6 @@ struct Outcome {
     plan: UserErasurePlan,
     other_records: u64,
     other_offices: Vec<String>,
-    /// Why the other offices were not asked.
-    not_requested: Option<String>,
     request: Option<PersonErasureView>,
 }
 
@@ -113,13 +111,12 @@ fn summary(outcome: &Outcome, verb: &str) -> String {
         ));
     }
     let offices = clean(&outcome.other_offices.join(", "));
-    text.push_str(&match (&outcome.not_requested, &outcome.request) {
+    text.push_str(&match &outcome.request {
         _ if offices.is_empty() => String::new(),
-        (Some(reason), _) => format!("Private events at {offices} are not covered: {reason}\n"),
-        (None, Some(_)) => {
+        Some(_) => {
             format!("Pending offices: {offices}. Run `fasti event erase` to see their results.\n")
         }
-        (None, None) => format!("Offices that will also search their private events: {offices}\n"),
+        None => format!("Offices that will also search their private events: {offices}\n"),
     });
     text + "Copies can remain in backups, audit logs, user accounts, sent mail and calendar sync state.\n"
 }

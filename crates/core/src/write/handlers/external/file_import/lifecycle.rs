@@ -6,8 +6,8 @@
 use fasti_base::error::Object;
 use fasti_base::person::Tag;
 use fasti_policy::fields::{END, START};
+use fasti_policy::parse_day;
 use fasti_policy::timeline::{Standing, Timeline};
-use fasti_policy::{TIMELINES, parse_day};
 use jiff::civil::Date;
 use serde_json::Value;
 
@@ -32,7 +32,6 @@ pub(super) fn refusal(
     period: Period,
     before: Option<Standing>,
 ) -> Option<&'static str> {
-    let has_drafts = || tx.log().levels().require(tx.log().graph(), TIMELINES).is_ok();
     let has_ended = has_ended(cells, tx.calendars().today());
     match (status, before) {
         (RowStatus::Current, _) | (_, Some(Standing::Draft)) => None,
@@ -42,7 +41,7 @@ pub(super) fn refusal(
         (_, None) if !cells.contains_key(START.name) => {
             Some("the row is not in force, and has no first day")
         }
-        (RowStatus::Draft, None) => (!has_drafts()).then_some("drafts need feature level 3"),
+        (RowStatus::Draft, None) => None,
         (RowStatus::Ended, None) => (!has_ended).then_some(
             "the row has ended, but has no past last day; enter one, or choose its column with --column NAME=repealed",
         ),

@@ -88,9 +88,9 @@ pub(crate) fn absorb(
         }
 
         // If the paste itself was refused, its reason is more useful than "it cannot be copied".
-        let refusals = [Dropped::Standing, Dropped::Level];
-        reason =
-            refusals.into_iter().find(|why| outcome.edit.dropped.contains(why)).unwrap_or(reason);
+        if outcome.edit.dropped.contains(&Dropped::Standing) {
+            reason = Dropped::Standing;
+        }
     }
 
     // It replaces nothing. A plain copy of a meeting is dropped, but remembered as a possible first half.
@@ -125,12 +125,9 @@ fn paste(
     let mut outcome = Outcome::new(tx, &series.uid, edit);
     outcome.publish(tx)?;
 
-    // Below the feature level for timelines, the whole edit is dropped, and so no half is used up.
     for (day, new) in moved {
-        if !outcome.edit.dropped.contains(&Dropped::Level) {
-            halves::settle(tx, &series.uid, &Action::Cut(day.to_string()), new)?;
-            outcome.is_joined = true;
-        }
+        halves::settle(tx, &series.uid, &Action::Cut(day.to_string()), new)?;
+        outcome.is_joined = true;
     }
     Ok(outcome)
 }

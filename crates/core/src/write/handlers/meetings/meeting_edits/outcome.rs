@@ -8,8 +8,8 @@
 use fasti_base::error::{CommandError, Condition, Written};
 use fasti_events::edit_note::{EditNote, SUBMITTED_IN_PLACE};
 use fasti_events::schedule::Schedule;
-use fasti_policy::meeting_edit::{Dropped, MeetingEdit};
-use fasti_policy::{self as policy, PolicyEvent, PolicyKind, TIMELINES, parts};
+use fasti_policy::meeting_edit::MeetingEdit;
+use fasti_policy::{self as policy, PolicyEvent, PolicyKind, parts};
 use jiff::civil::Date;
 use serde_json::json;
 
@@ -43,11 +43,8 @@ pub(super) struct ResultingSeries {
 }
 
 impl Outcome {
-    /// An edit that is not yet published. Moves and amendments need the feature level for timelines, and are dropped below it.
-    pub(super) fn new(tx: &Transaction<'_>, uid: &str, mut edit: MeetingEdit) -> Self {
-        if tx.log().levels().active() < TIMELINES.level && !edit.payload().is_empty() {
-            edit = MeetingEdit::dropped(Dropped::Level);
-        }
+    /// An edit that is not yet published.
+    pub(super) fn new(tx: &Transaction<'_>, uid: &str, edit: MeetingEdit) -> Self {
         let policy = effective::source(tx.calendars(), uid);
         Self { uid: uid.to_owned(), policy, edit, written: None, is_joined: false }
     }
