@@ -58,7 +58,7 @@ export interface Actions {
 
 /** A new event is while it is a draft, and again once the node has it. */
 export const isDraggable = (it: Entry) =>
-  login.mayBook && !it.occurrence?.isLocked && !it.isCancelled && !it.response && (it.occurrence ? it.occurrence.event['@type'] !== 'Task' && (!isPart(it.occurrence.uid) || (isPolicyMeeting(it.occurrence.uid) && login.mayEdit && directory.hasLevel3)) : it.id.startsWith('draft '));
+  login.mayBook && !it.occurrence?.isLocked && !it.isCancelled && !it.response && (it.occurrence ? it.occurrence.event['@type'] !== 'Task' && (!isPart(it.occurrence.uid) || (isPolicyMeeting(it.occurrence.uid) && login.mayEdit)) : it.id.startsWith('draft '));
 
 export const isRecurring = ({ occurrence }: Entry): boolean => occurrence !== null && occurrence.recurrence_id !== null;
 export const isPrivate = ({ occurrence }: Entry): boolean => (occurrence?.event.privacy ?? 'public') !== 'public';

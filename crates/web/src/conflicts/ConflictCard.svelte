@@ -1,9 +1,7 @@
 <!-- A conflict, as every view shows it: the field and its original value, and each choice with its author, result and reason. -->
 <script lang="ts">
-  import type { Snippet } from 'svelte';
   import { segment } from '../lib/api';
   import { isRepeated } from '../lib/clicks';
-  import { directory } from '../lib/directory.svelte';
   import { whenNear } from '../lib/near';
   import { reading } from '../lib/read.svelte';
   import ReasonField from '../lib/ReasonField.svelte';
@@ -30,10 +28,8 @@
     resolved: () => unknown;
     /** Runs an approval, for a review that shows its outcome. */
     decide?: ((approve: () => Promise<boolean>) => Promise<boolean>) | undefined;
-    /** Further buttons. */
-    children?: Snippet;
   }
-  let { conflict, policy, resolved, decide = (approve) => approve(), children }: Props = $props();
+  let { conflict, policy, resolved, decide = (approve) => approve() }: Props = $props();
 
   const { card, kind, uid = '' } = $derived(conflict);
   const hasVersions = $derived(isOfVersions(conflict));
@@ -131,8 +127,7 @@
         <a class="button" href={href('calendar', 'day', localAt(start).slice(0, 10), uid)}>{t.needs.otherRoom}</a>
       {/if}
       {#each choices.filter((choice) => !hasDetails(choice)) as choice, index (index)}{@render button(choice)}{/each}
-      {@render children?.()}
     </div>
-    {#if isOfPolicy(conflict) && directory.hasLevel4}<details><summary class="quiet">{t.needs.addReason}</summary><ReasonField bind:reason /></details>{/if}
+    {#if isOfPolicy(conflict)}<details><summary class="quiet">{t.needs.addReason}</summary><ReasonField bind:reason /></details>{/if}
   {/if}
 </article>

@@ -1,6 +1,5 @@
-<!-- The optional reason for a change or a decision. Lower feature levels cannot store one. -->
+<!-- The optional reason for a change or a decision. -->
 <script lang="ts">
-  import { directory } from './directory.svelte';
   import { t } from './texts';
 
   const BYTES_MAX = 2000;
@@ -8,10 +7,8 @@
   const id = $props.id();
 </script>
 
-{#if directory.hasLevel4}
-  <div class="reason-field">
-    <label for={id}>{t.reasons.label}</label>
-    <textarea {id} rows="2" maxlength={BYTES_MAX} aria-describedby="{id}-hint" bind:value={reason}></textarea>
-    <p class="quiet" id="{id}-hint">{t.rejection.visible}</p>
-  </div>
-{/if}
+<div class="reason-field">
+  <label for={id}>{t.reasons.label}</label>
+  <textarea {id} rows="2" maxlength={BYTES_MAX} aria-describedby="{id}-hint" bind:value={reason}></textarea>
+  <p class="quiet" id="{id}-hint">{t.rejection.visible}</p>
+</div>

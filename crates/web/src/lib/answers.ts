@@ -3440,8 +3440,6 @@ export interface components {
             matched: string | null;
             /** @description Messages to show to the operator. */
             warnings: string[];
-            /** @description Why the other offices cannot be asked. */
-            not_requested?: string;
             /** @description The request to the other offices. */
             request?: components["schemas"]["PersonErasure"];
             /** @description The last erasure of event history that this request started. */

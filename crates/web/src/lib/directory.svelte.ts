@@ -42,13 +42,6 @@ class Directory {
   rooms = $derived.by(() => this.#rooms.value ?? []);
   offices = $derived.by(() => [...(this.status.value?.members ?? [])].sort((a, b) => a.name.localeCompare(b.name)));
 
-  /** Audiences, meetings, deadlines, rejections and sign-offs need feature level 2. */
-  hasLevel2 = $derived.by(() => (this.status.value?.level.active ?? 0) >= 2);
-  /** Amendments and sign-off requests need feature level 3. */
-  hasLevel3 = $derived.by(() => (this.status.value?.level.active ?? 0) >= 3);
-  /** Reasons, and the node's own carrying of removals, need feature level 4. */
-  hasLevel4 = $derived.by(() => (this.status.value?.level.active ?? 0) >= 4);
-
   /** Those that events can be in. */
   calendars = $derived.by(() => {
     const told = (this.#calendars.value ?? []).filter((it) => it.id !== POLICIES);

@@ -45,7 +45,7 @@
   const isApprovable = $derived(mayApprove(policy) && !blocked);
   /** An approver who wrote one of several changes can still approve the others. */
   const mayApproveOne = $derived(count > 1 && proposals.some((proposal) => mayApprovePart(policy, proposal, wrotePublished) && !obstacleOf(proposal, proposals, conflicts)));
-  const mayGiveReason = $derived(directory.hasLevel4 ? isApprovable || mayApproveOne : false);
+  const mayGiveReason = $derived(isApprovable || mayApproveOne);
   const hasTypedReason = untrack(() => reason !== '');
   const isAuthor = $derived(authorsOf(policy).some(isOwn));
   const maySendBack = $derived(mayReject && count < 2 && !policy.disputed && conflicts.length === 0 && !authorsOf(policy).every(isOwn));
@@ -85,7 +85,6 @@
   <div class={['buttons verdicts', { pinned: isApprovable && conflicts.length === 0 }]}>
     {#if isApprovable}<button type="button" class={{ primary: count < 2 && conflicts.length === 0 && !policy.disputed && !policy.retracted_by }} disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={whenIdle(approve)}>{count > 1 ? t.review.approveAll : t.policies.sign}</button>{/if}
     {#if mayReject}<button type="button" class="danger" disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={whenIdle(reject)}>{count > 1 ? t.review.rejectAll : t.rejection.reject}…</button>{/if}
-    {#if withdrawalsOf(policy).includes('decline')}<button type="button" class="danger" aria-disabled={isBusy} onclick={whenIdle(() => decide(() => withdraw(policy, 'decline')))}>{t.withdrawal.decline.button}</button>{/if}
   </div>
   {#if mayGiveReason}<details open={hasTypedReason}><summary class="quiet">{t.needs.addReason}</summary><ReasonField bind:reason /></details>{/if}
   {#if isApprovable && !isRead && !isBusy}<p class="quiet">{t.review.readFirst}</p>{/if}

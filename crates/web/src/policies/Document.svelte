@@ -3,7 +3,6 @@
   import { readConflicts } from '../conflicts/list.svelte';
   import { isCoveredBy, isOfVersions } from '../conflicts/summary';
   import type { DutyList, Period } from '../lib/answers';
-  import { directory } from '../lib/directory.svelte';
   import { reading, type Read } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
@@ -46,7 +45,7 @@
 
   const { terms } = $derived(policy);
   const link = (...parts: string[]) => href('policies', route.parts[1]!, ...parts);
-  const allOwed = $derived(directory.hasLevel2 && policy.may?.includes('sign-off') ? owedBy(ownDuties(report.value)) : []);
+  const allOwed = $derived(policy.may?.includes('sign-off') ? owedBy(ownDuties(report.value)) : []);
   const [owed] = $derived(allOwed);
   const request = $derived(route.parts[2] === 'sign-off' ? route.parts[3] : undefined);
   const signing = $derived(allOwed.find((duty) => duty.request === request));
@@ -136,7 +135,7 @@
         </p>
       {/if}
     {/if}
-    <Conflicts {policy} conflicts={cards} problem={conflicts.problem} {edit} resolved={() => document.getElementById('title')?.focus()} />
+    <Conflicts {policy} conflicts={cards} problem={conflicts.problem} resolved={() => document.getElementById('title')?.focus()} />
     {#if isUnadopted(policy) && !awaitsDecision(policy)}<p class="note">{content.status === 'cancelled' ? t.authoring.discarded : t.reading.draft}</p>{/if}
     {#if needsRevision}<EndedWork {policy} {edit} {saved} />{/if}
     {#if terms && day !== today}
@@ -160,7 +159,7 @@
     {/if}
     {#if !isPast}
       <Approvals {policy} {versions} />
-      {#if directory.hasLevel2}<SignOff {policy} {report} {isFresh} showsToday={!isOtherPeriod} />{/if}
+      <SignOff {policy} {report} {isFresh} showsToday={!isOtherPeriod} />
       {#if report.value}<Reach {policy} />{/if}
     {/if}
     {#if !needsRevision && (duties.value || duties.problem)}<div class={{ screen: isPast }}><EndedWork {policy} {edit} {saved} /></div>{/if}

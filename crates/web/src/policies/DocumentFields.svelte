@@ -4,7 +4,7 @@
   import { explain } from '../lib/api';
   import { notices } from '../lib/notices.svelte';
   import { t } from '../lib/texts';
-  import { STORED_BYTES_MAX, STORED_LIMIT, attachmentOf, bytesMax, describeFile, describeSize, nameOf, sizeOf, store, upload, type Attachment, type StoredFile } from './documents';
+  import { INLINE_BYTES_MAX, STORED_BYTES_MAX, STORED_LIMIT, attachmentOf, describeFile, describeSize, nameOf, sizeOf, store, upload, type Attachment, type StoredFile } from './documents';
 
   /** With `byHash`, new files are uploaded instead of being attached inline. */
   let { documents = $bindable(), files = $bindable(), byHash }: { documents: Record<string, Attachment>; files: StoredFile[]; byHash: boolean } = $props();
@@ -21,7 +21,7 @@
       files = [...files.filter(({ name }) => name !== stored.name), stored];
       return;
     }
-    if (used + file.size > bytesMax()) throw new Error(t.documents.tooLarge(file.name, describeSize(bytesMax())));
+    if (used + file.size > INLINE_BYTES_MAX) throw new Error(t.documents.tooLarge(file.name, describeSize(INLINE_BYTES_MAX)));
     const link = await upload(file);
     documents[newUid()] = link;
   }
@@ -65,7 +65,7 @@
   <input type="file" hidden aria-label={t.documents.attach} bind:this={input} onchange={chosen} />
   <div class="choices">
     <button type="button" class="small" onclick={() => isUploading || input.click()}>{t.documents.attach}</button>
-    <span class="quiet" aria-live="polite">{isUploading ? t.authoring.uploading : byHash ? t.authoring.limit(STORED_LIMIT) : t.documents.limit(describeSize(bytesMax()))}</span>
+    <span class="quiet" aria-live="polite">{isUploading ? t.authoring.uploading : byHash ? t.authoring.limit(STORED_LIMIT) : t.documents.limit(describeSize(INLINE_BYTES_MAX))}</span>
   </div>
   {#if problem}<p class="problem file" role="alert">{problem}</p>{/if}
 </fieldset>

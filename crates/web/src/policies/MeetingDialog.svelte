@@ -74,7 +74,7 @@
   <p>{[describeTimes(shown), whereOf(entry) || shown.place].filter(Boolean).join(' · ')}</p>
   {#each collisionsOf(entry) as text (text)}<p class="note warn">{text}</p>{/each}
   <p class="quiet">{t.review.requiredBy(policyId)} <a href={href('policies', policyId)}>{t.event.openPolicy}</a></p>
-  {#if login.mayEdit && directory.hasLevel3}
+  {#if login.mayEdit}
     <form class="meeting-action" aria-labelledby="{id}-move" onsubmit={(event) => act(event, move)}>
       <h3 id="{id}-move">{t.review.forAllOffices}</h3>
       <input type="date" aria-label={t.event.begins} required bind:value={day} />

@@ -6,7 +6,6 @@
   import { Problem, explain, get } from '../lib/api';
   import { confirm } from '../lib/confirm.svelte';
   import Dialog from '../lib/Dialog.svelte';
-  import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import ReasonField from '../lib/ReasonField.svelte';
@@ -81,11 +80,9 @@
     <ReasonField bind:reason={draft.now.reason} />
     {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
     <div class="buttons">
-      {#if directory.hasLevel3}
-        <button value="draft">{t.authoring.saveDraft}</button>
-        <button value="submit" class="primary">{t.policies.send}</button>
-      {/if}
-      {#if settings.value?.require_approval === false && !draft.now.form.replaces}<button value="publish" class={{ primary: !directory.hasLevel3 }}>{t.policies.publishButton}</button>{/if}
+      <button value="draft">{t.authoring.saveDraft}</button>
+      <button value="submit" class="primary">{t.policies.send}</button>
+      {#if settings.value?.require_approval === false && !draft.now.form.replaces}<button value="publish">{t.policies.publishButton}</button>{/if}
     </div>
   </form>
 </Dialog>

@@ -1,6 +1,5 @@
 <!-- What a policy is made of. -->
 <script lang="ts">
-  import { directory } from '../lib/directory.svelte';
   import AudienceFields from './AudienceFields.svelte';
   import CustomFields from './CustomFields.svelte';
   import DayZone from './DayZone.svelte';
@@ -71,7 +70,7 @@
       <button type="button" class="small" aria-pressed={isPreview} onclick={() => (isPreview = !isPreview)}>{t.authoring.preview}</button>
       <span id="{id}-markdown" class="quiet">{t.authoring.markdown}</span>
     </div>
-    <DocumentFields bind:documents={form.documents} bind:files={form.files} byHash={hasTerms && directory.hasLevel3} />
+    <DocumentFields bind:documents={form.documents} bind:files={form.files} byHash={hasTerms} />
   </div>
   {#if hasTerms}
     <div>
@@ -82,19 +81,13 @@
           {@render dates()}
         </fieldset>
       {/if}
-      {#if directory.hasLevel2}
-        <AudienceFields bind:offices={form.offices} />
-        <MeetingFields bind:meeting={form.meeting} first={form.first} />
-        <DeadlineFields bind:deadlines={form.deadlines} />
-      {/if}
+      <AudienceFields bind:offices={form.offices} />
+      <MeetingFields bind:meeting={form.meeting} first={form.first} />
+      <DeadlineFields bind:deadlines={form.deadlines} />
       <CustomFields bind:fields={form.custom} />
-      {#if directory.hasLevel2}
-        <label>{t.terms.due} <input type="date" aria-describedby="{id}-due" bind:value={form.due} /></label>
-        <p id="{id}-due" class="quiet">{isAdopted ? t.authoring.dueAgain : t.authoring.dueFirst}</p>
-        {#if directory.hasLevel3 && !isAdopted}<label>{t.authoring.replaces} <input placeholder={t.policies.number} autocomplete="off" bind:value={form.replaces} /></label>{/if}
-      {:else if directory.status.value}
-        <p class="quiet">{t.terms.needsUpgrade}</p>
-      {/if}
+      <label>{t.terms.due} <input type="date" aria-describedby="{id}-due" bind:value={form.due} /></label>
+      <p id="{id}-due" class="quiet">{isAdopted ? t.authoring.dueAgain : t.authoring.dueFirst}</p>
+      {#if !isAdopted}<label>{t.authoring.replaces} <input placeholder={t.policies.number} autocomplete="off" bind:value={form.replaces} /></label>{/if}
     </div>
   {/if}
 </div>

@@ -3,7 +3,6 @@
   import { isPolicy } from '../calendar/effective';
   import type { Effect, Effects, HistoryEntry, PolicyReview, Signature } from '../lib/answers';
   import { isRepeated } from '../lib/clicks';
-  import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
   import { readable } from '../lib/surprises';
@@ -47,7 +46,7 @@
   const last = $derived(hasEffects ? lastReview(history) : undefined);
   const isCancellation = $derived(policy.content.status === 'cancelled' && adopted?.status !== 'cancelled');
   const replaces = $derived(policy.content['fasti:policy']?.replaces);
-  const review = reading(() => directory.hasLevel2 && `${pathOf(policy)}/review`, (answer: PolicyReview) => answer);
+  const review = reading(() => `${pathOf(policy)}/review`, (answer: PolicyReview) => answer);
   const groups = $derived.by(() => {
     const byDueDate: Record<string, PolicyReview['sign_offs']> = {};
     for (const owed of review.value?.sign_offs ?? []) (byDueDate[`${owed.request} ${owed.due}`] ??= []).push(owed);

@@ -126,7 +126,7 @@
           <div class="buttons"><button type="button" onclick={() => (acknowledge(policy.version), document.getElementById('title')?.focus())}>{t.policies.haveRead}</button></div>
         </section>
       {/if}
-      <Conflicts {policy} conflicts={conflicts.all.filter(({ kind }) => kind !== 'approval')} problem={conflicts.problem} {edit} resolved={afterChoice(isRead)} decide={(action) => decide(action, 'approved')} />
+      <Conflicts {policy} conflicts={conflicts.all.filter(({ kind }) => kind !== 'approval')} problem={conflicts.problem} resolved={afterChoice(isRead)} decide={(action) => decide(action, 'approved')} />
       <Review {policy} conflicts={clashes} history={history.value?.edits ?? []} {isRead} {isBusy} {wrotePublished} {approve} reject={startRejecting} />
     {/if}
   </article>

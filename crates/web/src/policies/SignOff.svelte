@@ -3,7 +3,6 @@
   import type { DutyState, OfficeDuties, Policy } from '../lib/answers';
   import { post } from '../lib/api';
   import { confirm } from '../lib/confirm.svelte';
-  import { directory } from '../lib/directory.svelte';
   import type { Read } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
@@ -78,7 +77,7 @@
           <summary>✓ {t.signOff.signedBy(signer(latest.by), atMoment(latest.by.time))}</summary>
           {#if latest.note}<blockquote>{latest.note}</blockquote>{/if}
           {#if latest.version !== wording}<p class="quiet">{t.timeline.earlierWording}</p>{/if}
-          {#if directory.hasLevel3 && login.mayEdit}
+          {#if login.mayEdit}
             <p><button type="button" class="small" disabled={isBusy} onclick={retract}>{t.timeline.retract}</button> <span class="quiet">{latest.requests.map(requestName).join(', ')}</span></p>
           {/if}
         </details>

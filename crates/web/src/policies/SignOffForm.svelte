@@ -3,7 +3,6 @@
   import { untrack } from 'svelte';
   import type { Duty, Effect } from '../lib/answers';
   import { post } from '../lib/api';
-  import { directory } from '../lib/directory.svelte';
   import type { Read } from '../lib/read.svelte';
   import { route } from '../lib/route.svelte';
   import { t } from './texts';
@@ -52,7 +51,7 @@
   async function signOff(event: SubmitEvent) {
     event.preventDefault();
     // The version on the screen, even if another is approved before the request is sent.
-    const body = { version: shown.version, note: note.now, requests: duty && directory.hasLevel3 ? [duty.request] : undefined };
+    const body = { version: shown.version, note: note.now, requests: duty ? [duty.request] : undefined };
     const [title, path, read] = [report.value?.compliance?.title ?? policy.title, `${pathOf(policy)}/sign-off`, report];
     const record = async () => (await post<{ warnings?: string[] }>(path, body)).warnings?.forEach((text) => warn(text.charAt(0).toUpperCase() + text.slice(1)));
     isBusy = true;

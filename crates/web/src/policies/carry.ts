@@ -1,7 +1,6 @@
 // An amendment stores its whole text and document list, so a change must be carried into later ones.
 
 import { confirm } from '../lib/confirm.svelte';
-import { directory } from '../lib/directory.svelte';
 import { isSame } from '../lib/patch';
 import { Declined } from '../lib/surprises';
 import { t } from '../lib/texts';
@@ -42,7 +41,7 @@ export async function carry(policy: Policy, day: string, form: Form, amendments:
       const { value, isComplete } = await rebase(apply, stepOf(adopted), working, wanted, adoptedFields.get(from)?.[name] === undefined);
       changed = value;
       // The node takes a removed amendment out of pending ones, without making this user their author.
-      if (directory.hasLevel4 && removed && removed < from && !isSame(adoptedFields.get(from)?.[name], stored[name])) continue;
+      if (removed && removed < from && !isSame(adoptedFields.get(from)?.[name], stored[name])) continue;
       if (!isSame(value, working.own)) later[from] = { ...later[from], [name]: value };
       if (!isComplete) warnings.push(t.authoring.notCarried(atWall(from, true), quote(missing([stepOf(adopted).previous, working.previous].map(partsOf), partsOf(wanted), partsOf(value)))));
     }

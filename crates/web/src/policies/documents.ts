@@ -1,7 +1,6 @@
-// A policy's documents: files that it names by hash or, below feature level 3, inline attachments.
+// A policy's documents: files that it names by hash or inline attachments.
 
 import { ask, withQuery } from '../lib/api';
-import { directory } from '../lib/directory.svelte';
 import { isObject } from '../lib/patch';
 import { t } from '../lib/texts';
 import { readersLocale } from '../lib/time';
@@ -47,8 +46,8 @@ const isAttachment = (link: unknown): link is Attachment =>
 export const documentsOf = ({ links }: CalendarEvent): Record<string, Attachment> =>
   Object.fromEntries(Object.entries(isObject(links) ? links : {}).filter((entry): entry is [string, Attachment] => isAttachment(entry[1])));
 
-/** For all of a policy's inline documents. In Base64, they must fit an iCalendar line of 1 MiB, or at feature level 1 an edit of 128 KiB. */
-export const bytesMax = (): number => (directory.hasLevel2 ? 750_000 : 75_000);
+/** For all of a policy's inline documents. In Base64, they must fit an iCalendar line of 1 MiB. */
+export const INLINE_BYTES_MAX = 750_000;
 
 export const hasContent = ({ href }: Attachment): boolean => href !== 'data:';
 const base64Of = ({ href }: Attachment) => href.slice(href.indexOf(',') + 1).replaceAll('=', '');

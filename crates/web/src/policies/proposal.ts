@@ -2,7 +2,6 @@
 
 import { change } from '../calendar/writes';
 import { get, segment, withQuery } from '../lib/api';
-import { directory } from '../lib/directory.svelte';
 import { writeChecked } from '../lib/surprises';
 import { t } from '../lib/texts';
 import type { CalendarEvent, JsonObject, Policy } from '../lib/types';
@@ -52,7 +51,7 @@ export function pendingDraftOf(policy: Policy): Draft {
 }
 
 /** An ordinary event can be approved too, but cannot be published or amended. */
-export const canAmend = ({ uid, policy, terms }: Policy): boolean => directory.hasLevel3 && Boolean(terms) && uid === `policy-${policy}`;
+export const canAmend = ({ uid, policy, terms }: Policy): boolean => Boolean(terms) && uid === `policy-${policy}`;
 
 const baseOf = ({ base, seen }: Draft) => base ?? formOf(seen.event);
 const editedTerms = (draft: Draft) => datedChanges(draft.form, baseOf(draft));

@@ -3,7 +3,7 @@
 import { directory } from '../lib/directory.svelte';
 import { login } from '../lib/session.svelte';
 
-export const isApprovingOffice = (): boolean => directory.offices.some(({ self, roles }) => self && roles.includes('approver'));
+const isApprovingOffice = (): boolean => directory.offices.some(({ self, roles }) => self && roles.includes('approver'));
 
 /** Whether both the user and their office have the role. */
 export const isApprover = (): boolean => (login.isOperator || login.now?.role === 'approver') && isApprovingOffice();

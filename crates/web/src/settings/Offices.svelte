@@ -45,7 +45,7 @@
   }
 
   const isAdmin = $derived(status.value?.members.find((it) => it.self)?.roles.includes('admin') ?? false);
-  const mayEdit = $derived(login.isOperator && isAdmin && (status.value?.level.active ?? 0) >= 2);
+  const mayEdit = $derived(login.isOperator && isAdmin);
   const mayRemove = (member: Member) => !member.self && (member.may?.includes('remove') ?? false);
 </script>
 

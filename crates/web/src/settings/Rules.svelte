@@ -27,14 +27,14 @@
   {const shown = $derived({ ...settings.value, four_eyes: directory.status.value.four_eyes, ...edited })}
   <form class="card" onsubmit={(event) => (event.preventDefault(), undoably(write, t.rules.saved))}>
     <p>{t.rules.about}</p>
-    {#if !directory.isAdmin}<p class="note">{t.rules.adminOnly}</p>{:else if !directory.hasLevel3}<p class="note">{t.rules.needsUpgrade}</p>{/if}
+    {#if !directory.isAdmin}<p class="note">{t.rules.adminOnly}</p>{/if}
     <fieldset class="setup" disabled={!directory.isAdmin}>
       <legend class="hidden">{t.menu.rules}</legend>
-      <label><input type="checkbox" aria-describedby="{id}-approval" disabled={!directory.hasLevel3} bind:checked={() => shown.require_approval, (isOn) => (edited.require_approval = isOn)} /> {t.rules.approval}</label>
+      <label><input type="checkbox" aria-describedby="{id}-approval" bind:checked={() => shown.require_approval, (isOn) => (edited.require_approval = isOn)} /> {t.rules.approval}</label>
       <p class="quiet" id="{id}-approval">{t.rules.approvalHint}</p>
       <label><input type="checkbox" bind:checked={() => shown.four_eyes, (isOn) => (edited.four_eyes = isOn)} /> {t.rules.fourEyes}</label>
       <label for="{id}-zone">{t.terms.zone}</label>
-      <select id="{id}-zone" aria-describedby="{id}-days" disabled={!directory.hasLevel3} bind:value={() => shown.time_zone, (zone) => (edited.time_zone = zone)}>
+      <select id="{id}-zone" aria-describedby="{id}-days" bind:value={() => shown.time_zone, (zone) => (edited.time_zone = zone)}>
         {#each new Set([settings.value.time_zone, 'UTC', ...Intl.supportedValuesOf('timeZone')]) as zone (zone)}<option value={zone}>{zone.replaceAll('_', ' ')}</option>{/each}
       </select>
       <p class="quiet" id="{id}-days">{t.rules.zoneHint}</p>

@@ -111,7 +111,6 @@ const de: Texts = {
     field: (title, what) => `„${title}“ hat zweierlei ${what}.`,
     fields: { title: 'Titel', description: 'Beschreibungen', text: 'Texte', times: 'Zeiten', dates: 'Daten', place: 'Orte', other: 'Fassungen' },
     notIncluded: (current, others) => `An den widersprüchlichen Stellen enthält diese Fassung die Änderung von ${current}. Die Änderung von ${others} ist dort nicht enthalten.`,
-    combine: 'Im Editor zusammenführen',
     time: 'Zeit',
     dates: 'Daten',
     shown: 'Standard',
@@ -833,7 +832,6 @@ const de: Texts = {
     removeDeadline: (number) => `Frist ${number} entfernen`,
     repeatedName: 'Eine andere Frist hat diesen Namen.',
     due: 'Umsetzung fällig am',
-    needsUpgrade: 'Für die Auswahl von Ämtern, Besprechungen und Fristen muss Ihre Administration Funktionsstufe 2 aktivieren.',
     fields: 'Eigene Felder',
     addField: 'Feld hinzufügen',
     fieldName: (number) => `Name von Feld ${number}`,
@@ -905,10 +903,6 @@ const de: Texts = {
     policy: {
       button: 'Regelung widerrufen',
       done: (title) => `„${title}“ ist widerrufen. Kalender zeigen sie als abgesagt.`,
-    },
-    decline: {
-      button: 'Ablehnen',
-      done: (title) => `„${title}“ ist abgelehnt. Kalender zeigen sie als abgesagt.`,
     },
   },
   timeline: {
@@ -1127,7 +1121,6 @@ const de: Texts = {
   rules: {
     about: 'Diese Regeln gelten für alle Ämter.',
     adminOnly: 'Nur ein Admin-Amt kann das ändern.',
-    needsUpgrade: 'Genehmigungspflicht und Zeitzone sind verfügbar, sobald alle Ämter aktualisiert sind.',
     approval: 'Jede Änderung einer Regelung muss genehmigt werden',
     approvalHint: 'Sonst kann jedes Amt Regelungen veröffentlichen und nie genehmigte ändern.',
     fourEyes: 'Niemand darf eigene Änderungen genehmigen',

@@ -118,7 +118,6 @@ const en = {
     field: (title: string, what: string) => `“${title}” has conflicting ${what}.`,
     fields: { title: 'titles', description: 'descriptions', text: 'texts', times: 'times', dates: 'dates', place: 'locations', other: 'versions' },
     notIncluded: (current: string, others: string) => `Where they clash, this version has the edit by ${current}. The edit by ${others} is not included there.`,
-    combine: 'Combine in the editor',
     time: 'Time',
     dates: 'Dates',
     shown: 'Default',
@@ -787,7 +786,6 @@ const en = {
     removeDeadline: (number: number) => `Remove deadline ${number}`,
     repeatedName: 'Another deadline has this name.',
     due: 'Sign-off due',
-    needsUpgrade: 'To choose offices and add meetings or deadlines, ask your administrator to activate feature level 2.',
     fields: 'Custom fields',
     addField: 'Add field',
     fieldName: (number: number) => `Name of field ${number}`,
@@ -846,10 +844,6 @@ const en = {
     policy: {
       button: 'Revoke policy',
       done: (title: string) => `“${title}” was revoked. Calendars show it as canceled.`,
-    },
-    decline: {
-      button: 'Decline',
-      done: (title: string) => `“${title}” was declined. Calendars show it as canceled.`,
     },
   },
   timeline: {
@@ -962,7 +956,6 @@ const en = {
   rules: {
     about: 'These rules apply to all offices.',
     adminOnly: 'Only an admin office can change this.',
-    needsUpgrade: 'Required approval and the time zone are available once all offices are upgraded.',
     approval: 'Require approval for every policy change',
     approvalHint: 'Without this, any office can publish a policy, or change one that was never approved.',
     fourEyes: 'Authors can’t approve their own changes',

@@ -111,7 +111,6 @@ const es: Texts = {
     field: (title, what) => `«${title}» tiene dos ${what}.`,
     fields: { title: 'títulos', description: 'descripciones', text: 'textos', times: 'horas', dates: 'fechas', place: 'lugares', other: 'versiones' },
     notIncluded: (current, others) => `Donde se contradicen, esta versión contiene el cambio de ${current}. Ahí no incluye el cambio de ${others}.`,
-    combine: 'Combinar en el editor',
     time: 'Hora',
     dates: 'Fechas',
     shown: 'Predeterminada',
@@ -833,7 +832,6 @@ const es: Texts = {
     removeDeadline: (number) => `Quitar el plazo ${number}`,
     repeatedName: 'Otro plazo tiene este nombre.',
     due: 'Fecha límite de implantación',
-    needsUpgrade: 'Para elegir oficinas y añadir reuniones o plazos, pida a su administrador que active el nivel de funciones 2.',
     fields: 'Campos personalizados',
     addField: 'Añadir campo',
     fieldName: (number) => `Nombre del campo ${number}`,
@@ -905,10 +903,6 @@ const es: Texts = {
     policy: {
       button: 'Revocar la norma',
       done: (title) => `«${title}» se ha revocado. Los calendarios la muestran como cancelada.`,
-    },
-    decline: {
-      button: 'Rechazar',
-      done: (title) => `«${title}» se ha rechazado. Los calendarios la muestran como cancelada.`,
     },
   },
   timeline: {
@@ -1127,7 +1121,6 @@ const es: Texts = {
   rules: {
     about: 'Estas reglas se aplican a todas las oficinas.',
     adminOnly: 'Solo una oficina administradora puede cambiarlo.',
-    needsUpgrade: 'La aprobación obligatoria y la zona horaria requieren actualizar todas las oficinas.',
     approval: 'Exigir aprobación para cada cambio de norma',
     approvalHint: 'Si no, cualquier oficina puede publicar una norma o cambiar una que nunca se aprobó.',
     fourEyes: 'Los autores no pueden aprobar sus propios cambios',

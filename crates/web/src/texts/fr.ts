@@ -111,7 +111,6 @@ const fr: Texts = {
     field: (title, what) => `« ${title} » a deux ${what}.`,
     fields: { title: 'titres', description: 'descriptions', text: 'textes', times: 'horaires', dates: 'dates', place: 'lieux', other: 'versions' },
     notIncluded: (current, others) => `Là où elles se contredisent, cette version contient la modification de ${current}. Celle de ${others} n’y est pas incluse.`,
-    combine: 'Fusionner dans l’éditeur',
     time: 'Horaire',
     dates: 'Dates',
     shown: 'Par défaut',
@@ -833,7 +832,6 @@ const fr: Texts = {
     removeDeadline: (number) => `Supprimer l’échéance ${number}`,
     repeatedName: 'Une autre échéance porte ce nom.',
     due: 'Mise en œuvre attendue le',
-    needsUpgrade: 'Pour choisir des bureaux et ajouter des réunions ou des échéances, demandez à votre administrateur d’activer le niveau de fonctionnalités 2.',
     fields: 'Champs personnalisés',
     addField: 'Ajouter un champ',
     fieldName: (number) => `Nom du champ ${number}`,
@@ -905,10 +903,6 @@ const fr: Texts = {
     policy: {
       button: 'Révoquer la règle',
       done: (title) => `« ${title} » est révoquée. Les calendriers l’affichent comme annulée.`,
-    },
-    decline: {
-      button: 'Refuser',
-      done: (title) => `« ${title} » est refusée. Les calendriers l’affichent comme annulée.`,
     },
   },
   timeline: {
@@ -1127,7 +1121,6 @@ const fr: Texts = {
   rules: {
     about: 'Ces réglages s’appliquent à tous les bureaux.',
     adminOnly: 'Seul un bureau administrateur peut modifier cela.',
-    needsUpgrade: 'L’approbation obligatoire et le fuseau horaire exigent la mise à jour de tous les bureaux.',
     approval: 'Exiger l’approbation de toute modification de règle',
     approvalHint: 'Sinon, tout bureau peut publier une règle ou en modifier une jamais approuvée.',
     fourEyes: 'Les auteurs ne peuvent pas approuver leurs modifications',
