@@ -9,9 +9,6 @@ use std::sync::{Mutex, PoisonError};
 use fasti_core::outbox::Attempt;
 use jiff::Timestamp;
 
-/// The name by which released log filters select this module.
-const LOG_TARGET: &str = "fasti_delivery::resumed";
-
 /// Further events get no warning.
 const EVENTS_MAX: usize = 1000;
 
@@ -38,7 +35,7 @@ impl RestartWarnings {
         if is_first_since_start && delivery.attempt > 1 {
             let system = &subscription.name;
             let event = &delivery.uid;
-            tracing::warn!(target: LOG_TARGET, system, event, "a delivery failed before a restart or edit, so {risk}");
+            tracing::warn!(system, event, "a delivery failed before a restart or edit, so {risk}");
         }
     }
 }

@@ -62,9 +62,6 @@ use self::smtp::{Refused, Submission, check_deferred, rejected, tls_parameters};
 use self::unmailed::Unmailed;
 use self::unsent_notices::UnsentNotices;
 
-/// The name by which released log filters select this module.
-const LOG_TARGET: &str = "fasti_delivery::mail";
-
 /// The ports for submission (RFC 8314).
 const PORT: u16 = 587;
 const TLS_PORT: u16 = 465;
@@ -226,7 +223,7 @@ impl Mail {
         }
         // A retry would repeat the notice for everyone else.
         if let Err(problem) = check_deferred(sent.deferred) {
-            tracing::warn!(target: LOG_TARGET, %problem, "some recipients did not get a notice");
+            tracing::warn!(%problem, "some recipients did not get a notice");
         }
         Ok(())
     }
@@ -363,11 +360,10 @@ impl Mail {
                 return Err(rejected(refused));
             }
             let problem = rejected(refused).to_string();
-            tracing::warn!(target: LOG_TARGET, system, event, problem, "some recipients were not invited");
+            tracing::warn!(system, event, problem, "some recipients were not invited");
         }
         if has_invited && !outlook::supports_rules(&attempt.delivery.event) {
             tracing::warn!(
-                target: LOG_TARGET,
                 system,
                 event,
                 "Outlook cannot import this invitation's recurrence rule"

@@ -33,9 +33,6 @@ use super::login::Login;
 use super::rsvp::{Context, Reply, ReplyMethod};
 use super::{maildir, proposal};
 
-/// The name by which released log filters select this module.
-const LOG_TARGET: &str = "fasti_delivery::mail::replies";
-
 const EXAMPLE: &str = "imaps://name:password@mail.example.org or maildir:///var/mail/calendar";
 const PORT: u16 = 143;
 const TLS_PORT: u16 = 993;
@@ -213,7 +210,6 @@ impl Replies {
             if !is_sending && !is_read {
                 let system = &self.subscription.name;
                 tracing::warn!(
-                    target: LOG_TARGET,
                     system,
                     event = uid,
                     "ignored a reply from an address that was not invited; it stays unread"
@@ -246,7 +242,6 @@ impl Replies {
         let system = &self.subscription.name;
         let reason = error.to_string();
         tracing::warn!(
-            target: LOG_TARGET,
             system,
             event = request.uid.as_str(),
             reason,
@@ -267,12 +262,12 @@ impl Replies {
             Ok(false) => Ok(Outcome::Later),
             Err(Refusal::Permanent(error)) => {
                 let reason = error.to_string();
-                tracing::warn!(target: LOG_TARGET, system, event = uid, reason, "cannot apply a mailed reply");
+                tracing::warn!(system, event = uid, reason, "cannot apply a mailed reply");
                 Ok(Outcome::Done)
             }
             Err(Refusal::Blocked(error)) => {
                 let reason = error.to_string();
-                tracing::warn!(target: LOG_TARGET, system, event = uid, reason, "cannot apply a mailed reply yet");
+                tracing::warn!(system, event = uid, reason, "cannot apply a mailed reply yet");
                 Ok(Outcome::Later)
             }
             Err(Refusal::Temporary(reason)) => Err(reason),

@@ -22,9 +22,6 @@ use super::audience::{
 use super::content::{Content, object_at, patch_mut};
 use super::receipt::SentMail;
 
-/// The name by which released log filters select this module.
-const LOG_TARGET: &str = "fasti_delivery::mail::rsvp";
-
 /// The limit on the responses that one message gives.
 const RESPONSES_MAX: usize = 1000;
 /// The limit on the occurrences that are searched for a recurrence ID, within a day of it.
@@ -111,7 +108,7 @@ impl Reply {
             is_from_guest = true;
 
             if response.is_for_other_times(receipt, &schedules, sent) {
-                tracing::debug!(target: LOG_TARGET, event = self.uid, "ignoring a reply to an earlier schedule");
+                tracing::debug!(event = self.uid, "ignoring a reply to an earlier schedule");
                 continue;
             }
             if !response.is_new(receipt, context.is_read) {
@@ -123,7 +120,7 @@ impl Reply {
             }
 
             if self.has_comment() {
-                tracing::warn!(target: LOG_TARGET, event = self.uid, "the comment on a response is not stored");
+                tracing::warn!(event = self.uid, "the comment on a response is not stored");
             }
             if !context.is_list && response.status != "needs-action" {
                 receipt.answered.insert((response.scope.clone(), key.clone()));

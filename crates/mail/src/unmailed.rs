@@ -16,9 +16,6 @@ use jiff::Timestamp;
 use super::plan::{MailPlan, is_over};
 use super::receipt::SentMail;
 
-/// The name by which released log filters select this module.
-const LOG_TARGET: &str = "fasti_delivery::mail::unmailed";
-
 /// Further meetings are only logged.
 const MEETINGS_MAX: usize = 100;
 const UNCANCELED: &str = "was canceled without mail, because this subscription has no record of inviting its guests: tell them if they were invited";
@@ -102,7 +99,7 @@ impl Unmailed {
         let system = &attempt.subscription.name;
         let event = &attempt.delivery.uid;
 
-        tracing::warn!(target: LOG_TARGET, system, event, "a meeting {warning}");
+        tracing::warn!(system, event, "a meeting {warning}");
         let mut meetings = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if meetings.len() < MEETINGS_MAX {
             meetings.insert(event.clone(), Warning { meeting, text: warning });

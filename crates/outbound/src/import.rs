@@ -13,9 +13,6 @@ use tokio::sync::{mpsc, oneshot};
 use crate::error::{DeliveryError, ImportError};
 use crate::report::Report;
 
-/// The name by which released log filters select this module.
-const LOG_TARGET: &str = "fasti_delivery::import";
-
 /// Why an edit was not imported, by how long that lasts.
 pub enum Refusal {
     /// The edit itself is invalid or too large.
@@ -72,10 +69,10 @@ impl ImportProblem {
         if *current != problem {
             match &problem {
                 Some(problem) => {
-                    tracing::warn!(target: LOG_TARGET, system, problem, "cannot read changes from a system");
+                    tracing::warn!(system, problem, "cannot read changes from a system");
                 }
                 None => {
-                    tracing::info!(target: LOG_TARGET, system, "reading from the system has recovered");
+                    tracing::info!(system, "reading from the system has recovered");
                 }
             }
             *current = problem;

@@ -28,8 +28,6 @@ pub use error::DirectoryError;
 pub use node_file::NodeFile;
 use node_file::create_private;
 
-use crate::logging;
-
 /// The database file, whose presence marks a node.
 pub(crate) const STORE: &str = "fasti.redb";
 pub const JOURNAL: &str = "fasti.journal";
@@ -122,7 +120,7 @@ pub fn keep_private(dir: &Path) -> Result<(), DirectoryError> {
                 continue;
             }
             let shown = path.display();
-            logging::warn!(
+            tracing::warn!(
                 "{shown} was accessible to other users, and its permissions are now fixed; replace any key that they may have \
                  read"
             );

@@ -16,7 +16,7 @@
 //!
 //! The feature `full` adds delivery to RabbitMQ, NATS and Kafka, and the encryption of backups for the `fasti` program.
 //!
-//! The crate logs through `tracing`, with targets such as `fasti_node::runtime::engine`. The filter `fasti=info` covers
+//! The crate logs through `tracing`, with targets such as `fasti_runtime::runtime::engine`. The filter `fasti=info` covers
 //! all of Fasti's crates.
 
 #![cfg_attr(
@@ -27,7 +27,6 @@
 pub mod embed;
 #[doc(hidden)]
 pub mod folder;
-mod logging;
 #[doc(hidden)]
 pub mod program;
 mod runtime;

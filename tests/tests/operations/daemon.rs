@@ -64,14 +64,15 @@ fn a_mistyped_or_narrow_log_filter_hides_no_error() {
 }
 
 #[test]
-fn released_log_filters_and_targets_name_the_runtime() {
+fn a_log_filter_selects_crates_and_modules() {
     let mut cluster = Cluster::found(&fasti(), "Core").unwrap();
     let node = &mut cluster.nodes[0];
     node.stop().unwrap();
     for (filter, is_logged) in [
-        ("--log=fasti_node=debug", true),
-        ("--log=fasti_node::runtime", true),
-        ("--log=info,fasti_node::runtime::node=warn", false),
+        ("--log=warn,fasti=info", true),
+        ("--log=fasti_runtime=debug", true),
+        ("--log=fasti_runtime::runtime", true),
+        ("--log=info,fasti_runtime::runtime::node=warn", false),
     ] {
         fs::remove_file(node.log()).unwrap();
         node.run_with(&[HTTP, filter]);
@@ -79,11 +80,10 @@ fn released_log_filters_and_targets_name_the_runtime() {
         node.stop().unwrap();
         let log = fs::read_to_string(node.log()).unwrap();
         assert_eq!(
-            log.contains("fasti_node::runtime::node: stopped"),
+            log.contains("fasti_runtime::runtime::node: stopped"),
             is_logged,
             "{filter}: {log}"
         );
-        assert!(!log.contains("fasti_runtime"), "{log}");
     }
 }
 

@@ -168,7 +168,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "main",
         ],
     ),
-    ("runtime", &["logging", "folder", "stored", "runtime", "embed", "program"]),
+    ("runtime", &["folder", "stored", "runtime", "embed", "program"]),
     ("node", &["args", "daemon cli cluster", "demo", "main"]),
 ];
 
@@ -213,21 +213,6 @@ fn the_core_does_not_use_its_root_exports() {
     }
 }
 
-/// The macros of `tracing` would log under `fasti_runtime`, which released filters do not name.
-#[test]
-fn the_runtime_logs_through_its_own_macros() {
-    let macros = ["error", "warn", "info", "debug", "trace"].map(|name| format!("tracing::{name}"));
-    for (name, module) in &Crate::open("runtime").0 {
-        // The entry log has a target of its own.
-        for path in module.paths.iter().filter(|_| name.join("/") != "runtime/entry_log") {
-            assert!(
-                !macros.contains(&path.join("::")),
-                "{name:?} must use `logging`, not {path:?}"
-            );
-        }
-    }
-}
-
 /// That module is undocumented, so any release of Automerge may change it.
 #[test]
 fn only_one_module_of_a_crate_imports_automerges_legacy_types() {
@@ -242,17 +227,6 @@ fn only_one_module_of_a_crate_imports_automerges_legacy_types() {
 
     importers.sort();
     assert_eq!(importers, ["document/operations", "events/document", "fuzz/changes"]);
-}
-
-/// These crates were part of `fasti_delivery`, which is the name in released filters.
-#[test]
-fn the_crates_below_delivery_log_under_its_name() {
-    for name in ["outbound", "mail", "connectors"] {
-        for (module, code) in Crate::open(name).0 {
-            let logs = code.paths.iter().any(|path| path[0] == "tracing");
-            assert!(!logs || code.defines("LOG_TARGET"), "{name}: {module:?} needs a LOG_TARGET");
-        }
-    }
 }
 
 /// An office has one zone, and every part has the same rules for it.

@@ -24,9 +24,6 @@ use super::{Mirror, SyncRecord, for_calendars};
 use crate::remote::{Limits, Resource, Write, Written, event_in};
 use crate::watermark::{Partial, Watermark};
 
-/// The name by which released log filters select this module.
-const LOG_TARGET: &str = "fasti_delivery::mirror::partial";
-
 /// An event as Fasti sends it to one calendar.
 pub(super) struct Outgoing {
     pub(super) text: String,
@@ -258,7 +255,7 @@ impl Mirror {
             Ok(_) => {}
             // The first write stands, and its record protects the field at this office.
             Err(error) => {
-                tracing::warn!(target: LOG_TARGET, %error, "cannot mark a copy that its server shortened");
+                tracing::warn!(%error, "cannot mark a copy that its server shortened");
             }
         }
     }

@@ -14,9 +14,6 @@ use tokio::sync::{mpsc, oneshot};
 use crate::error::DeliveryError;
 use crate::report::Report;
 
-/// The name by which released log filters select this module.
-const LOG_TARGET: &str = "fasti_delivery::oauth::rotation";
-
 /// A token without a subscription is remembered up to this count, because adding one may follow its preview.
 const REMEMBERED_MAX: usize = 2 * SUBSCRIPTIONS_MAX;
 
@@ -86,7 +83,6 @@ impl RefreshToken {
         let is_sent = store.reports.send(Report::Rotated(request, reply)).is_ok();
         if !is_sent || !matches!(saved.await, Ok(Ok(_))) {
             tracing::warn!(
-                target: LOG_TARGET,
                 "a new OAuth refresh token could not be stored, and a restart would lose it"
             );
         }

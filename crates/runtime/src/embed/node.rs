@@ -18,7 +18,6 @@ use jiff::Timestamp;
 use tracing::Instrument as _;
 
 use super::changes::{Changes, ChangesError, Since};
-use crate::logging;
 use crate::runtime::config::Config;
 use crate::runtime::error::{RunError, StartError};
 use crate::runtime::{self, Started};
@@ -166,7 +165,7 @@ impl Node {
     /// # Errors
     /// The core's error for the request, or [`CommandError::Unavailable`] if the node has stopped.
     pub async fn request<R: Request>(&self, request: R) -> Result<R::Answer, CommandError> {
-        let span = tracing::debug_span!(target: logging::target!(), parent: &self.0.span, "request", kind = std::any::type_name::<R>());
+        let span = tracing::debug_span!(parent: &self.0.span, "request", kind = std::any::type_name::<R>());
         self.0.handle.ask(request).instrument(span).await
     }
 

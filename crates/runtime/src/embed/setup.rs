@@ -26,7 +26,7 @@ pub fn is_initialized(dir: impl AsRef<Path>) -> bool {
 ///
 /// # Errors
 /// If the name is invalid, or the directory already holds a node or cannot be written.
-#[tracing::instrument(target = "fasti_node::embed::setup", skip(dir))]
+#[tracing::instrument(skip(dir))]
 pub async fn init(dir: impl AsRef<Path>, office: &str) -> Result<NetworkId, InitError> {
     fasti_core::check_name(office)?;
     let dir = dir.as_ref().to_owned();
@@ -77,7 +77,7 @@ pub async fn join(dir: impl AsRef<Path>, ticket: &Ticket) -> Result<(), JoinErro
 }
 
 /// Like [`join`], and returns the report of the member that answered. A key that was already a member keeps its name and roles.
-#[tracing::instrument(target = "fasti_node::embed::setup", name = "join", skip_all, fields(office = ticket.name))]
+#[tracing::instrument(name = "join", skip_all, fields(office = ticket.name))]
 pub async fn join_and_report(
     dir: impl AsRef<Path>,
     ticket: &Ticket,

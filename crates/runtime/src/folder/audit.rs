@@ -11,8 +11,6 @@ use fasti_api::services::{AuditFailures, AuditSink};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
-use crate::logging;
-
 /// The log's subdirectory of the data directory.
 pub const FOLDER: &str = "audit";
 
@@ -94,7 +92,7 @@ impl AuditLog {
         failures.current = result.as_ref().err().map(ToString::to_string);
         if result.is_err() {
             failures.count += 1;
-            logging::error!(record = %line, "unwritten audit record");
+            tracing::error!(record = %line, "unwritten audit record");
         }
         result
     }

@@ -10,7 +10,6 @@ use fasti_store::{BackupError, Contents, Snapshot, seal};
 use jiff::Timestamp;
 
 use super::settings::OF_THIS_MACHINE;
-use crate::logging;
 
 /// The files that a backup has beside the database: the audit log and policies' documents. Take the snapshot first.
 pub fn attachments(audit: &super::audit::AuditLog) -> anyhow::Result<Vec<PathBuf>> {
@@ -27,7 +26,7 @@ pub fn take(
     let contents =
         snapshot.back_up(sink, now, env!("CARGO_PKG_VERSION"), &OF_THIS_MACHINE, files)?;
     if let Err(error) = super::documents::Verified::of_backup(&contents).set_aside_among(files) {
-        logging::warn!(%error, "cannot set aside a damaged document");
+        tracing::warn!(%error, "cannot set aside a damaged document");
     }
     Ok(contents)
 }

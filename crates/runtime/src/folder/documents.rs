@@ -15,8 +15,6 @@ use fasti_policy::documents::DocumentHash;
 use fasti_store::Contents;
 use sha2::{Digest as _, Sha256};
 
-use crate::logging;
-
 /// Their directory inside the data directory.
 pub const FOLDER: &str = "documents";
 /// The extension of a file that no longer has its hash.
@@ -86,7 +84,7 @@ impl Verified {
             if let Some(hash) = named_hash(path).filter(|hash| self.damaged.contains(hash))
                 && sha256(File::open(path)?).ok() != Some(hash.0)
             {
-                logging::error!(%hash, "set aside a damaged document");
+                tracing::error!(%hash, "set aside a damaged document");
                 fs::rename(path, path.with_extension(DAMAGED))?;
             }
         }

@@ -18,7 +18,6 @@ use zeroize::Zeroizing;
 use super::error::TlsError;
 use crate::folder::pin::{fingerprint, provider};
 use crate::folder::write_private;
-use crate::logging;
 
 /// The files of a node's own certificate.
 const OWN_CERTIFICATE: &str = "http.crt";
@@ -65,7 +64,7 @@ impl Certificate {
         }
         make(dir, &files, names)?;
         let made = Self::of(files)?;
-        logging::warn!(
+        tracing::warn!(
             fingerprint = made.fingerprint_for_people(),
             ?names,
             "created a self-signed HTTPS certificate; clients on other machines must trust {OWN_CERTIFICATE} from the data \
@@ -106,7 +105,7 @@ impl Certificate {
         match self.files.read() {
             Ok(current) => {
                 *self.current.write().unwrap_or_else(PoisonError::into_inner) = current;
-                logging::info!(
+                tracing::info!(
                     fingerprint = self.fingerprint_for_people(),
                     "reloaded the HTTPS certificate"
                 );
@@ -116,7 +115,7 @@ impl Certificate {
                 let mut current = self.current.write().unwrap_or_else(PoisonError::into_inner);
                 if current.unusable.replace(stamps) != Some(stamps) {
                     let error = format!("{:#}", anyhow::Error::from(error));
-                    logging::warn!(
+                    tracing::warn!(
                         error,
                         "the new HTTPS certificate is invalid; still using the old one"
                     );
@@ -240,12 +239,12 @@ fn warn_of_dates(certificate: &CertificateDer<'_>, path: &Path) {
     let path = path.display();
     match date_problem(certificate) {
         Some(CertificateError::Expired | CertificateError::ExpiredContext { .. }) => {
-            logging::warn!(
+            tracing::warn!(
                 "the certificate {path} has expired, and clients will refuse it: renew it"
             );
         }
         Some(CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. }) => {
-            logging::warn!(
+            tracing::warn!(
                 "the certificate {path} is not valid yet, and clients will refuse it: check this machine's clock"
             );
         }
@@ -271,7 +270,7 @@ fn warn_if_public(key: &Path) {
         use std::os::unix::fs::MetadataExt as _;
         if fs::metadata(key).is_ok_and(|metadata| metadata.mode() & 0o007 != 0) {
             let key = key.display();
-            logging::warn!(
+            tracing::warn!(
                 "all users on this machine can read or change the key {key}: chmod o= {key}"
             );
         }

@@ -18,8 +18,6 @@ use fasti_replication::log::entry::Bundle;
 use fasti_replication::log::{self, Wanted};
 use tokio::runtime::Handle;
 
-use crate::logging;
-
 pub(crate) struct ChunkServer {
     /// Reads the latest commit each time. Entries never move, and a slow peer must not hold an old snapshot open.
     disk: Arc<dyn Disk>,
@@ -94,7 +92,7 @@ impl ChunkServer {
             };
             if let Err(error) = present(&*disk, from, send) {
                 // The peer then waits for the log.
-                logging::warn!(peer = %to, %error, "cannot send a preview to a joining node");
+                tracing::warn!(peer = %to, %error, "cannot send a preview to a joining node");
             }
         });
     }
@@ -125,7 +123,7 @@ impl ChunkServer {
                 };
                 if let Err(error) = fetch.run(&*disk) {
                     // The peer notices that nothing comes and asks again, here or elsewhere.
-                    logging::warn!(peer = %to, %error, "a fetch could not be served");
+                    tracing::warn!(peer = %to, %error, "a fetch could not be served");
                 }
             }
         });
@@ -159,7 +157,7 @@ impl PeerQueue {
 impl Fetch {
     fn run(&self, disk: &dyn Disk) -> Result<(), DiskError> {
         log::serve(disk, &self.request.wanted, |bundle, last| self.send(bundle, last))?;
-        logging::debug!(peer = %self.to, "served a fetch");
+        tracing::debug!(peer = %self.to, "served a fetch");
         Ok(())
     }
 

@@ -21,7 +21,6 @@ use super::introductions::Introducer;
 use super::services::NodeServices;
 use super::system_log::SystemLog;
 use crate::folder::audit::INTERNAL;
-use crate::logging;
 
 /// Callers that wait for a reply, by the number of their request.
 pub(crate) type Callers = BTreeMap<RequestId, oneshot::Sender<Reply>>;
@@ -98,7 +97,7 @@ impl EffectRunner {
                 }
             }
             Effect::Deliver(attempts) => self.deliverer.deliver(attempts),
-            Effect::Alarm(text) => logging::warn!("{text}"),
+            Effect::Alarm(text) => tracing::warn!("{text}"),
             Effect::Audit(action) => self.audit(action),
         }
     }
@@ -117,7 +116,7 @@ impl EffectRunner {
             unrecorded: 0,
         };
         if let Err(error) = self.services.audit.write(&record) {
-            logging::error!(%error, "cannot write the audit log");
+            tracing::error!(%error, "cannot write the audit log");
         }
     }
 }

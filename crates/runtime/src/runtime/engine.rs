@@ -31,7 +31,6 @@ use super::requests::Requests;
 use super::services::NodeServices;
 use super::transfers::{Transfers, is_transfer};
 use crate::folder::host;
-use crate::logging;
 
 /// The most inputs that share a step. This bounds how long the first of them waits for its response.
 const INPUTS_PER_STEP: usize = 2048;
@@ -306,7 +305,7 @@ impl Engine {
                 self.io.transfers.receive(peer, &bytes);
             }
             Wakeup::Event(net::Event::Frame { peer, lane, bytes, room }) => {
-                logging::trace!(%peer, ?lane, bytes = bytes.len(), "frame");
+                tracing::trace!(%peer, ?lane, bytes = bytes.len(), "frame");
                 self.input(Input::Received(OfficeId(peer.0), bytes));
                 // The frame counts against the network's limit on queued input until the core has taken it.
                 drop(room);
@@ -361,8 +360,8 @@ impl Engine {
         let why_not = self.core.not_admitted();
         match (self.io.services.monitor.not_admitted(), &why_not) {
             (before, now) if before == *now => return,
-            (None, Some(why)) => logging::error!("{why}"),
-            (Some(_), None) => logging::info!("members accept this office again"),
+            (None, Some(why)) => tracing::error!("{why}"),
+            (Some(_), None) => tracing::info!("members accept this office again"),
             _ => {}
         }
         self.io.services.monitor.set_not_admitted(why_not);
@@ -378,7 +377,7 @@ impl Engine {
             net::Event::Connected { peer, address, dialled } => {
                 let peer = OfficeId(peer.0);
                 let office = self.core.called(&peer);
-                logging::info!(office, %address, "link up");
+                tracing::info!(office, %address, "link up");
                 self.linked.insert(peer);
                 self.io.services.addresses.connected(peer, dialled.then_some(address));
                 self.io.transfers.note_link(net::Key(peer.0));
@@ -386,7 +385,7 @@ impl Engine {
             }
             net::Event::Disconnected { peer, reason } => {
                 let peer = OfficeId(peer.0);
-                logging::info!(office = self.core.called(&peer), %reason, "link down");
+                tracing::info!(office = self.core.called(&peer), %reason, "link down");
                 self.linked.remove(&peer);
                 self.io.services.addresses.disconnected(&peer);
                 Some(Input::Disconnected(peer))
@@ -406,7 +405,7 @@ impl Engine {
             net::Event::Frame { .. } | net::Event::Refused { .. } => None,
             net::Event::Congested { peer } => {
                 let peer = OfficeId(peer.0);
-                logging::debug!(office = self.core.called(&peer), "pushes were dropped");
+                tracing::debug!(office = self.core.called(&peer), "pushes were dropped");
                 Some(Input::Congested(peer))
             }
             net::Event::Join { ticket, request, reply } => {
@@ -414,7 +413,7 @@ impl Engine {
                 None
             }
             net::Event::Discovered { peer, addresses } => {
-                logging::debug!(%peer, ?addresses, "discovered");
+                tracing::debug!(%peer, ?addresses, "discovered");
                 None
             }
         }
@@ -470,7 +469,7 @@ impl Engine {
     /// so it has nothing to commit. Frames and delivery results are dropped; anti-entropy and retries make up for them.
     fn recover(&mut self, failure: &Failure) -> bool {
         let error = failure.to_string();
-        logging::error!(
+        tracing::error!(
             error,
             "a database transaction failed; no acknowledged write is lost; retrying"
         );
@@ -489,7 +488,7 @@ impl Engine {
             self.input(Input::Connected(peer));
         }
         self.io.services.monitor.record_recovery();
-        logging::warn!("the node has recovered");
+        tracing::warn!("the node has recovered");
         self.quiet_until = Some(tokio::time::Instant::now() + REOPEN_PAUSE);
         true
     }
@@ -549,7 +548,7 @@ impl Engine {
                 true
             }
             Err(error) => {
-                logging::error!(error = format!("{error:#}"), "cannot reopen the database yet");
+                tracing::error!(error = format!("{error:#}"), "cannot reopen the database yet");
                 false
             }
         }

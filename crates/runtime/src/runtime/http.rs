@@ -15,7 +15,6 @@ use super::certificate::Certificate;
 use super::config::HttpConfig;
 use super::error::{StartError, TlsError};
 use crate::folder::{NodeFile, keys, local};
-use crate::logging;
 
 /// How often the certificate's files are checked for a renewal. A check costs two system calls.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(2);
@@ -58,7 +57,7 @@ impl HttpServer {
             Ok((listener, path)) => (Some(listener), Some(path)),
             Err(error) => {
                 // The directory's path may be too long for a socket.
-                logging::info!(%error, "cannot create a socket in the data directory; the command line will use the HTTP port");
+                tracing::info!(%error, "cannot create a socket in the data directory; the command line will use the HTTP port");
                 (None, None)
             }
         };
@@ -96,7 +95,7 @@ impl HttpServer {
         match self.discovery.write() {
             // The node can serve reads without it.
             Err(error) if matches!(error.kind(), StorageFull | QuotaExceeded) => {
-                logging::warn!(%error, "cannot write node.json until the disk has room");
+                tracing::warn!(%error, "cannot write node.json until the disk has room");
                 // One that a crash left has the addresses of the previous run.
                 let _ = NodeFile::remove(&self.discovery.dir);
                 Ok(())
@@ -174,7 +173,7 @@ pub(super) fn check_certificate(
     if let Some(names) = self_signed_names(config) {
         Certificate::check_own(dir, &names)?;
     } else if config.tls.is_none() && !config.address.ip().to_canonical().is_loopback() {
-        logging::warn!(
+        tracing::warn!(
             "serving unencrypted HTTP at {} for a TLS proxy; use a firewall to admit only the proxy",
             config.address
         );
@@ -227,7 +226,7 @@ async fn maintain(certificate: Option<&Certificate>, discovery: &mut Discovery) 
         {
             discovery.file.certificate = Some(certificate.fingerprint());
             if let Err(error) = discovery.write() {
-                logging::warn!(%error, "cannot write node.json; local programs will not trust the new certificate");
+                tracing::warn!(%error, "cannot write node.json; local programs will not trust the new certificate");
             }
         } else if discovery.is_outdated {
             // The first failure is already in the log.

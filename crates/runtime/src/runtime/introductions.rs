@@ -19,8 +19,6 @@ use fasti_replication::log::entry::Signer;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::oneshot;
 
-use crate::logging;
-
 /// The minimum time between two requests to one peer. Redialing backs off further.
 const PAUSE: Duration = Duration::from_secs(1);
 /// The maximum number of requests in that time.
@@ -82,7 +80,7 @@ impl Introducer {
         self.runtime.spawn(async move {
             match client.ask(AcceptIntroduction { message, dialed: None }).await {
                 Ok(response) => drop(reply.send(response)),
-                Err(error) => logging::debug!(%error, "refused an introduction"),
+                Err(error) => tracing::debug!(%error, "refused an introduction"),
             }
         });
     }
@@ -96,7 +94,7 @@ pub(super) fn seed(network: NetworkId) -> [u8; 32] {
 /// Exchanges introductions with the peer at an address that ends in its ID.
 pub(super) async fn introduce(seed: [u8; 32], client: &Client, peer: Key, address: Multiaddr) {
     if let Err(error) = exchange(seed, client, peer, address).await {
-        logging::debug!(%peer, %error, "cannot exchange introductions");
+        tracing::debug!(%peer, %error, "cannot exchange introductions");
     }
 }
 

@@ -7,8 +7,6 @@ use fasti_core::command::{Members, StatusWithoutConflicts};
 use fasti_replication::membership::join::{Admitted, JoinAnswer, JoinRequest};
 use tokio::sync::oneshot;
 
-use crate::logging;
-
 /// Admits an office with a valid ticket, and responds with the members' addresses.
 pub(crate) async fn answer(
     handle: Client,
@@ -24,7 +22,7 @@ pub(crate) async fn answer(
         }
     };
     if let Err(why) = &admission {
-        logging::warn!(?ticket, why, "refused a join request");
+        tracing::warn!(?ticket, why, "refused a join request");
     }
     let _ = reply.send(JoinAnswer(admission).encode());
 }
@@ -58,7 +56,7 @@ async fn admit(
     let members = handle.ask(Members).await.map_err(|error| error.to_string())?;
     let member = members.iter().find(|member| member.office == office);
     let member = member.ok_or("this key was removed from the network")?;
-    logging::info!(name = member.name, %office, ?ticket, "admitted a new member");
+    tracing::info!(name = member.name, %office, ?ticket, "admitted a new member");
 
     Ok(Admitted {
         name: member.name.clone(),

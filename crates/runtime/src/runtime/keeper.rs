@@ -23,7 +23,6 @@ use super::services::BackupService;
 use crate::folder::audit::AuditLog;
 use crate::folder::unfinished::Unfinished;
 use crate::folder::{backup, encryption, host, keys, trial};
-use crate::logging;
 use schedule::Schedule;
 
 /// How often a due backup checks whether a node that was recovered from its key has fetched the whole log.
@@ -88,7 +87,7 @@ async fn run(
                 failures += 1;
                 let pause = backups.schedule.pause_after(failures);
                 let seconds = pause.as_secs();
-                logging::error!("the backup failed: {error:#}; retrying in {seconds} s");
+                tracing::error!("the backup failed: {error:#}; retrying in {seconds} s");
                 service.update_schedule(|status| {
                     status.failures += 1;
                     status.problem = Some(format!("{error:#}"));
@@ -178,7 +177,7 @@ impl BackupFolder {
                 && self.schedule.is_replaced(time, &times, last)
             {
                 fs::remove_file(&file)?;
-                logging::info!(file = %file.display(), "removed an expired backup");
+                tracing::info!(file = %file.display(), "removed an expired backup");
             }
         }
         Ok(last)
@@ -234,10 +233,10 @@ impl BackupFolder {
 
         if lacking > 0 {
             let file = file.display();
-            logging::warn!(%file, lacking, "created a backup with missing or damaged documents; `fasti restore --check` names them");
+            tracing::warn!(%file, lacking, "created a backup with missing or damaged documents; `fasti restore --check` names them");
             return Ok(time);
         }
-        logging::info!(
+        tracing::info!(
             file = %file.display(),
             entries = contents.head.entries,
             documents = documents.intact.len(),

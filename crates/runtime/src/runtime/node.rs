@@ -45,11 +45,10 @@ use super::transfers::Transfers;
 use super::{keeper, preflight, successor};
 use crate::folder::audit::AuditLog;
 use crate::folder::{self, documents, settings, startup};
-use crate::logging;
 use crate::stored::unwritten_edits;
 
 /// The `tracing` target of the span around a node.
-pub const SPAN_TARGET: &str = "fasti_node::span";
+pub const SPAN_TARGET: &str = "fasti_runtime::span";
 
 /// How long a shutdown waits for blocking tasks, such as the verification of a backup.
 const BLOCKING_TASKS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -130,7 +129,7 @@ fn run(
     let result = runtime.block_on(parts.serve(http, stop_requested));
     runtime.shutdown_timeout(BLOCKING_TASKS_TIMEOUT);
     readers.shut_down(BLOCKING_TASKS_TIMEOUT);
-    logging::info!("stopped");
+    tracing::info!("stopped");
     stopped.send_replace(Some(result));
 }
 
@@ -330,7 +329,7 @@ impl Components {
         );
         let fingerprint = http.and_then(HttpServer::fingerprint);
         let time_zone = zone.zone().name().to_owned();
-        logging::info!(
+        tracing::info!(
             http = http.map(HttpServer::local_url),
             fingerprint,
             ?listen,
@@ -361,7 +360,7 @@ impl Components {
                 Ok(())
             }
         };
-        logging::info!("stopping");
+        tracing::info!("stopping");
         self.stop().await?;
         served.map_err(|error| RunError::Http(Arc::new(error)))
     }
@@ -440,6 +439,6 @@ fn lower_thread_priority() {
     // On other systems this call would affect the whole process.
     #[cfg(target_os = "linux")]
     if let Err(error) = rustix::process::setpriority_process(None, 10) {
-        logging::debug!(%error, "cannot lower the priority of background threads");
+        tracing::debug!(%error, "cannot lower the priority of background threads");
     }
 }

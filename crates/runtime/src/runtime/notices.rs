@@ -22,7 +22,6 @@ use serde::{Deserialize, Serialize};
 
 use self::wording::NoticeDuty;
 use crate::folder::settings::NOTIFIED;
-use crate::logging;
 
 const INTERVAL: Duration = Duration::from_secs(10);
 const RETRY_MAX: Duration = Duration::from_secs(3600);
@@ -56,7 +55,7 @@ pub(crate) fn start(
         loop {
             tokio::time::sleep(INTERVAL).await;
             if let Err(error) = notifier.notify_all().await {
-                logging::debug!(%error, "cannot list duties; retrying");
+                tracing::debug!(%error, "cannot list duties; retrying");
             }
         }
     });
@@ -156,7 +155,7 @@ impl Notifier {
         if sent.ids != before {
             let row = serde_json::to_vec(&self.sent).unwrap_or_default();
             if let Err(error) = self.store.set(NOTIFIED, &row) {
-                logging::warn!(%error, "cannot record sent notifications; they may be repeated");
+                tracing::warn!(%error, "cannot record sent notifications; they may be repeated");
             }
         }
         Ok(())
@@ -204,7 +203,7 @@ impl Notifier {
         let mut next = Some(String::new());
         while let Some(after) = next {
             if items.iter().map(|item| item.text.len()).sum::<usize>() > TEXT_BYTES_MAX {
-                logging::warn!(listed = items.len(), "too many duties; notices omit the rest");
+                tracing::warn!(listed = items.len(), "too many duties; notices omit the rest");
                 break;
             }
             let page = self.duties.page(&self.handle, assignee, &after, PAGE).await?;
@@ -259,7 +258,7 @@ impl Sent {
         if let Err(error) = recipient.send(&subject, body).await {
             let wait = self.retry.map_or(INTERVAL, |retry| (retry.wait * 2).min(RETRY_MAX));
             self.retry = Some(Backoff { failed: Instant::now(), wait });
-            logging::warn!(system = %recipient.system, problem = %error, "cannot send a notice about duties");
+            tracing::warn!(system = %recipient.system, problem = %error, "cannot send a notice about duties");
             return;
         }
 

@@ -23,7 +23,6 @@ use super::error::StartError;
 use super::office_zone::OfficeZone;
 use super::successor;
 use crate::folder::{self, keys, settings};
-use crate::logging;
 
 /// A node's state, loaded from its directory.
 pub(super) struct Opened {
@@ -41,10 +40,10 @@ pub(super) fn open(
     zone: &OfficeZone,
 ) -> Result<Opened, StartError> {
     folder::keep_private(dir)?;
-    logging::info!("starting: loading the database");
+    tracing::info!("starting: loading the database");
     let mut store = Store::open(dir, cache_bytes)?;
     if store.condition().torn_records() > 0 {
-        logging::warn!(
+        tracing::warn!(
             "discarded the journal's last record, which an interrupted write left incomplete"
         );
     }
@@ -67,7 +66,7 @@ pub(super) fn open(
     let clock = Clock::start();
     let started = Instant::now();
     let core = core(&store, &signer, zone, clock.now())?;
-    logging::info!(
+    tracing::info!(
         office = %core.office(),
         name = store.meta().name,
         network = %store.meta().network,
@@ -130,7 +129,7 @@ fn start_new_log_if_copied(store: &Store, dir: &Path) -> Result<(), StartError> 
         return Ok(());
     }
     if known.is_some() && backup::has_own_log(store)? {
-        logging::info!("this data directory was copied or restored; new entries go into a new log");
+        tracing::info!("this data directory was copied or restored; new entries go into a new log");
         store.commit(&backup::begin_anew())?;
     }
     Ok(store.set(settings::FILE, file.as_bytes())?)
@@ -139,7 +138,7 @@ fn start_new_log_if_copied(store: &Store, dir: &Path) -> Result<(), StartError> 
 /// A node that was made from a backup has no log of its own until it writes.
 fn log_if_restored(store: &Store) -> Result<(), StartError> {
     if backup::is_catching_up(store)? {
-        logging::info!(
+        tracing::info!(
             "deliveries and booking grants wait until this node has caught up; see `fasti status`"
         );
     }
@@ -150,7 +149,7 @@ fn log_if_restored(store: &Store) -> Result<(), StartError> {
             Ok(Ok(time)) => time.strftime("%Y-%m-%d %H:%M:%SZ").to_string(),
             _ => "?".into(),
         };
-        logging::info!(
+        tracing::info!(
             "this node was restored from a backup of {time}; it fetches later entries from its peers, and new entries go into a \
              new log"
         );

@@ -15,7 +15,6 @@ use fasti_store::{ReadError, Store};
 
 use super::services::Background;
 use crate::folder::{self, settings};
-use crate::logging;
 
 /// How often the thread decides whether a compaction is due.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -87,7 +86,7 @@ fn run(store: &Store, dir: &Path, results: &Background, stopped: &mpsc::Receiver
         if is_running_after(Duration::ZERO) {
             let is_new_result = results.record_compaction(error.clone());
             if is_new_result && let Some(error) = error {
-                logging::warn!(error, "database compaction failed");
+                tracing::warn!(error, "database compaction failed");
             }
         }
     }
@@ -96,7 +95,7 @@ fn run(store: &Store, dir: &Path, results: &Background, stopped: &mpsc::Receiver
     if store.bytes() <= SMALL_BYTES_MAX
         && let Err(error) = compact_if_due(store, dir)
     {
-        logging::warn!(error = format!("{error:#}"), "database compaction failed");
+        tracing::warn!(error = format!("{error:#}"), "database compaction failed");
     }
 }
 
@@ -110,7 +109,7 @@ fn check(store: &Store, results: &Background) -> Option<Instant> {
     let ended = Instant::now();
     let error = result.err().map(|error| format!("{:#}", anyhow::Error::from(error)));
     if let Some(error) = &error {
-        logging::error!(error, "database integrity check failed");
+        tracing::error!(error, "database integrity check failed");
     }
     results.record_check(error);
     Some(ended)
@@ -148,6 +147,6 @@ fn compact_if_due(store: &Store, dir: &Path) -> anyhow::Result<()> {
     let after = store.bytes();
     store.set(settings::RENEWED, &after.to_be_bytes())?;
     store.set(settings::DESTROYED, &destroyed)?;
-    logging::info!(before, after, seconds = began.elapsed().as_secs(), "compacted the database");
+    tracing::info!(before, after, seconds = began.elapsed().as_secs(), "compacted the database");
     Ok(())
 }

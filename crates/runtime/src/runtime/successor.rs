@@ -19,7 +19,6 @@ use super::error::StartError;
 use crate::folder::keys::{self, SUCCESSOR};
 use crate::folder::replacement;
 use crate::folder::settings::PREDECESSOR;
-use crate::logging;
 
 /// Switches to the successor key, if there is one. It runs when the node starts.
 pub(crate) fn use_successor(store: &mut Store, dir: &Path) -> Result<(), StartError> {
@@ -32,7 +31,7 @@ pub(crate) fn use_successor(store: &mut Store, dir: &Path) -> Result<(), StartEr
     if new != old {
         store.commit(&[fasti_core::backup::remember_key(old)])?;
         store.succeed(new, &[(PREDECESSOR, &old.0)])?;
-        logging::warn!(
+        tracing::warn!(
             office = %new, predecessor = %old,
             "this office now uses a new key; take a new backup, because earlier ones contain the old key, which members no \
              longer accept"
@@ -47,7 +46,7 @@ pub(crate) async fn remove_predecessor(old: Vec<u8>, handle: Client, store: Arc<
     let Ok(old) = <[u8; 32]>::try_from(old) else { return };
     loop {
         match handle.ask(Remove { office: OfficeId(old) }).await {
-            Ok(_) => logging::info!("the old key is no longer valid"),
+            Ok(_) => tracing::info!("the old key is no longer valid"),
             // Another office has already removed it. While members refuse this node, these errors prove nothing.
             Err(
                 CommandError::Only { .. }
@@ -55,13 +54,13 @@ pub(crate) async fn remove_predecessor(old: Vec<u8>, handle: Client, store: Arc<
                 | CommandError::UnknownMember(_),
             ) if handle.services().health.not_admitted().is_none() => {}
             Err(error) => {
-                logging::debug!(%error, "cannot remove the old key yet");
+                tracing::debug!(%error, "cannot remove the old key yet");
                 tokio::time::sleep(Duration::from_secs(1)).await;
                 continue;
             }
         }
         if let Err(error) = store.set(PREDECESSOR, &[]) {
-            logging::warn!(%error, "cannot write to the database");
+            tracing::warn!(%error, "cannot write to the database");
         }
         return;
     }
@@ -73,7 +72,7 @@ pub(crate) async fn finish_replacement(dir: PathBuf, handle: Client) {
         let members = handle.ask(Members).await.unwrap_or_default();
         if members.iter().any(|member| member.this && member.office == request.key) {
             if let Err(error) = replacement::finish(&dir) {
-                logging::warn!(%error, "cannot delete the replaced key");
+                tracing::warn!(%error, "cannot delete the replaced key");
             }
             return;
         }

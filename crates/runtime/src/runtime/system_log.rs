@@ -7,8 +7,6 @@ use std::time::{Duration, Instant};
 
 use fasti_core::outbox::{Outcome, Subscription, SubscriptionId, Tried};
 
-use crate::logging;
-
 /// The first pause between two warnings about a failing system, which then doubles. It also follows a recovery, because a
 /// system that refuses one event and accepts the others keeps alternating between the two states.
 const PAUSE: Duration = Duration::from_secs(600);
@@ -50,13 +48,13 @@ impl SystemLog {
             Outcome::Confirmed { .. } => {
                 if let Some(News::Works { after, attempts }) = state.succeeded(now) {
                     let after_s = after.as_secs();
-                    logging::info!(system, after_s, attempts, "an external system has recovered");
+                    tracing::info!(system, after_s, attempts, "an external system has recovered");
                 }
             }
             Outcome::Skipped { .. } => {}
             Outcome::Failed { reason, .. } | Outcome::Open { reason, .. } => {
                 if let Some(News::Fails { attempts }) = state.failed(now) {
-                    logging::warn!(
+                    tracing::warn!(
                         system,
                         event,
                         attempts,
@@ -66,7 +64,7 @@ impl SystemLog {
                 }
             }
             Outcome::Gone { reason } => {
-                logging::warn!(
+                tracing::warn!(
                     system,
                     reason,
                     "an external system reports that it is permanently gone"

@@ -27,7 +27,6 @@ use self::fetch::Fetcher;
 pub(super) use self::message::is_transfer;
 use self::message::{Message, REQUESTS_MAX};
 use self::serve::Server;
-use crate::logging;
 
 /// The replies to open requests, and room for other events.
 const EVENTS_MAX: usize = 2 * REQUESTS_MAX as usize;
@@ -83,7 +82,7 @@ impl Transfers {
                     document.note_peer_heads(OfficeId(peer.0), report);
                 }
             }
-            None => logging::debug!(%peer, "ignored an unreadable document frame"),
+            None => tracing::debug!(%peer, "ignored an unreadable document frame"),
         }
     }
 

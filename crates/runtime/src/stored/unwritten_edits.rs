@@ -19,7 +19,7 @@ use sha2::{Digest as _, Sha256};
 use tracing::Span;
 
 use super::office_document::{self, ReadError, Unwritten, UserDocument};
-use crate::{folder, logging};
+use crate::folder;
 
 const FOLDER: &str = "unwritten-edits";
 const EXTENSION: &str = "automerge";
@@ -62,7 +62,7 @@ async fn run(migration: &Arc<Migration>) -> Option<Duration> {
     match running.await.map_err(anyhow::Error::from).flatten() {
         Ok(has_files) => has_files.then_some(CHECK_INTERVAL),
         Err(error) => {
-            logging::warn!(%error, "cannot migrate automerge.redb or check its saved edits; retrying");
+            tracing::warn!(%error, "cannot migrate automerge.redb or check its saved edits; retrying");
             Some(RETRY_DELAY)
         }
     }
@@ -88,7 +88,7 @@ impl Migration {
             match office_document::read(&database) {
                 Ok(unwritten) => self.save(&saved, &unwritten)?,
                 Err(ReadError::Unavailable(error)) => return Err(error.into()),
-                Err(error) => logging::warn!(%error, "deleting automerge.redb, which is damaged"),
+                Err(error) => tracing::warn!(%error, "deleting automerge.redb, which is damaged"),
             }
             fs::remove_file(database)?;
             sync(&self.dir)?;
@@ -114,7 +114,7 @@ impl Migration {
         for document in &unwritten.documents {
             folder::write_private_bytes(saved, &file_name(document), &document.bytes)?;
         }
-        logging::warn!("saved Automerge edits that may not have been written; run `fasti doctor`");
+        tracing::warn!("saved Automerge edits that may not have been written; run `fasti doctor`");
         Ok(())
     }
 
@@ -142,7 +142,7 @@ impl Migration {
         let snapshot = self.storage.snapshot()?;
         let reader = Reader::office(&*snapshot);
         if reader.has_erased_policy_or_person(&self.network, checked)? {
-            logging::warn!("deleting the unwritten Automerge edits, which may have erased text");
+            tracing::warn!("deleting the unwritten Automerge edits, which may have erased text");
             return Ok(None);
         }
         Ok(Some(reader.last_number()?))

@@ -25,9 +25,6 @@ use crate::cloud::api::{list, no_calendar, text};
 use crate::cloud::{Item, Service as _};
 use crate::remote::{ANSWER_BYTES_MAX, Changes};
 
-/// The name by which released log filters select this module.
-const LOG_TARGET: &str = "fasti_delivery::cloud::microsoft::changes";
-
 /// The days before and after today that the delta query covers. Its first response lists every occurrence in them.
 const WINDOW: DaysAround = DaysAround { before: 31, after: 731 };
 /// Stands for the link in a token while the delta query is unusable. The hash of the last list follows.
@@ -117,7 +114,6 @@ impl Microsoft {
         let LastList { hash: last_hash, etags: before } = last_list().clone();
         let (mut changes, etags) = if previous.is_empty() || last_hash != previous {
             tracing::warn!(
-                target: LOG_TARGET,
                 "Outlook's list of changes repeats its pages, so each poll lists all event IDs today"
             );
             self.list_all().await?

@@ -20,9 +20,6 @@ use serde_json::Value;
 use crate::mirror::{Mirror, SyncRecord, guard, lock};
 use crate::remote::{LISTING_INTERVAL, event_in};
 
-/// The name by which released log filters select this module.
-const LOG_TARGET: &str = "fasti_delivery::mirror::import::added_rooms";
-
 /// Each poll reads the meeting of each watched invitation. The oldest one makes way.
 const WATCHED_MAX: usize = 100;
 /// The pause after a service refuses a note.
@@ -75,7 +72,7 @@ impl AddedRooms {
             match watch.review(mirror, subscription, uid).await {
                 Ok(()) | Err(DeliveryError::Conflict(_)) => {}
                 Err(error) => {
-                    tracing::warn!(target: LOG_TARGET, %error, "cannot update the note on an invitation");
+                    tracing::warn!(%error, "cannot update the note on an invitation");
                     watch.retry_at = guard::now() + RETRY_MS;
                 }
             }

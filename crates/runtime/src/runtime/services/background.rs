@@ -8,8 +8,6 @@ use fasti_api::services::BackgroundFacts;
 use fasti_store::Store;
 use jiff::Timestamp;
 
-use crate::logging;
-
 /// A write that takes longer counts as stalled.
 const STALLED_AFTER: Duration = Duration::from_secs(10);
 
@@ -46,7 +44,7 @@ impl Background {
     pub(crate) fn check_files(&self) {
         let is_deleted = self.store.is_deleted();
         if !self.is_deleted.swap(is_deleted, Relaxed) && is_deleted {
-            logging::error!("{}", fasti_store::CommitError::Deleted);
+            tracing::error!("{}", fasti_store::CommitError::Deleted);
         }
     }
 

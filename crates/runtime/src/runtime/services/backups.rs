@@ -10,7 +10,6 @@ use tokio::sync::OwnedMutexGuard;
 use super::streams;
 use crate::folder::audit::AuditLog;
 use crate::folder::backup;
-use crate::logging;
 
 pub(crate) struct BackupService {
     store: Arc<Store>,
@@ -56,7 +55,7 @@ impl BackupSource for BackupService {
         let files = backup::attachments(&self.audit).map_err(|error| format!("{error:#}"))?;
         Ok(streams::begin("the backup", guard, move |sink| {
             let contents = backup::take(&snapshot, &files, sink)?;
-            logging::info!(entries = contents.head.entries, "exported a backup");
+            tracing::info!(entries = contents.head.entries, "exported a backup");
             Ok(())
         }))
     }

@@ -7,8 +7,6 @@ use fasti_api::services::Faults;
 use fasti_base::ids::OfficeId;
 use fasti_net as net;
 
-use crate::logging;
-
 pub(crate) struct FaultInjector {
     net: net::Handle,
     enabled: bool,
@@ -32,7 +30,7 @@ impl FaultInjector {
 impl Faults for FaultInjector {
     fn cut(&self, offices: BTreeSet<OfficeId>) -> bool {
         if self.enabled {
-            logging::warn!(?offices, "dropping connections for fault injection");
+            tracing::warn!(?offices, "dropping connections for fault injection");
             self.disconnect_from(offices);
         }
         self.enabled

@@ -19,7 +19,6 @@ use fasti_store::Store;
 use tokio::sync::Notify;
 
 use crate::folder::settings;
-use crate::logging;
 use crate::runtime::config::PeerAddress;
 
 /// How often configured names are looked up again, because offices can be renamed.
@@ -67,7 +66,7 @@ impl AddressBook {
     pub(super) fn open(store: Arc<Store>, net: fasti_net::Handle) -> Result<Self, DiskError> {
         let stored = store.setting(settings::PEER_ADDRESSES)?.map_or(Ok(ByOffice::new()), decode);
         let stored = stored.unwrap_or_else(|error| {
-            logging::warn!(%error, "the stored peer addresses are damaged; set them again");
+            tracing::warn!(%error, "the stored peer addresses are damaged; set them again");
             ByOffice::new()
         });
         let book = Self {
@@ -118,7 +117,7 @@ impl AddressBook {
         };
         let is_first = self.entries().errors.insert(address.clone(), error.clone()).is_none();
         if is_first {
-            logging::info!(%address, error, "cannot connect to an entered address; retrying");
+            tracing::info!(%address, error, "cannot connect to an entered address; retrying");
         }
     }
 
@@ -220,7 +219,7 @@ fn match_offices(
         let offices = find(known, office);
         if offices.is_empty() && !*warned {
             *warned = true;
-            logging::warn!(
+            tracing::warn!(
                 office,
                 "peer-address names no known member; use a name or the full ID from `fasti member list`"
             );

@@ -10,7 +10,6 @@ use fasti_store::{Store, stream_bundle};
 use tokio::sync::Mutex;
 
 use super::streams;
-use crate::logging;
 
 pub(super) struct ReportService {
     store: Arc<Store>,
@@ -40,7 +39,7 @@ impl Reports for ReportService {
         let store = Arc::clone(&self.store);
         Ok(streams::begin("the bundle export", guard, move |sink| {
             stream_bundle(&*store, &evidence, sink)?;
-            logging::info!("exported a report bundle");
+            tracing::info!("exported a report bundle");
             Ok(())
         }))
     }

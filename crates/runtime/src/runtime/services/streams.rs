@@ -6,8 +6,6 @@ use std::time::Duration;
 use tokio::runtime::Handle;
 use tokio::sync::{OwnedMutexGuard, mpsc};
 
-use crate::logging;
-
 /// The most chunks that wait for the client. Each has at most a few mebibytes.
 const CHUNKS_MAX: usize = 2;
 
@@ -26,7 +24,7 @@ pub(crate) fn begin(
     runtime.clone().spawn_blocking(move || {
         let _guard = guard;
         if let Err(error) = write(StreamWriter { chunks: chunks.clone(), runtime }) {
-            logging::warn!("{what} was interrupted: {error:#}");
+            tracing::warn!("{what} was interrupted: {error:#}");
             let _ = chunks.blocking_send(Err(io::Error::other(format!("{error:#}"))));
         }
     });

@@ -16,7 +16,6 @@ use tokio::time::timeout;
 
 use super::message::{Message, REQUESTS_MAX, Range, TIMEOUT};
 use super::window::Window;
-use crate::logging;
 
 /// How often a download that receives nothing checks its link.
 const LINK_CHECK_INTERVAL: Duration = Duration::from_millis(100);
@@ -187,7 +186,7 @@ impl Download {
             if file.hash() == hash {
                 return inventory.files().store(file).map(|()| Outcome::Stored);
             }
-            logging::warn!(%peer, %hash, is_resumed, "discarded a received document, which does not have its hash");
+            tracing::warn!(%peer, %hash, is_resumed, "discarded a received document, which does not have its hash");
             file.discard()?;
             Ok(if is_resumed { Outcome::Discarded } else { Outcome::PeerFailed })
         });

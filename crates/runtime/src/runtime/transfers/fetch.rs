@@ -17,7 +17,6 @@ use tokio::time::{sleep, timeout};
 
 use super::download::{Download, Outcome, PeerEvent, blocking};
 use super::message::Message;
-use crate::logging;
 
 /// The longest wait between plans. It applies if only the directory has changed.
 const IDLE_INTERVAL: Duration = Duration::from_secs(2);
@@ -100,7 +99,7 @@ impl Fetcher {
             };
             let error = result.err().map(|error| error.to_string());
             if error.is_some() && error != last_error {
-                logging::warn!(error, "cannot update the policies' documents; retrying");
+                tracing::warn!(error, "cannot update the policies' documents; retrying");
             }
             last_error = error;
             sleep(PAUSE).await;

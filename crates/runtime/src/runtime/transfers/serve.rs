@@ -13,7 +13,6 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 
 use super::message::{CHUNK_BYTES_MAX, Message, REQUESTS_MAX, Range};
-use crate::logging;
 
 /// A peer's open requests, and as many from before a timeout or a lost link.
 const QUEUE_MAX: usize = 2 * REQUESTS_MAX as usize;
@@ -62,7 +61,7 @@ impl ServedFiles {
                 continue;
             };
             let bytes = read.unwrap_or_else(|error| {
-                logging::warn!(%error, hash = %range.hash, "cannot read a document for a peer");
+                tracing::warn!(%error, hash = %range.hash, "cannot read a document for a peer");
                 None
             });
             Message::Chunk(range, bytes).send(&self.net, peer).await;
