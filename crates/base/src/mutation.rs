@@ -61,6 +61,18 @@ pub enum Mutation {
     PanicOnDescription,
     /// A change that no approver can approve gets no warning and no duty.
     IgnoreDeadlock,
+    /// Texts of levels 2 and 3 never merge by lines.
+    SkipLineMerge,
+    /// Texts of level 4 merge like those of level 5.
+    MergeSentencesByBlock,
+    /// The merge of level 4 loses line breaks.
+    JoinSentencesWithSpaces,
+    /// A proposal or rejection from below level 3 can concern only a change, like a later one.
+    OldProposalsAreChanges,
+    /// A withdrawal from below level 3 always revokes its policy.
+    OldRetractionsRevoke,
+    /// The merge rules that this level introduced also apply to older edits.
+    BackdateRulesOf(u16),
 }
 
 #[cfg(any(test, feature = "mutations"))]

@@ -33,6 +33,7 @@ mod pending;
 #[allow(dead_code, unreachable_pub)]
 #[path = "../../core/tests/common/prose/mod.rs"]
 mod prose;
+mod recordings;
 mod regressions;
 mod repeats;
 mod revocations;

@@ -6,6 +6,8 @@
 pub mod lines;
 mod spacing;
 
+use fasti_base::mutation::{Mutation, is};
+
 use self::spacing::Spacing;
 use super::hunks::Hunks;
 use super::sequence;
@@ -13,6 +15,10 @@ use super::tokens::Tokens;
 
 /// The merge of level 4, which treats a text as a flat list of sentences. `None` if the sides clash whole.
 pub(super) fn merge_sentences(base: &str, sides: &[&str]) -> Option<Vec<String>> {
+    if is(Mutation::MergeSentencesByBlock) {
+        return super::text::merge(base, sides);
+    }
+
     let base = Tokens::of_text(base);
     // Two texts that replace a blank one are alternatives, like two new texts.
     if base.items.is_empty() {

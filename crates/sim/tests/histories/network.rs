@@ -14,7 +14,7 @@ use fasti_base::disk::DiskError;
 use fasti_base::ids::{NetworkId, OfficeId, TicketId};
 use fasti_base::level::Level;
 use fasti_base::time::{Instant, Now};
-use fasti_core::command::{PlanRead, PolicyRange, ReadScope, Request};
+use fasti_core::command::{AsOf, EvidenceQuery, PlanRead, PolicyRange, ReadScope, Request};
 use fasti_core::query::{Viewer, present};
 use fasti_core::{Command, Effect, Input, Reply};
 use fasti_delivery::Report;
@@ -24,7 +24,7 @@ use fasti_replication::log::entry::Signer;
 use fasti_replication::statement::{Admit, Invite, Role};
 use tokio::sync::oneshot;
 
-use super::node::{Node, Storage, office_id, signer};
+use super::node::{Bundle, Log, Node, Storage, office_id, signer};
 use super::step::{Crash, Office, ZONE};
 
 const SECOND: u64 = 1_000_000;
@@ -50,23 +50,14 @@ pub(crate) struct Network {
 
 impl Network {
     pub(crate) async fn found(wall: i64) -> Self {
+        Self::found_at(Level::NEWEST.0, wall).await
+    }
+
+    pub(crate) async fn found_at(level: u16, wall: i64) -> Self {
         let founder = signer(Office::Core);
         let (id, rows) =
-            fasti_core::found_at_level(&founder, "Core", [7; 16], wall, Level::NEWEST).unwrap();
-        let mut network = Self {
-            id,
-            nodes: BTreeMap::new(),
-            now: Now { monotonic: Instant(0), wall },
-            links: BTreeSet::new(),
-            frames: VecDeque::new(),
-            deferred: Vec::new(),
-            planned_crash: None,
-            is_between_requests: false,
-            crashed: None,
-            crashes: 0,
-            requests: 0,
-            starts: 0,
-        };
+            fasti_core::found_at_level(&founder, "Core", [7; 16], wall, Level(level)).unwrap();
+        let mut network = Self::without_nodes(id, wall);
         let storage = Storage::new(Office::Core);
         storage.rows.commit(&rows);
         network.start(Office::Core, Arc::new(storage));
@@ -81,6 +72,30 @@ impl Network {
         }
         network.link(Office::Denver, Office::Boston);
         network
+    }
+
+    /// One office, which derives everything from a copy of its log. Needs a Tokio runtime.
+    pub(crate) fn replay(log: &Log, office: Office) -> Self {
+        let mut network = Self::without_nodes(log.network, log.wall);
+        network.start(office, Arc::new(log.replay(office)));
+        network
+    }
+
+    fn without_nodes(id: NetworkId, wall: i64) -> Self {
+        Self {
+            id,
+            nodes: BTreeMap::new(),
+            now: Now { monotonic: Instant(0), wall },
+            links: BTreeSet::new(),
+            frames: VecDeque::new(),
+            deferred: Vec::new(),
+            planned_crash: None,
+            is_between_requests: false,
+            crashed: None,
+            crashes: 0,
+            requests: 0,
+            starts: 0,
+        }
     }
 
     /// Starts a node, or replaces the running one and keeps its links.
@@ -141,6 +156,17 @@ impl Network {
         let scope = ReadScope::Range(PolicyRange::default());
         let plan = self.serve(office, client.ask(PlanRead { scope })).await;
         plan.unwrap().cached_texts().concat()
+    }
+
+    pub(crate) fn copy_log(&self, office: Office) -> Log {
+        Log::copy(&self.nodes[&office].storage, self.id, self.now.wall)
+    }
+
+    pub(crate) async fn export_bundle(&mut self, office: Office, policy: Option<&str>) -> Bundle {
+        let client = Client::new(&self.nodes[&office].handle, Viewer::Office);
+        let query = EvidenceQuery { policy: policy.map(String::from), as_of: AsOf::Now };
+        let evidence = self.serve(office, client.ask(query)).await.unwrap();
+        Bundle::export(&evidence, &self.nodes[&office].storage.rows)
     }
 
     /// Answers an office's requests to its core until the work is done.

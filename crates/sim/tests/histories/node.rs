@@ -1,7 +1,9 @@
 //! One office's node: the production core, API and connectors, with its rows in memory.
 //!
-//! `.ci/compare` takes this file and `network.rs` from the commit under test, and the other files from the older commit. Only these
+//! `.ci/compare` takes this module and `network.rs` from the commit under test, and the other files from the older commit. Only these
 //! two name the core's items, so that renaming one does not break a comparison.
+
+mod stored_data;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -28,7 +30,10 @@ use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::{mpsc, oneshot};
 
+pub(crate) use self::stored_data::{Bundle, Log};
 use super::step::Office;
+
+pub(crate) const NEWEST_LEVEL: u16 = fasti_base::level::Level::NEWEST.0;
 
 pub(crate) struct Node {
     pub(crate) core: Core,
@@ -58,16 +63,22 @@ pub(crate) fn office_id(office: Office) -> OfficeId {
     IDS[office as usize]
 }
 
+/// `starts` makes the seed of each start unique.
+fn config(network: NetworkId, office: Office, starts: u8) -> Config {
+    // The core combines the seed's words by XOR, so repeated bytes would give all nodes the same random IDs.
+    let seed = Sha256::digest([starts]).into();
+    let mut config = Config::new(network, signer(office), seed);
+    config.version = Presence::tag_zone(&config.version, office.zone());
+    if office != Office::Core {
+        config.bootstrap.insert(office_id(Office::Core), Vec::new());
+    }
+    config
+}
+
 impl Node {
-    /// Needs a Tokio runtime. `starts` makes the seed of each start unique.
+    /// Needs a Tokio runtime.
     pub(crate) fn start(network: NetworkId, storage: Arc<Storage>, now: Now, starts: u8) -> Self {
-        // The core combines the seed's words by XOR, so repeated bytes would give all nodes the same random IDs.
-        let seed = Sha256::digest([starts]).into();
-        let mut config = Config::new(network, signer(storage.office), seed);
-        config.version = Presence::tag_zone(&config.version, storage.office.zone());
-        if storage.office != Office::Core {
-            config.bootstrap.insert(office_id(Office::Core), Vec::new());
-        }
+        let config = config(network, storage.office, starts);
         let core = Core::open(config, storage.rows.clone(), now).unwrap();
         let (deliverer, reports) =
             Deliverer::new(Reach::Any, Default::default(), storage.rows.clone());

@@ -72,39 +72,7 @@ pub(crate) struct Outcome {
 
 /// With a `target`, the run skips the checks that cannot find that fault, and ends when it has found it.
 pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
-    let mut run = Run {
-        world: World::new(),
-        findings: Findings::default(),
-        responses: Vec::new(),
-        has_needed_approval: false,
-        starts: Vec::new(),
-        undoable: None,
-        texts: Texts::default(),
-        time: None,
-        reason: None,
-        written: Written::default(),
-        partition: None,
-        waiting: Vec::new(),
-        rejected: Rejected::default(),
-        requests: Requests::default(),
-        matches: Matches::default(),
-        sent_times: SentTimes::default(),
-        last_values: LastValues::default(),
-        drafts: BTreeMap::new(),
-        unadopted: Unadopted::default(),
-        registers: BTreeMap::new(),
-        node_backups: BTreeMap::new(),
-        calendar_backups: BTreeMap::new(),
-        last_edits: BTreeMap::new(),
-        originals: Originals::default(),
-        locations: Locations::default(),
-        guest_responses: Responses::default(),
-        roaming: Roaming::default(),
-        apps: None,
-        audits: Audits::default(),
-        adopted_values: AdoptedValues::default(),
-        has_forked: false,
-    };
+    let mut run = Run::new();
     let result = catch_unwind(AssertUnwindSafe(|| {
         let wants = |rules: &[Rule]| {
             target.is_none_or(|Fault(rule, _)| rule == Rule::NothingPanics || rules.contains(&rule))
@@ -179,6 +147,13 @@ pub(crate) fn run(history: &[Step], target: Option<Fault>) -> Outcome {
     }
 }
 
+/// Performs only a history's steps, and none of the endings.
+pub(crate) fn world_after(history: &[Step]) -> World {
+    let mut run = Run::new();
+    history.iter().for_each(|step| run.step(step));
+    run.world
+}
+
 struct Run {
     world: World,
     findings: Findings,
@@ -222,6 +197,42 @@ struct Run {
 }
 
 impl Run {
+    fn new() -> Self {
+        Self {
+            world: World::new(),
+            findings: Findings::default(),
+            responses: Vec::new(),
+            has_needed_approval: false,
+            starts: Vec::new(),
+            undoable: None,
+            texts: Texts::default(),
+            time: None,
+            reason: None,
+            written: Written::default(),
+            partition: None,
+            waiting: Vec::new(),
+            rejected: Rejected::default(),
+            requests: Requests::default(),
+            matches: Matches::default(),
+            sent_times: SentTimes::default(),
+            last_values: LastValues::default(),
+            drafts: BTreeMap::new(),
+            unadopted: Unadopted::default(),
+            registers: BTreeMap::new(),
+            node_backups: BTreeMap::new(),
+            calendar_backups: BTreeMap::new(),
+            last_edits: BTreeMap::new(),
+            originals: Originals::default(),
+            locations: Locations::default(),
+            guest_responses: Responses::default(),
+            roaming: Roaming::default(),
+            apps: None,
+            audits: Audits::default(),
+            adopted_values: AdoptedValues::default(),
+            has_forked: false,
+        }
+    }
+
     fn step(&mut self, step: &Step) {
         self.findings.steps += 1;
         self.responses.push(None);

@@ -17,7 +17,7 @@ use super::calendar_server::COLLECTION;
 use super::icalendar::zone;
 use super::listener::{Listener, NAIVE};
 use super::network::Network;
-use super::node::{Storage, mutation, office_id};
+use super::node::{Bundle, Log, Storage, mutation, office_id};
 use super::step::{
     Actor, Connection, FIRST_DAY, Filter, Format, Office, ROOM, User, Version, ZONE,
 };
@@ -58,6 +58,30 @@ pub(crate) struct Response {
 
 impl World {
     pub(crate) fn new() -> Self {
+        let mut world = Self::start(Network::found(founding_time()));
+        world.settle();
+        let admin = Office::Core.operator();
+        world.expect(admin, "PATCH /v1/policy-settings", &json!({ "time_zone": ZONE }));
+        world.expect(admin, "PATCH /v1/calendars/policies", &json!({ "title": "Policies" }));
+        world.settle();
+        Office::ALL.into_iter().for_each(|office| world.add_users_and_feeds(office));
+        world
+    }
+
+    /// Like [`Self::new`], but with only the users, whom every feature level allows.
+    pub(crate) fn found_at(level: u16) -> Self {
+        let mut world = Self::start(Network::found_at(level, founding_time()));
+        world.settle();
+        Office::ALL.into_iter().for_each(|office| world.add_users(office));
+        world
+    }
+
+    /// One office without peers, which derives everything from a copy of its log.
+    pub(crate) fn replay(log: &Log, office: Office) -> Self {
+        Self::start(async { Network::replay(log, office) })
+    }
+
+    fn start(network: impl Future<Output = Network>) -> Self {
         let is_caching = mutation::is_caching();
         let runtime = Builder::new_current_thread()
             .on_thread_start(move || mutation::set_caching(is_caching))
@@ -73,11 +97,9 @@ impl World {
             transcript::add_delivery(&request);
             shared.borrow_mut().respond(&request)
         });
-        // In the evening, UTC is already on the next day.
-        let start = zone().to_timestamp(FIRST_DAY.at(20, 0, 0, 0)).unwrap();
         let mut world = Self {
             servers: BTreeMap::new(),
-            network: runtime.block_on(Network::found(start.as_millisecond())),
+            network: runtime.block_on(network),
             systems,
             credentials: BTreeMap::new(),
             feeds: BTreeMap::new(),
@@ -85,13 +107,8 @@ impl World {
             _clock_brake: brake,
             runtime,
         };
-        Office::ALL.into_iter().for_each(|office| world.start_server(office));
-        world.settle();
-        let admin = Office::Core.operator();
-        world.expect(admin, "PATCH /v1/policy-settings", &json!({ "time_zone": ZONE }));
-        world.expect(admin, "PATCH /v1/calendars/policies", &json!({ "title": "Policies" }));
-        world.settle();
-        Office::ALL.into_iter().for_each(|office| world.add_users_and_feeds(office));
+        let offices: Vec<Office> = world.network.nodes.keys().copied().collect();
+        offices.into_iter().for_each(|office| world.start_server(office));
         world
     }
 
@@ -198,6 +215,11 @@ impl World {
     /// The content of an office's cache for [`CACHED_OUTPUTS`].
     pub(crate) fn cached_texts(&mut self, office: Office) -> String {
         self.runtime.block_on(self.network.cached_texts(office))
+    }
+
+    /// A bundle of one policy, or of all.
+    pub(crate) fn export_bundle(&mut self, office: Office, policy: Option<&str>) -> Bundle {
+        self.runtime.block_on(self.network.export_bundle(office, policy))
     }
 
     /// Lets an office's core answer while its server does some work.
@@ -347,11 +369,15 @@ impl World {
             .insert((office, User::Operator), format!("Bearer {}", InMemoryServer::TOKEN));
     }
 
-    fn add_users_and_feeds(&mut self, office: Office) {
+    fn add_users(&mut self, office: Office) {
         for (user, role) in [(User::Ann, "approver"), (User::Bob, "editor"), (User::Rita, "reader")]
         {
             self.add_user(Actor(office, user), role);
         }
+    }
+
+    fn add_users_and_feeds(&mut self, office: Office) {
+        self.add_users(office);
         for calendar in CALENDARS {
             let feed =
                 self.expect(office.operator(), "POST /v1/feeds", &json!({ "calendar": calendar }));
@@ -401,6 +427,11 @@ impl Response {
     pub(crate) fn is_pending(&self) -> bool {
         self.json["pending"] == true || self.headers.contains_key("fasti-pending")
     }
+}
+
+/// In the evening, UTC is already on the next day.
+fn founding_time() -> i64 {
+    zone().to_timestamp(FIRST_DAY.at(20, 0, 0, 0)).unwrap().as_millisecond()
 }
 
 fn warnings(value: &Value) -> Vec<String> {

@@ -8,6 +8,8 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use fasti_base::mutation::{Mutation, is};
+
 use crate::document::Author;
 use crate::overrides;
 
@@ -30,6 +32,10 @@ pub fn is_mergeable(path: &str) -> bool {
 
 /// Applies each side's changes to the base. `None` if they overlap or exceed a limit.
 pub fn merge(base: Version<'_>, sides: &[Version<'_>]) -> Option<String> {
+    if is(Mutation::SkipLineMerge) {
+        return None;
+    }
+
     let (_, base_text) = base;
     // With a line feed added here and removed at the end, the last line is like any other.
     let terminated = format!("{base_text}\n");

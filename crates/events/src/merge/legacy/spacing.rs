@@ -6,6 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use fasti_base::mutation::{Mutation, is};
+
 use crate::merge::hunks::{Hunk, Hunks, Placed};
 use crate::merge::tokens::{Tokens, separates, strength};
 
@@ -37,7 +39,7 @@ impl<'h, 'a> Spacing<'h, 'a> {
         // The strongest gap since the last kept token.
         let mut pending = None;
         for (position, token) in placed.iter().enumerate() {
-            if position > 0 {
+            if position > 0 && !is(Mutation::JoinSentencesWithSpaces) {
                 pending = strongest([pending, self.between(placed[position - 1], *token)]);
             }
             if dropped.contains(&position) {

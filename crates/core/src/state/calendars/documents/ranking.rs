@@ -199,6 +199,9 @@ impl Rules<'_> {
     }
 
     fn has_level(self, at: Index, least: Level) -> bool {
+        if is(Mutation::BackdateRulesOf(least.0)) {
+            return true;
+        }
         let mut activations = self.activations.iter();
         activations.any(|(by, level)| *level >= least && self.graph.is_ancestor(*by, &[at]))
     }

@@ -2,6 +2,7 @@
 //!
 //! Level 3 introduced timelines, and an entry keeps the meaning that it had at its own level.
 
+use fasti_base::mutation::{Mutation, is};
 use fasti_replication::log::graph::Index;
 
 use crate::state::approvals::Policy;
@@ -9,14 +10,14 @@ use crate::state::rules::adoption::{Scope, proposals_in};
 
 /// Whether a proposal or rejection is too old to concern only a change to a published policy.
 pub(super) fn concerns_whole_policy(scope: Scope<'_>, statement: Index) -> bool {
-    !scope.has_timelines(statement)
+    !scope.has_timelines(statement) && !is(Mutation::OldProposalsAreChanges)
 }
 
 /// Whether a withdrawal only retracts its author's proposals, instead of revoking the policy.
 ///
 /// Feature level 1 has no statement for a retraction, so an approver ends their own proposal with a plain withdrawal.
 pub(super) fn is_retraction(scope: Scope<'_>, statements: &Policy, withdrawal: Index) -> bool {
-    if scope.has_timelines(withdrawal) {
+    if scope.has_timelines(withdrawal) || is(Mutation::OldRetractionsRevoke) {
         return false;
     }
 
