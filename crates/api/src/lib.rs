@@ -68,6 +68,7 @@ mod routes;
 mod server;
 pub mod services;
 mod state;
+mod stored;
 #[cfg(feature = "testing")]
 pub mod testing;
 mod text_cache;

@@ -10,7 +10,6 @@ mod check;
 mod guard;
 mod identity;
 mod import;
-mod legacy_seal;
 mod loops;
 mod note;
 mod observation;
@@ -24,6 +23,7 @@ mod room;
 mod seal;
 mod sealing;
 mod shorten;
+mod stored;
 mod unconfirmed;
 mod write;
 

@@ -27,7 +27,7 @@
 //! | Manage subscriptions | `subscribing`, `progress`, `failed_tests`, `refresh_tokens`, `former` |
 //! | Inform other offices | `status`, `flags`, `confirmations`, `held_periods` |
 //! | Answer queries | `delivered`, `unconfirmed`, `missing`, `skipped`, `reach`, `readiness`, `preview` |
-//! | Resume after a restore or an upgrade | `restored`, `upgrade` |
+//! | Resume after a restore or an upgrade | `restored`, `stored` |
 
 mod attempts;
 pub(crate) mod backlog;
@@ -73,10 +73,10 @@ mod rows;
 pub(crate) mod skipped;
 pub(crate) mod status;
 mod step_cache;
+pub(crate) mod stored;
 mod subscribing;
 mod transitions;
 pub(crate) mod unconfirmed;
-pub(crate) mod upgrade;
 mod watch;
 pub(crate) mod write_backs;
 
@@ -102,7 +102,7 @@ pub use self::row::Mailing;
 use self::row::{Row, key};
 pub use self::rows::{agreed, all_agreed, confirmed, confirmed_after, owed, subscriptions};
 use self::step_cache::StepCache;
-use self::upgrade::Upgrade;
+use self::stored::Upgrade;
 use self::watch::Watch;
 use crate::model::Appended;
 pub use crate::model::systems::attempt::{AttemptRecord, AttemptStatus};
@@ -218,7 +218,7 @@ impl Outbox {
             queue.outdated_search_after = stored.unwrap_or_else(|| Some(String::new()));
         }
 
-        upgrade::resume(&mut outbox, now);
+        stored::resume(&mut outbox, now);
         Ok(outbox)
     }
 

@@ -8,7 +8,7 @@
 //!
 //! - The live values of a field depend only on the set of edits, in whichever causal order they are applied.
 //! - No bytes from a peer reach Automerge. Each node derives the Automerge changes from the field edits.
-//! - The results of [`merge`] and [`text`] are part of the protocol, so every node must compute the same ones.
+//! - The results of [`merge`] are part of the protocol, so every node must compute the same ones.
 //!   `docs/protocol.md` specifies them, and the network's feature level selects between them.
 //! - The crate has no clock, thread or storage, and does not read the log. The caller supplies ancestry, and chooses
 //!   the value that users see in a conflict.
@@ -20,7 +20,7 @@
 //! | [`event`], [`property`] | Flatten, patch and validate events |
 //! | [`document`] | The live values of each field, in Automerge |
 //! | [`merge`] | The three-way merge of texts, lists and sets, from feature level 4 on |
-//! | [`text`] | The line-based merge of texts, below level 4 |
+//! | [`merge::stored`] | The text merges of levels 2 to 4, for the entries that were written then |
 //! | [`overwrite`] | Marks a write over a value that its author had not seen |
 //! | [`undecided`] | Marks an edit that leaves a text's conflict open |
 //! | [`parsed`], [`schedule`], [`status`], [`policy_terms`] | Typed views of an event |
@@ -102,5 +102,3 @@ pub mod status;
 pub mod time_fields;
 pub mod timing;
 pub mod undecided;
-
-pub use self::merge::legacy::lines as text;

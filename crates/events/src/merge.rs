@@ -12,7 +12,7 @@
 //! | Value | Modules |
 //! |---|---|
 //! | A text, from level 5 on | `text` |
-//! | A list, or a text at level 4 | `tokens`, `diff`, `hunks` and `sequence`, in this order. `legacy` adds a text's whitespace. |
+//! | A list, or a text at level 4 | `tokens`, `diff`, `hunks` and `sequence`, in this order. `stored` adds a text's whitespace. |
 //! | A set | `sets` |
 
 #[cfg(test)]
@@ -20,10 +20,10 @@ mod benchmarks;
 mod diff;
 mod groups;
 mod hunks;
-pub(crate) mod legacy;
 mod passages;
 mod sequence;
 mod sets;
+pub mod stored;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -238,7 +238,7 @@ fn fits(value: &Value) -> bool {
 
 fn merge_texts(level: Level, base: &Value, sides: &[&Value]) -> Option<Vec<Value>> {
     let sides: Vec<_> = sides.iter().map(|side| side.as_str()).collect::<Option<_>>()?;
-    let merge = if level >= BLOCKS_LEVEL { text::merge } else { legacy::merge_sentences };
+    let merge = if level >= BLOCKS_LEVEL { text::merge } else { stored::merge_sentences };
     Some(merge(base.as_str()?, &sides)?.into_iter().map(Value::from).collect())
 }
 

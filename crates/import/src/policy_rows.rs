@@ -3,8 +3,8 @@
 //! A column fills a term that Fasti interprets, such as `start_date`, or else becomes a custom field. A row with a day under
 //! [`FROM`] amends its policy from that day on. A status and a day of repeal say whether a row is in force: see `lifecycle`.
 
-mod former_fields;
 mod lifecycle;
+mod stored;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,8 +15,8 @@ use fasti_core::command::RowStatus;
 use fasti_policy::TERMS;
 use serde_json::{Value, json};
 
-use self::former_fields::former_fields;
 use self::lifecycle::is_lifecycle;
+use self::stored::former_fields;
 use crate::item::{FROM, Item};
 use crate::mapping::{Mapping, REPEALED, SKIP, STATUS, TEXT, name_key};
 use crate::options::Options;

@@ -10,8 +10,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::level::Level;
 use fasti_events::event::{Flat, Leaf};
+use fasti_events::merge::stored::lines::merge as merge_lines;
 use fasti_events::merge::{self, Shape};
-use fasti_events::text::merge as merge_lines;
 use jiff::civil::Date;
 use serde_json::{Value, json};
 

@@ -148,7 +148,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "drafts",
             "access",
             "state",
-            "guard",
+            "guard stored",
             "v1 caldav absent page openapi demo",
             "routes",
             "server",

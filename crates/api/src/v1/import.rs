@@ -11,7 +11,6 @@
 
 mod bodies;
 mod file;
-mod legacy;
 mod queries;
 mod source;
 mod write;

@@ -12,7 +12,7 @@ use super::receipt_queue::DueClaim;
 use super::step::Effect;
 use super::{Core, announcer};
 use crate::model::Appended;
-use crate::outbox::{StepContext, upgrade};
+use crate::outbox::{StepContext, stored};
 use crate::state::rules::history;
 
 impl Core {
@@ -66,7 +66,7 @@ impl Core {
         let cx = StepContext { log, calendars, gossip, now };
         let attempts = outbox.advance(cx, recent, appended, redisplayed, is_paused);
         if !is_paused {
-            for (entry, uid) in upgrade::review(outbox, cx) {
+            for (entry, uid) in stored::review(outbox, cx) {
                 let due = DueClaim { claim: Claim::Stored, uid: &uid, entry };
                 receipts.push(log, calendars, pages, due, now.monotonic);
             }

@@ -8,7 +8,7 @@
 //! | Meetings and private events | `meetings` | `privacy` |
 //! | Booking rooms | `bookings` | `wanted`, `invitations`, `meeting_rooms`, `room_status`, `room_zones`, `collisions` |
 //! | Concurrent edits | `conflicts` | `history` |
-//! | Retention and erasure | `expiry` | `holds`, `hold_aliases`, `erased_entries` |
+//! | Retention and erasure | `expiry` | `holds`, `stored`, `erased_entries` |
 //! | Names that users type | `names` | `office_names` |
 
 pub(crate) mod adoption;
@@ -20,7 +20,6 @@ pub(crate) mod erased_entries;
 pub(crate) mod expiry;
 pub(crate) mod four_eyes;
 pub(crate) mod history;
-pub(crate) mod hold_aliases;
 pub(crate) mod holds;
 pub(crate) mod invitations;
 pub(crate) mod lifecycle;
@@ -38,5 +37,6 @@ pub(crate) mod room_status;
 pub(crate) mod room_zones;
 pub(crate) mod side_approval;
 pub(crate) mod staff;
+pub(crate) mod stored;
 pub(crate) mod succession;
 pub(crate) mod wanted;

@@ -15,4 +15,5 @@ pub(crate) mod policies;
 pub(crate) mod publications;
 pub(crate) mod rooms;
 pub(crate) mod side_approval;
+mod stored;
 pub(crate) mod undo;

@@ -14,9 +14,10 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::queries::ItemsQuery;
-use super::{BATCH, ImportResult, ImportStop, legacy};
+use super::{BATCH, ImportResult, ImportStop};
 use crate::http::problem::Problem;
 use crate::state::AppState;
+use crate::stored;
 use crate::v1::effects::DRY_RUN_MAX;
 
 /// Writes groups of items in batches. Fails only if the node fails before anything was imported.
@@ -48,7 +49,7 @@ async fn write_batch(
 ) -> Result<(), Problem> {
     // Several items can be about one policy. Only the last one counts toward the standings.
     let is_last = Vec::from_iter(items.iter().map(|item| !item.is_followed));
-    let items = legacy::find_former_uids(app, items).await?.into_iter();
+    let items = stored::find_former_uids(app, items).await?.into_iter();
     let (places, requests): (Vec<Message>, Vec<ItemImport>) =
         items.map(|item| request(item, query)).unzip();
 

@@ -28,7 +28,7 @@ use fasti_outbound::import::Refusal;
 use super::submit::HoldScope;
 use super::{Baseline, Importer, Phase, uid_of};
 use crate::mirror::identity::UidRelation;
-use crate::mirror::legacy_seal::{self, VersionWriter};
+use crate::mirror::stored::legacy_seal::{self, VersionWriter};
 use crate::mirror::{LastSync, SyncRecord, lock, shorten};
 use crate::remote::{Limits, Resource, is_same, occurrence_people};
 

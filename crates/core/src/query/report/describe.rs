@@ -22,7 +22,7 @@ use super::dates::{Bounds, Writers};
 use super::offices::Offices;
 use super::period_evidence::{DecodedReceipts, PeriodEvidence};
 use super::subject::ReportedVersion;
-use super::{BundleInputs, Cut, HOLDERS_MAX, compliance, effects, legacy, unapproved};
+use super::{BundleInputs, Cut, HOLDERS_MAX, compliance, effects, stored, unapproved};
 use crate::model::evidence::Question;
 use crate::model::report_rules::ReportRules;
 use crate::model::{
@@ -303,7 +303,7 @@ impl<'a> Builder<'a> {
             (None, _) => Vec::new(),
             // Release 0.1 had no receipts, and found the holders from acknowledgments.
             (Some(source), Some(bundle)) if !rules.has_versions => {
-                legacy::holders(log, bundle.acknowledgments, self.cut, &self.member_keys, source[0])
+                stored::holders(log, bundle.acknowledgments, self.cut, &self.member_keys, source[0])
             }
             (Some(_), _) => self.offices.holders(subject.content, &subject.sources),
         };

@@ -16,7 +16,8 @@ use fasti_replication::replica::Replica;
 
 pub(crate) use self::placements::surviving_fields;
 use self::placements::{Placements, calendar_of, current_calendars};
-use super::{hold_aliases, privacy};
+use super::privacy;
+use super::stored::hold_aliases;
 use crate::state::CalendarState;
 use crate::state::calendars::private::Overlay;
 use crate::state::retention::{Hold, Kept, Rules};

@@ -25,7 +25,7 @@ use fasti_replication::statement::{
 use super::{PROOF_BYTES_MAX, ProofError, Sealed, Verified, VerifiedLog};
 use crate::model::evidence::{Question, digest};
 use crate::model::report_rules::ReportRules;
-use crate::query::report::{BundleInputs, legacy, report_of_all};
+use crate::query::report::{BundleInputs, report_of_all, stored};
 use crate::state::rules::record::recent::RecentRecords;
 use crate::state::{CalendarState, derive};
 
@@ -295,7 +295,7 @@ impl Gathering {
         writes.extend(calendars.take_writes()?);
         disk.store(&writes)?;
 
-        let json = if rules.has_versions { dated.to_json() } else { legacy::json(&dated.report) };
+        let json = if rules.has_versions { dated.to_json() } else { stored::json(&dated.report) };
         let json = canonical(&json);
         let verified = Verified {
             question: question.clone(),

@@ -13,8 +13,8 @@ use fasti_events::document::{self, Written};
 use fasti_events::event::LeafExt as _;
 use fasti_events::event::{self, Flat, Leaf};
 use fasti_events::merge::Shape;
+use fasti_events::merge::stored::lines;
 use fasti_events::privacy::Privacy;
-use fasti_events::text;
 use fasti_events::time_fields::{self, DURATION, FIRST_DAY, LAST_DAY, RULES, START};
 use fasti_policy::fields::DOCUMENTS;
 use fasti_policy::{days, parse_day};
@@ -96,7 +96,7 @@ impl AcceptedEdits<'_, '_> {
         let (newer, older): (Vec<_>, Vec<_>) = merged.contested.iter().partition(is_level_4);
         let by_parts = newer.into_iter().filter(|path| Shape::of(path).is_some());
         let by_parts = Vec::from_iter(by_parts.take(VALUES_MAX).cloned());
-        let by_lines = older.into_iter().filter(|path| text::is_mergeable(path));
+        let by_lines = older.into_iter().filter(|path| lines::is_mergeable(path));
         let by_lines = Vec::from_iter(by_lines.take(TEXTS_MAX).cloned());
 
         for path in by_parts {
@@ -145,15 +145,15 @@ impl AcceptedEdits<'_, '_> {
     fn merge_text(&self, path: &str) -> Option<String> {
         let values = (self.values)(path);
         let writers = self.writers(&values);
-        if values.len() > text::SIDES_MAX || !writers.iter().all(|at| self.rules.is_level_2(*at)) {
+        if values.len() > lines::SIDES_MAX || !writers.iter().all(|at| self.rules.is_level_2(*at)) {
             return None;
         }
 
         let sides = values.iter().map(|value| Some((value.by, value.leaf.as_str()?)));
-        let sides: Vec<text::Version<'_>> = sides.collect::<Option<_>>()?;
+        let sides: Vec<lines::Version<'_>> = sides.collect::<Option<_>>()?;
         let (at, base) = self.base(path, &writers)?;
         let author = document::author(&self.rules.graph.node(at).hash);
-        text::merge((author, base.as_str()?), &sides)
+        lines::merge((author, base.as_str()?), &sides)
     }
 
     /// The edit of a field that is the only latest common ancestor of each pair of writers, and its value.
@@ -225,7 +225,7 @@ impl AcceptedEdits<'_, '_> {
         }
 
         let agrees = |value: &Written| derive(value).as_ref() == Some(&derived);
-        if values.len() <= text::SIDES_MAX && values.iter().all(agrees) {
+        if values.len() <= lines::SIDES_MAX && values.iter().all(agrees) {
             merged.settle(path, derived);
         }
     }

@@ -9,11 +9,12 @@
 use std::collections::BTreeSet;
 
 use fasti_events::merge::Shape;
+use fasti_events::merge::stored::lines;
 use fasti_events::overrides::OVERRIDES;
 use fasti_events::parsed::Event;
 use fasti_events::status::Status;
 use fasti_events::time_fields::{self, DURATION, RULES, START};
-use fasti_events::{event, responses, text};
+use fasti_events::{event, responses};
 use fasti_policy::{self as policy, days};
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
@@ -308,7 +309,7 @@ fn is_response(log: &Replica, at: Index) -> bool {
 
 /// Whether other fields decide if this one's values merge.
 fn depends_on_others(path: &str) -> bool {
-    DERIVED.contains(&path) || text::is_mergeable(path) || path.starts_with("participants/")
+    DERIVED.contains(&path) || lines::is_mergeable(path) || path.starts_with("participants/")
 }
 
 fn is_in_amendment(path: &str) -> bool {

@@ -26,7 +26,7 @@
 
 mod edits;
 pub(super) mod first_proposals;
-mod older_levels;
+mod stored;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -167,11 +167,11 @@ impl Entries<'_> {
     fn rejects_whole_policy(&self, rejection: Index, first_proposals: &[Index]) -> bool {
         let answers_first_proposal =
             first_proposals.iter().any(|proposal| self.scope.precedes(*proposal, rejection));
-        answers_first_proposal || older_levels::concerns_whole_policy(self.scope, rejection)
+        answers_first_proposal || stored::concerns_whole_policy(self.scope, rejection)
     }
 
     fn has_revocation(&self) -> bool {
         withdrawals_in(self.statements)
-            .any(|withdrawal| !older_levels::is_retraction(self.scope, self.statements, withdrawal))
+            .any(|withdrawal| !stored::is_retraction(self.scope, self.statements, withdrawal))
     }
 }

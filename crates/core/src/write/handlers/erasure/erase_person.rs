@@ -13,7 +13,6 @@
 //! A private *appointment* is an event of that user alone, and is destroyed. A legal hold keeps an event as it is.
 
 mod scan;
-mod unlisted;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -49,6 +48,7 @@ use crate::state::approvals::{Approval, object};
 use crate::state::retention::cleanup::Cleanup;
 use crate::state::retention::{Kept, Rules};
 use crate::state::rules::{history, holds, meetings, permissions, policies, privacy, record};
+use crate::write::handlers::stored::unlisted;
 use crate::write::transaction::Transaction;
 
 /// The plan of an erasure, which is built one event at a time before anything is written.

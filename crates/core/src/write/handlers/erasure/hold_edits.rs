@@ -15,8 +15,8 @@ use fasti_events::place::CALENDAR_UIDS;
 use fasti_replication::statement::Role;
 
 use crate::state::retention::{Keep, Kept, Rule, SEPARATOR, reasons};
-use crate::state::rules::hold_aliases::{self, Alias};
 use crate::state::rules::names::HoldNames;
+use crate::state::rules::stored::hold_aliases::{self, Alias};
 use crate::write::transaction::Transaction;
 
 /// The joined reasons of the holds on each name. `None` if no hold is left.

@@ -1,7 +1,7 @@
 //! Dry runs of retention changes and erasures: lists the events that each would erase or keep, and writes nothing.
 //!
 //! [`Rules`] is a snapshot of the retention periods and legal holds. A hold that is stored under a title or a policy ID applies to
-//! the IDs that this matches: see `rules::hold_aliases`.
+//! the IDs that this matches: see `rules::stored::hold_aliases`.
 
 use fasti_base::error::CommandError;
 use fasti_base::person::PersonRole;
@@ -15,7 +15,8 @@ use crate::model::{ErasureAction, KeepReason, ListedPlan, PlannedEvent, Retentio
 use crate::query::views;
 use crate::state::retention::{Keep, Kept, Rules};
 use crate::state::rules::expiry::{Expiry, assess};
-use crate::state::rules::{hold_aliases, holds, permissions, policies};
+use crate::state::rules::stored::hold_aliases;
+use crate::state::rules::{holds, permissions, policies};
 use crate::write::transaction::Transaction;
 
 /// Events per page. Other requests run between pages.

@@ -12,7 +12,6 @@
 mod changed_ids;
 mod destroyed;
 mod event_row;
-mod former_fields;
 mod generated_ids;
 mod lifecycle;
 mod missing_row;

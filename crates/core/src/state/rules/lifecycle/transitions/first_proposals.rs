@@ -9,7 +9,7 @@ use fasti_policy as policy;
 use fasti_replication::log::graph::Index;
 use fasti_replication::statement::is_sign_off;
 
-use super::{Entries, edits, older_levels};
+use super::{Entries, edits, stored};
 use crate::state::approvals::StatementKind;
 use crate::state::rules::adoption::{matching, proposals_in, rejections_in, withdrawals_in};
 use crate::state::rules::history;
@@ -24,7 +24,7 @@ pub(in crate::state::rules::lifecycle) fn all(entries: &Entries<'_>) -> Vec<Inde
 
 fn is_first_proposal(entries: &Entries<'_>, proposal: Index) -> bool {
     let is_ordinary_event = policy::candidate_id(entries.uid).is_none();
-    if is_ordinary_event || older_levels::concerns_whole_policy(entries.scope, proposal) {
+    if is_ordinary_event || stored::concerns_whole_policy(entries.scope, proposal) {
         return true;
     }
 

@@ -18,12 +18,13 @@ use fasti_events::people::Search;
 use fasti_events::place::{CALENDAR, is_calendar};
 use fasti_replication::log::graph::Index;
 
-use super::{is_held_for, is_in_log, is_private_appointment, json, label, unlink_user, unlisted};
+use super::{is_held_for, is_in_log, is_private_appointment, json, label, unlink_user};
 use crate::model::command::PERSON_EVENTS_AT_ONCE;
 use crate::state::retention::Rules;
 use crate::state::retention::cleanup::{Cleanup, Completion};
 use crate::state::rules::{history, holds};
 use crate::write::handlers::events;
+use crate::write::handlers::stored::unlisted;
 use crate::write::interpret::Change;
 use crate::write::transaction::Transaction;
 

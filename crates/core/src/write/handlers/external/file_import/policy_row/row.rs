@@ -23,8 +23,9 @@ use crate::write::handlers::external::file_import::period::Period;
 use crate::write::handlers::external::file_import::source::{Source, amendment_key};
 use crate::write::handlers::external::file_import::store::original_terms;
 use crate::write::handlers::external::file_import::{
-    changed_ids, destroyed, former_fields, lifecycle, policy_cells,
+    changed_ids, destroyed, lifecycle, policy_cells,
 };
+use crate::write::handlers::stored::former_fields;
 use crate::write::transaction::Transaction;
 
 const NO_ORIGINAL: &str = "no such policy to amend; add a row with its original terms, and leave \"Amended from\" empty there";

@@ -18,8 +18,9 @@ use crate::state::rules::adoption::Scope;
 use crate::write::handlers::external::file_import::lifecycle::{self, Offer};
 use crate::write::handlers::external::file_import::notes::Notes;
 use crate::write::handlers::external::file_import::period::Period;
+use crate::write::handlers::external::file_import::policy_cells;
 use crate::write::handlers::external::file_import::policy_cells::Selection;
-use crate::write::handlers::external::file_import::{former_fields, policy_cells};
+use crate::write::handlers::stored::former_fields;
 use crate::write::transaction::Transaction;
 
 /// The facts about an update that its payload does not show.

@@ -1,7 +1,7 @@
 //! The seal of release 0.5: an ID of a write to a CalDAV copy, and one digest of its values.
 //!
 //! A seal is stored in the remote item, and tells Fasti's writes from users' edits. Remote calendars still hold items with this
-//! one. It is read only if an item's [`super::seal`] explains no change.
+//! one. It is read only if an item's [`crate::mirror::seal`] explains no change.
 
 use fasti_calendar::{Object, ical};
 use fasti_core::command::CopyField;
@@ -9,8 +9,8 @@ use fasti_core::outbox::SubscriptionId;
 use fasti_outbound::digest::hashed;
 use serde_json::{Value, json};
 
-use super::SyncRecord;
-use super::shorten::content;
+use crate::mirror::SyncRecord;
+use crate::mirror::shorten::content;
 use crate::remote::event_in;
 use crate::watermark::Partial;
 
@@ -31,7 +31,7 @@ const MEMBERS: [&str; 8] = [
 
 /// The source of an item's new version.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum VersionWriter {
+pub(in crate::mirror) enum VersionWriter {
     User,
     /// This subscription, which did not store the write's record.
     Unconfirmed,
@@ -40,7 +40,7 @@ pub(super) enum VersionWriter {
 }
 
 /// Who made the change from an item's `last` version to the one in `record`.
-pub(super) fn source(
+pub(in crate::mirror) fn source(
     subscription: SubscriptionId,
     record: &SyncRecord,
     last: &SyncRecord,
@@ -63,7 +63,7 @@ pub(super) fn source(
 }
 
 /// A sealed item as Fasti wrote it. A user may have changed the members that no seal covers, so they have their `last` values.
-pub(super) fn as_written(item: &Object, last: &Object) -> Object {
+pub(in crate::mirror) fn as_written(item: &Object, last: &Object) -> Object {
     let others =
         ["title", "locations", "description", "recurrenceOverrides", "sequence", ical::KEPT];
     let mut written = item.clone();

@@ -8,9 +8,9 @@
 
 use fasti_replication::replica::Replica;
 
-use super::names::HoldNames;
 use crate::state::CalendarState;
 use crate::state::retention::{Hold, Kept, Rules};
+use crate::state::rules::names::HoldNames;
 
 /// A hold under `name` that applies to `id`.
 pub(crate) struct Alias {

@@ -19,7 +19,7 @@ use crate::state::AppState;
 const DIGITS: usize = 8;
 
 /// Points each item that had no UID to the stored event with its title and start, if there is one.
-pub(super) async fn find_former_uids(
+pub(crate) async fn find_former_uids(
     app: &AppState,
     mut items: Vec<Item>,
 ) -> Result<Vec<Item>, CommandError> {

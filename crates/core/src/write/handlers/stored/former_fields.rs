@@ -14,7 +14,7 @@ use crate::model::ItemContext;
 
 /// Adds each former field that the policy uses to the row's `cells`, or to its `empty` fields. `original` has the policy's original
 /// terms, and `baseline` has the hashes of the row's last imported cells.
-pub(super) fn add_cells(
+pub(crate) fn add_cells(
     context: &ItemContext,
     original: &Object,
     baseline: &BTreeMap<Tag, Tag>,
@@ -42,7 +42,7 @@ pub(super) fn add_cells(
 }
 
 /// Warnings about text fields that are named like a term in `changes`, and that the row does not update.
-pub(super) fn warnings(context: &ItemContext, changes: &Object, original: &Object) -> Vec<String> {
+pub(crate) fn warnings(context: &ItemContext, changes: &Object, original: &Object) -> Vec<String> {
     let mut warnings = Vec::new();
     for (name, value) in original {
         let follows_column = !is_export(context) && context.former_fields.contains_key(name);

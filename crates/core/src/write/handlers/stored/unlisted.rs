@@ -13,7 +13,7 @@ use crate::write::transaction::Transaction;
 
 /// The user without an account whose address is selected. Returns `None` unless the address and
 /// the name occur only with each other, because earlier releases gave similar names one address.
-pub(super) fn find(tx: &Transaction<'_>, selects: impl Fn(Tag) -> bool) -> Option<User> {
+pub(crate) fn find(tx: &Transaction<'_>, selects: impl Fn(Tag) -> bool) -> Option<User> {
     let calendars = tx.calendars();
     let office = tx.log().address_name_of(&tx.log().office());
     let mut listed = BTreeSet::new();
