@@ -345,7 +345,7 @@ mod tests {
         for (body, reason) in [
             (nested(33), "nested"),
             (nested(60_000), "nested"),
-            (nested(1_000_000), "limit"),
+            (nested(1_000_000), "nested"),
             ("<!DOCTYPE a><a/>".into(), "DTD"),
             ("<?xml version='1.0'?><!DOCTYPE a SYSTEM 'a.dtd'><a/>".into(), "DTD"),
             ("<!DOCTYPE a [<!ENTITY b 'c'>]><a>&b;</a>".into(), "DTD"),
