@@ -31,7 +31,6 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod compat;
 mod machine;
 mod model;
 pub mod outbox;
@@ -39,16 +38,6 @@ pub mod query;
 mod state;
 mod write;
 
-pub use compat::*;
-pub use fasti_base::disk::{Disk, DiskError, Memory, Table, Write};
-pub use fasti_base::error::CommandError;
-pub use fasti_base::error::Who;
-pub use fasti_base::ids::{
-    Digest, EntryHash, Incarnation, LogId, NetworkId, OfficeId, ResourceId, TicketId,
-};
-pub use fasti_base::person::{Person as Requester, PersonRole as UserRole};
-pub use fasti_base::time::{Instant, Now};
-pub use fasti_replication::gossip::Load;
 pub use machine::step::{Effect, RequestId, Step};
 pub use machine::{Config, Core, Input, OpenError, backup, repair, step};
 pub use model::command;

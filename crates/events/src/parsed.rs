@@ -1,7 +1,23 @@
 //! An event with its typed values.
 //!
 //! Events are stored as JSON, in which any field can be absent or have the wrong type. [`Event`] reads each group of fields once,
-//! and the costly ones only on first use.
+//! and the costly ones only on first use. A value of the wrong type counts as absent, and fields without a type here are kept.
+//!
+//! ```
+//! use fasti_events::parsed::Event;
+//! use fasti_events::privacy::Privacy;
+//! use jiff::civil::date;
+//!
+//! let event = Event::new(serde_json::from_str(r#"{
+//!     "@type": "Event", "start": "2024-04-01T09:00:00", "duration": "PT90M",
+//!     "privacy": "private", "example.org:budget": 1200
+//! }"#)?);
+//! let day = date(2024, 4, 1);
+//! assert_eq!(event.schedule().local_span(), Some((day.at(9, 0, 0, 0), day.at(10, 30, 0, 0))));
+//! assert_eq!(event.privacy(), Privacy::Private);
+//! assert_eq!(event.object()["example.org:budget"], 1200);
+//! # Ok::<(), serde_json::Error>(())
+//! ```
 
 use std::cell::OnceCell;
 use std::sync::Arc;

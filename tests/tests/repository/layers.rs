@@ -88,10 +88,9 @@ const LAYERS: &[(&str, &[&str])] = &[
             "driver",
             "start",
             "contact",
-            "compat",
         ],
     ),
-    ("core", &["model", "state", "query", "write", "outbox", "machine", "compat"]),
+    ("core", &["model", "state", "query", "write", "outbox", "machine"]),
     ("replication", &["log", "bodies notice", "statement", "membership", "replica", "gossip"]),
     (
         "core/state",
@@ -152,7 +151,6 @@ const LAYERS: &[(&str, &[&str])] = &[
             "v1 caldav absent page openapi demo",
             "routes",
             "server",
-            "compat",
             "testing",
         ],
     ),
@@ -201,7 +199,7 @@ fn modules_use_only_lower_layers() {
     assert!(errors.is_empty(), "{errors:#?}");
 }
 
-/// The root re-exports `compat` and items of every layer, so a path through it would hide the dependency.
+/// The root re-exports items of every layer, so a path through it would hide the dependency.
 #[test]
 fn the_core_does_not_use_its_root_exports() {
     let core = Crate::open("core");

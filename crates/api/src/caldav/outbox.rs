@@ -16,10 +16,9 @@ use fasti_calendar::{Object, Series, Zone};
 use fasti_core::command::{
     Free, FreeView, MeetingTime, OfficeSchedule, OfficeSchedules, Person, PersonRole, UserAddresses,
 };
-use fasti_core::domain;
 use fasti_core::query::{Commitments, Snapshot, Viewer};
 use fasti_events::address;
-use fasti_events::participant::Participant;
+use fasti_events::participant::{self, Participant};
 use fasti_replication::bodies::resource::SPAN_MAX;
 use jiff::Timestamp;
 
@@ -233,7 +232,7 @@ fn takes_part(event: &Object, addresses: &[String]) -> bool {
         let organizer = event.get("replyTo").and_then(|uris| uris["imip"].as_str());
         return organizer.is_some_and(|uri| addresses.contains(&address::in_uri(uri)));
     }
-    listed.iter().all(|one| one.response() != domain::Response::Declined)
+    listed.iter().all(|one| one.response() != participant::Response::Declined)
 }
 
 fn answer(question: &Component, range: &TimeRange, busy: &BTreeMap<String, Vec<Busy>>) -> Response {

@@ -6,10 +6,10 @@ use axum::extract::{FromRequest, Request};
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_core::command::{EditCalendar, Object};
-use fasti_core::domain;
 use fasti_core::names::{CalendarNames, calendar_title};
 use fasti_core::query::Reader;
 use fasti_events::collection::is_name;
+use fasti_events::privacy;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -85,7 +85,7 @@ fn shown(id: &str, about: &Object, hidden: &BTreeSet<String>) -> Calendar {
         title: calendar_title(id, about).to_owned(),
         color: text(about, "color").map(str::to_owned),
         description: text(about, "description").map(str::to_owned),
-        privacy: domain::Privacy::of(about).as_str().to_owned(),
+        privacy: privacy::Privacy::of(about).as_str().to_owned(),
         hidden: hidden.contains(id),
     }
 }

@@ -6,7 +6,6 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::{Arc, OnceLock};
 
 use fasti_base::ids::OfficeId;
@@ -16,7 +15,7 @@ use jiff::civil::Date;
 use super::policy_index::PolicyIndex;
 
 /// Texts by the UID of their policy. Several readers use it at once, and it may forget any text.
-pub trait TextCache: Send + Sync + UnwindSafe + RefUnwindSafe {
+pub trait TextCache: Send + Sync {
     /// The text that was last inserted for a policy.
     fn get(&self, uid: &str) -> Option<CachedText>;
 

@@ -6,7 +6,6 @@
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::panic::RefUnwindSafe;
 use std::sync::Arc;
 
 use fasti_base::actor::Actor;
@@ -99,10 +98,10 @@ pub struct ReadPlan {
 
 /// A value whose type belongs to a higher layer.
 #[derive(Clone)]
-pub(crate) struct Opaque(Arc<dyn Any + Send + Sync + RefUnwindSafe>);
+pub(crate) struct Opaque(Arc<dyn Any + Send + Sync>);
 
 impl Opaque {
-    pub(crate) fn new(value: impl Any + Send + Sync + RefUnwindSafe) -> Self {
+    pub(crate) fn new(value: impl Any + Send + Sync) -> Self {
         Self(Arc::new(value))
     }
 

@@ -66,7 +66,7 @@ requests! {
     } for Anyone, query = true;
     /// Remove a person from events and erase their history.
     ErasePerson {
-        /// The person's name and addresses, from [`crate::Reader::find_person`].
+        /// The person's name and addresses, from [`crate::query::Reader::find_person`].
         names: BTreeSet<String>,
         /// At most [`PERSON_EVENTS_AT_ONCE`] events.
         uids: BTreeSet<String>,
