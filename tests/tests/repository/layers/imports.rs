@@ -34,10 +34,6 @@ impl Module {
         module
     }
 
-    pub(super) fn defines(&self, name: &str) -> bool {
-        self.items.contains(name)
-    }
-
     /// Parses a path or a `use` tree, and returns the remaining tokens.
     fn parse_tree<'a>(
         &mut self,
