@@ -229,8 +229,8 @@ export interface components {
             superseded_by: string | null;
             /** @description The actions that the caller may take now. Absent if the request has no user. */
             may?: components["schemas"]["Action"][];
-            /** @description What approvers have decided. Nodes of release 0.6 and earlier omit it. */
-            stage?: components["schemas"]["PolicyStage"];
+            /** @description What approvers have decided. */
+            stage: components["schemas"]["PolicyStage"];
             /** @description Whether a change to a published, approved or revoked policy awaits a decision. Absent if false. */
             change_pending?: boolean;
             /** @description Null for an event without a first day. */
@@ -347,12 +347,12 @@ export interface components {
             path: string;
             /** @description The current document's `automerge:` URL. */
             document: string;
-            /** @description For the network's document: the WebSocket's URL, with the host of this request. */
-            websocket?: string | null;
-            /** @description For the network's document with `edit`: the URL to which drafts are posted, with the host of this request. */
+            /** @description The WebSocket's URL, with the host of this request. */
+            websocket: string;
+            /** @description With `edit`: the URL to which drafts are posted, with the host of this request. */
             submit?: string | null;
-            /** @description For the network's document: what anyone with the URL can read. */
-            reveals?: string | null;
+            /** @description What anyone with the URL can read. */
+            reveals: string;
             /** @description Names the URL that this one has replaced. Absent otherwise. */
             warnings?: string[];
         };
@@ -912,16 +912,6 @@ export interface components {
             /** @description The entry's hash. */
             entry: components["schemas"]["Id"];
             /**
-             * @deprecated
-             * @description Never present.
-             */
-            not_before?: number;
-            /**
-             * @deprecated
-             * @description Never present.
-             */
-            impossible?: boolean;
-            /**
              * Format: int64
              * @description When its author made the edit, if that differs from `time` (Unix milliseconds). Concurrent values rank by it.
              */
@@ -1473,15 +1463,11 @@ export interface components {
             self: boolean;
             /** @description Whether it is reachable, directly or through other offices. True for this node. */
             connected: boolean;
-            /**
-             * @description Whether the direct link with it keeps breaking. This stays true while `connected` alternates.
-             * @default false
-             */
+            /** @description Whether the direct link with it keeps breaking. This stays true while `connected` alternates. */
             stalled: boolean;
             /**
              * @description Whether it is reachable and has acknowledged every entry. An unreachable office may have changes that this node lacks.
              *     For this node: whether it has a working link, and no reachable office is `ahead`.
-             * @default false
              */
             up_to_date: boolean;
             /** @description Whether it has acknowledged every entry that this node holds. */
@@ -1491,10 +1477,7 @@ export interface components {
              * @description The number of entries that it is known not to have acknowledged. It is 0 if this node must catch up to tell.
              */
             behind: number;
-            /**
-             * @description Whether it has entries that this node lacks.
-             * @default false
-             */
+            /** @description Whether it has entries that this node lacks. */
             ahead: boolean;
             /**
              * Format: int64
@@ -1502,15 +1485,9 @@ export interface components {
              *     it can be a minute too early.
              */
             last_seen: number | null;
-            /**
-             * @description Whether two running nodes use this key. Only those nodes and the offices that they link to can tell.
-             * @default false
-             */
+            /** @description Whether two running nodes use this key. Only those nodes and the offices that they link to can tell. */
             duplicate: boolean;
-            /**
-             * @description Whether this is an office's new key, which its node uses from the next restart.
-             * @default false
-             */
+            /** @description Whether this is an office's new key, which its node uses from the next restart. */
             unused_key: boolean;
             /** @description Its advertised addresses. */
             addresses: string[];
@@ -1729,7 +1706,6 @@ export interface components {
             /**
              * Format: int64
              * @description The number of its events that this node does not destroy because of a legal hold.
-             * @default 0
              */
             held: number;
         };
@@ -1818,7 +1794,6 @@ export interface components {
             /**
              * Format: int64
              * @description The number of its events that this node does not destroy because of a legal hold.
-             * @default 0
              */
             held: number;
             /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
@@ -2021,9 +1996,7 @@ export interface components {
             user?: string | null;
             /** @description For an Automerge URL: whether its clients can edit. */
             edit?: boolean;
-            /** @description For an Automerge URL: whether its strings are collaborative text. */
-            text?: boolean;
-            /** @description For an Automerge URL: whether it opens the network's document. */
+            /** @description For an Automerge URL: true if it works. Any other was for the office's own document, and can only be removed. */
             network?: boolean;
             /** @description For an Automerge URL: the device or app that it is for. */
             name?: string | null;
@@ -2742,7 +2715,6 @@ export interface components {
             /**
              * Format: int64
              * @description The number of its events that this node does not destroy because of a legal hold.
-             * @default 0
              */
             held: number;
             /**
@@ -2838,15 +2810,11 @@ export interface components {
             self: boolean;
             /** @description Whether it is reachable, directly or through other offices. True for this node. */
             connected: boolean;
-            /**
-             * @description Whether the direct link with it keeps breaking. This stays true while `connected` alternates.
-             * @default false
-             */
+            /** @description Whether the direct link with it keeps breaking. This stays true while `connected` alternates. */
             stalled: boolean;
             /**
              * @description Whether it is reachable and has acknowledged every entry. An unreachable office may have changes that this node lacks.
              *     For this node: whether it has a working link, and no reachable office is `ahead`.
-             * @default false
              */
             up_to_date: boolean;
             /** @description Whether it has acknowledged every entry that this node holds. */
@@ -2856,10 +2824,7 @@ export interface components {
              * @description The number of entries that it is known not to have acknowledged. It is 0 if this node must catch up to tell.
              */
             behind: number;
-            /**
-             * @description Whether it has entries that this node lacks.
-             * @default false
-             */
+            /** @description Whether it has entries that this node lacks. */
             ahead: boolean;
             /**
              * Format: int64
@@ -2867,15 +2832,9 @@ export interface components {
              *     it can be a minute too early.
              */
             last_seen: number | null;
-            /**
-             * @description Whether two running nodes use this key. Only those nodes and the offices that they link to can tell.
-             * @default false
-             */
+            /** @description Whether two running nodes use this key. Only those nodes and the offices that they link to can tell. */
             duplicate: boolean;
-            /**
-             * @description Whether this is an office's new key, which its node uses from the next restart.
-             * @default false
-             */
+            /** @description Whether this is an office's new key, which its node uses from the next restart. */
             unused_key: boolean;
             /** @description Its advertised addresses. */
             addresses: string[];
@@ -3196,10 +3155,10 @@ export interface components {
         /** @description A policy on the report's day. The lists of offices contain indexes into the page's `offices`. */
         OverviewPolicy: {
             policy: string;
-            /** @description Whether a proposal awaits a decision. */
-            proposed: boolean;
             title: string;
             state: components["schemas"]["PolicyState"];
+            /** @description Whether a proposal awaits a decision. */
+            proposed: boolean;
             /** @description What approvers have decided. */
             stage: components["schemas"]["PolicyStage"];
             /** @description Like `changed`, but also true for a revoked policy that is proposed again. */
@@ -3580,8 +3539,8 @@ export interface components {
             superseded_by: string | null;
             /** @description The actions that the caller may take now. Absent if the request has no user. */
             may?: components["schemas"]["Action"][];
-            /** @description What approvers have decided. Nodes of release 0.6 and earlier omit it. */
-            stage?: components["schemas"]["PolicyStage"];
+            /** @description What approvers have decided. */
+            stage: components["schemas"]["PolicyStage"];
             /** @description Whether a change to a published, approved or revoked policy awaits a decision. Absent if false. */
             change_pending?: boolean;
             /** @description Null for an event without a first day. */
@@ -3864,14 +3823,15 @@ export interface components {
          */
         PolicyStage: "draft" | "proposed" | "rejected" | "published" | "approved" | "revoked";
         /**
-         * @description The last proposal or decision about a policy, or about a change to it. For the policy itself, read its `stage`.
+         * @description Whether a policy is adopted, and how. A proposal or a rejection of a change to an adopted policy leaves it as it is.
          *
-         *     - `draft`: Never proposed or approved.
+         *     - `draft`: Not adopted, and never proposed.
          *     - `proposed`: Waiting for approval.
          *     - `approved`: Signed by an approver.
-         *     - `superseded`: Another policy was approved in its place.
-         *     - `withdrawn`: The proposal or approval was withdrawn.
-         *     - `rejected`: An approver rejected the proposal, and no version is approved. A published policy outlasts a rejected change.
+         *     - `superseded`: A successor has started. The standing says at which offices it applies.
+         *     - `withdrawn`: The policy was revoked, or its first proposal was retracted.
+         *     - `rejected`: An approver rejected the first proposal.
+         *     - `published`: Adopted by its publication, without approval.
          * @enum {string}
          */
         PolicyState: "draft" | "proposed" | "approved" | "superseded" | "withdrawn" | "rejected" | "published";
@@ -3885,8 +3845,8 @@ export interface components {
             on: string;
             /** @description The time zone in which days begin. */
             time_zone: string;
-            /** @description What approvers have decided. Nodes of release 0.6 and earlier omit it. */
-            stage?: components["schemas"]["PolicyStage"];
+            /** @description What approvers have decided. */
+            stage: components["schemas"]["PolicyStage"];
             /** @description Whether the terms bind the office on that day. */
             standing: components["schemas"]["Standing"];
             /**
@@ -4256,7 +4216,6 @@ export interface components {
             /**
              * Format: int64
              * @description For a legal hold that is placed or released: the number of this office's events that it covers.
-             * @default 0
              */
             held: number;
             /** @description The reasons of the legal holds that the change ends. */
@@ -4523,10 +4482,7 @@ export interface components {
             name: string;
             /** @description The office's IANA time zone. Null if none is set and the machine's has no name. */
             time_zone: string | null;
-            /**
-             * @description Whether the office is on UTC only because no zone is set.
-             * @default false
-             */
+            /** @description Whether the office is on UTC only because no zone is set. */
             time_zone_unset: boolean;
             /** @description The network's ID. */
             network: components["schemas"]["Id"];
@@ -4566,10 +4522,7 @@ export interface components {
             kept: components["schemas"]["Kept"][];
             /** @description Whether users are barred from approving policies that they wrote or proposed. */
             four_eyes: boolean;
-            /**
-             * @description Who sees the details of private events at this office.
-             * @default office
-             */
+            /** @description Who sees the details of private events at this office. */
             private_visibility: components["schemas"]["PrivateVisibility"];
             /** @description The network's feature level, and the members that hold back an upgrade. */
             level: components["schemas"]["FeatureLevel"];
@@ -4579,10 +4532,7 @@ export interface components {
             peers: components["schemas"]["Id"][];
             /** @description The offices whose direct links keep breaking. A new node has these before it has `members`. */
             stalled_peers: components["schemas"]["Id"][];
-            /**
-             * @description Whether the network has other offices and none is reachable. This node's data may then be outdated.
-             * @default false
-             */
+            /** @description Whether the network has other offices and none is reachable. This node's data may then be outdated. */
             isolated: boolean;
             /**
              * Format: int64
