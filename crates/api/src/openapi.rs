@@ -74,6 +74,10 @@ fn operation(endpoint: &Endpoint, schemas: &mut Schemas) -> Value {
     if role.is_some() {
         operation.errors.extend([401, 403, 429]);
     }
+    // A network that awaits an activation is read-only.
+    if role.is_some() && endpoint.method != "GET" {
+        operation.errors.insert(409);
+    }
 
     let mut described = json!({ "operationId": doc.id, "summary": doc.summary });
     if let Some(details) = doc.details {

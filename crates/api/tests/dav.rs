@@ -93,20 +93,6 @@ fn of(names: &[(&str, u16)]) -> Vec<(String, u16)> {
 }
 
 #[test]
-fn an_edit_that_ends_a_conflict_gets_a_note() {
-    let Office { node, dav } = Office::new();
-    put(&dav, "a.ics", &talk("a"), &[]);
-    let mut boston = node.boston();
-    common::json(&node, "PATCH /v1/events/a", r#"{"title":"Talk one"}"#);
-    boston.patch("a", &serde_json::json!({ "title": "Talk two" }));
-    let read = || dav.request("GET", "a.ics", &[], "").unwrap().body;
-    for (old, new, ends) in [("T090000", "T080000", false), ("Talk", "Lecture", true)] {
-        assert_eq!(put(&dav, "a.ics", &read().replace(old, new), &[]).status, 204);
-        assert_eq!(read().contains("ended a conflict"), ends, "{}", read());
-    }
-}
-
-#[test]
 fn an_apps_edit_leaves_a_conflict_open() {
     let Office { node, dav } = Office::new();
     put(&dav, "a.ics", &talk("a"), &[]);

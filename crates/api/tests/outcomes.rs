@@ -202,7 +202,7 @@ fn another_spelling_of_a_value_is_no_change() {
 
 #[test]
 fn a_delayed_start_does_not_reinstate_a_policy_that_was_canceled_after_it() {
-    for (source, status) in [("/erp", "cancelled"), ("/other", "confirmed")] {
+    for source in ["/erp", "/other"] {
         let node = with_policy(json!({}));
         let cancel = json!({
             "specversion": "1.0", "id": "2", "source": "/erp", "type": "policy_cancel",
@@ -220,16 +220,21 @@ fn a_delayed_start_does_not_reinstate_a_policy_that_was_canceled_after_it() {
         let data = r#"{"policy_id":"A","start_date":"2090-05-01"}"#;
         let got = send(&node, "POST /v1/publish", &headers, data);
         assert_eq!(got.status, 201);
-        assert_eq!(warnings(&got).contains("later time"), source == "/erp");
+        assert!(warnings(&got).contains("later time"), "{source}: {}", got.text);
         let policy = policy(&node);
-        assert_eq!([&policy["status"], &policy["fasti:policy"]["start"]], [status, "2090-05-01"]);
+        assert_eq!(
+            [&policy["status"], &policy["fasti:policy"]["start"]],
+            ["cancelled", "2090-05-01"]
+        );
         assert_eq!(policy["fasti:policy"].get("sent"), None);
     }
 }
 
 #[test]
-fn another_credential_is_another_source() {
+fn only_its_own_source_keeps_an_older_time_from_replacing_a_pending_change() {
     let node = with_policy(json!({}));
+    json(&node, "PUT /v1/four-eyes", r#"{"on":false}"#);
+    post(&node, "/v1/policies/A/approve", &json!({}));
     let token = post(&node, "/v1/tokens", &json!({ "name": "erp", "scope": "integration" }));
     let timed = |limit: u32, time: &str| {
         let mut body = publication("policy_update", json!({ "limit": limit }));
@@ -237,16 +242,16 @@ fn another_credential_is_another_source() {
         body
     };
     let outcome = |written: Value| written["outcomes"][0]["outcome"].clone();
-    assert_eq!(outcome(post(&node, "/v1/publish", &timed(2, "2020-01-02T00:00:00Z"))), "applied");
+    assert_eq!(outcome(post(&node, "/v1/publish", &timed(2, "2020-01-02T00:00:00Z"))), "pending");
     let earlier = timed(1, "2020-01-01T00:00:00Z");
     // A dry run stores no time.
     post(&node, "/v1/publish?dry_run=true", &timed(3, "2020-01-09T00:00:00Z"));
-    assert_eq!(outcome(post(&node, "/v1/publish", &timed(4, "2020-01-03T00:00:00Z"))), "applied");
+    assert_eq!(outcome(post(&node, "/v1/publish", &timed(4, "2020-01-03T00:00:00Z"))), "pending");
     assert_eq!(outcome(post(&node, "/v1/publish", &earlier)), "not_applied");
     let authorization = format!("Bearer {}", token["token"].as_str().unwrap());
     let headers = [JSON, ("authorization", authorization.as_str())];
     let got = crate::common::ask(&node, "POST /v1/publish", &headers, &earlier.to_string());
-    assert_eq!(outcome(got.json()), "applied");
+    assert_eq!(outcome(got.json()), "pending");
 }
 
 #[test]

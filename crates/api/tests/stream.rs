@@ -81,8 +81,8 @@ impl Client {
     }
 }
 
-/// Changes that founding the network and admitting its members took.
-const FOUNDED: u64 = 5;
+/// Changes that founding the network, activating its level and admitting its members took.
+const FOUNDED: u64 = 6;
 
 /// Publishes so many policies, with one change each.
 fn publish(node: &TestNode, name: &str, count: usize) {

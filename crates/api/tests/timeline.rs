@@ -573,9 +573,12 @@ fn the_overview_searches_todays_text_and_pages_drafts() {
 fn reports_call_a_policy_without_approval_published() {
     let node = start();
     publish(&node, "P", json!({ "start_date": "2020-01-01" }));
-    for (format, expected) in
-        [("text", "(published)"), ("html", ">published<"), ("csv", "draft"), ("json", "\"draft\"")]
-    {
+    for (format, expected) in [
+        ("text", "(published)"),
+        ("html", ">published<"),
+        ("csv", "P,published,"),
+        ("json", "\"state\":\"published\""),
+    ] {
         let report = get(&node, &format!("/v1/report?format={format}")).text;
         assert!(report.contains(expected), "{report}");
     }

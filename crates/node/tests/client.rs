@@ -200,7 +200,7 @@ fn the_network_is_shown() {
     let members = denver.says(&["member", "list"]);
     assert!(status.ends_with(&members));
     let boston = members.lines().find(|it| it.contains("Boston")).unwrap();
-    for word in ["office", "offline", "5 behind", "unknown"] {
+    for word in ["office", "offline", "6 behind", "unknown"] {
         assert!(boston.contains(word), "{boston}");
     }
 }

@@ -366,11 +366,14 @@ mod tests {
             json!({
                 "office": key, "name": format!("Office {number}"), "roles": [], "self": number == 0, "connected": true,
                 "acknowledged": true, "behind": 0, "addresses": [], "version": version, "tzdb": tzdb, "shared_ticket": false,
+                "stalled": false, "up_to_date": true, "ahead": false, "duplicate": false, "unused_key": false,
             })
         });
         let mut status = json!({
             "office": key, "name": "", "network": key, "frontier": key, "kept": [], "four_eyes": true, "peers": [],
             "members": members.collect::<Vec<_>>(), "deliveries": { "pending": 0, "dead": 0 }, "systems": [],
+            "time_zone_unset": false, "private_visibility": "user", "stalled_peers": [], "isolated": false, "disputes": [],
+            "level": { "active": 5, "supported": 5, "waiting_for": [] },
         });
         let counts = "events entries awaited merging missing unverified conflicts to_decide deferred rejected forks elsewhere";
         counts.split(' ').for_each(|name| status[name] = json!(0));

@@ -39,7 +39,7 @@ impl Node {
         let url = format!("caldav://anna:x@{}{COLLECTION}", server.address);
         let subscription = subscription(&url, &json!({"look_every_s": 1, "timeout_s": 2}));
         let (deliverer, reports) = Deliverer::new(Reach::Any, Default::default(), disk.clone());
-        Self { subscription, disk, deliverer, reports }
+        Self { subscription, disk, deliverer, reports: without_sync_tokens(reports) }
     }
 
     fn reads(&self) {
@@ -54,18 +54,8 @@ impl Node {
     }
 
     async fn report(&mut self) -> Report {
-        let report = tokio::time::timeout(Duration::from_secs(20), self.next_report()).await;
-        report.expect("a report in time")
-    }
-
-    /// The next report apart from sync tokens, which this node does not store.
-    async fn next_report(&mut self) -> Report {
-        loop {
-            match self.reports.recv().await.unwrap() {
-                Report::Synced(..) => {}
-                report => return report,
-            }
-        }
+        let report = tokio::time::timeout(Duration::from_secs(20), self.reports.recv()).await;
+        report.expect("a report in time").unwrap()
     }
 
     /// What is read next; it is taken over.
@@ -83,7 +73,7 @@ impl Node {
 
     /// Nothing is read in some looks.
     async fn reads_nothing(&mut self) {
-        let report = tokio::time::timeout(Duration::from_millis(2500), self.next_report()).await;
+        let report = tokio::time::timeout(Duration::from_millis(2500), self.reports.recv()).await;
         assert!(report.is_err(), "{report:?}");
     }
 
@@ -136,6 +126,22 @@ impl Node {
         }
         panic!("no {part:?}: {:?}", self.deliverer.problem(ID));
     }
+}
+
+/// The test's node stores no sync tokens. A connector waits until its report of one is answered or dropped.
+fn without_sync_tokens(
+    mut all: mpsc::UnboundedReceiver<Report>,
+) -> mpsc::UnboundedReceiver<Report> {
+    let (sender, others) = mpsc::unbounded_channel();
+    tokio::spawn(async move {
+        while let Some(report) = all.recv().await {
+            let is_sync_token = matches!(report, Report::Synced(..));
+            if !is_sync_token && sender.send(report).is_err() {
+                break;
+            }
+        }
+    });
+    others
 }
 
 fn title(said: &ImportEdit) -> Option<&str> {

@@ -124,7 +124,7 @@ fn a_gated_kind_is_refused_by_name_until_activation() {
     let mut node = Node::new(1, GATED);
     assert_eq!(
         node.append(&review(1)).unwrap_err().to_string(),
-        "the feature \"reviews\" requires feature level 2, but the network is at level 1"
+        "the feature \"reviews\" requires feature level 2, but the network is at level 1; an admin can run `fasti member activate-level`"
     );
     assert_eq!(node.log.graph().len(), 1);
     node.append(&ACTIVATION).unwrap();

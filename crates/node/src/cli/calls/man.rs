@@ -206,7 +206,8 @@ mod tests {
             let text = fs::read_to_string(folder.join(format!("{}.1", name.replace(' ', "-"))));
             let text = text.unwrap().replace("\\-", "-");
             assert!(text.contains(".SH DESCRIPTION"), "{text}");
-            for option in call.get_arguments().filter_map(|argument| argument.get_long()) {
+            let shown = call.get_arguments().filter(|argument| !argument.is_hide_set());
+            for option in shown.filter_map(|argument| argument.get_long()) {
                 assert!(text.contains(&format!("--{option}")), "{name} --{option}");
             }
         }
