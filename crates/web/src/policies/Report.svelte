@@ -53,7 +53,7 @@
   const titleOf = (report: PolicyReport) => report.compliance?.title ?? content(report).title ?? report.title;
   /** Whether the report's content is the adopted version. A revoked policy's edits do not count as `changed`. */
   const isAdopted = ({ approved, changed, state, version, versions }: PolicyReport) =>
-    approved.length > 0 || (!changed && (state === 'draft' || (versions.at(-1)?.version ?? version) === version));
+    approved.length > 0 || (!changed && (state === 'draft' || state === 'published' || (versions.at(-1)?.version ?? version) === version));
   const dated = (by: PolicyReport['approved'][0]['by'][0]) =>
     `${signer(by)}, ${atMoment(by.time)}${by.impossible ? ` (${t.report.impossible})` : ''}`;
   const holds = (it: PolicyReport) => it.holders.filter((holder) => holder.since !== null);

@@ -15,7 +15,7 @@ use fasti_policy::{self as policy, CANCELED_MARK, Standing, UNADOPTED_MARK};
 
 use crate::model::command::OfficeView;
 use crate::model::read_plan::PolicyCalendarPlan;
-use crate::model::{ApprovalStatus, EventView, PolicyStage, PolicyState};
+use crate::model::{ApprovalStatus, EventView, PolicyStage};
 use crate::query::reader::Reader;
 use crate::query::views;
 use crate::state::rules::record::PolicyRecord;
@@ -112,10 +112,9 @@ fn stored_cells(view: &EventView) -> Option<StatusCells> {
         Some(ApprovalStatus { changed: true, .. }) => {
             Some(StatusCells { canceled: None, unadopted: Some(PENDING) })
         }
-        // Published or approved, as it stands.
-        None | Some(ApprovalStatus { state: PolicyState::Approved, disputed: false, .. }) => {
-            Some(StatusCells { canceled: is_canceled.then_some(CANCELED), unadopted: None })
-        }
+        // Published, and never decided on.
+        None => Some(StatusCells { canceled: is_canceled.then_some(CANCELED), unadopted: None }),
+        // Only the record shows whether an approved policy has a successor that has yet to start.
         Some(_) => None,
     }
 }

@@ -24,6 +24,8 @@ use crate::cli::response::{Open, Whole};
 #[derive(Deserialize)]
 struct Bookings {
     bookings: Vec<Whole<Booking>>,
+    /// Only a list has it, and not the response to a write.
+    #[serde(default)]
     more: bool,
 }
 
