@@ -176,16 +176,33 @@ fn what_somebody_approved_is_withdrawn_again() {
 
 #[test]
 fn an_undo_that_would_end_a_policy_before_its_start_is_refused() {
-    let (mut world, ids) = World::of(1);
-    let mut publish = |name: &str, kind: &str, field: &str, day: &str| {
-        let body = json!({ "type": kind, "payload": { "policy_id": "A", field: day } });
-        let publication = fasti_policy::PolicyEvent::from_json(body).unwrap();
-        world.ask(ids[0], by(name, PersonRole::Editor, publication)).unwrap();
-    };
-    publish("Bob", "policy_start", "start_date", "2030-04-01");
-    publish("Ann", "policy_update", "start_date", "2030-01-01");
-    publish("Bob", "policy_update", "end_date", "2030-02-01");
-    let result = undone(&mut world, ids[0], anns(false).into());
-    assert_eq!(result[0].problem.as_deref(), Some("the policy would end before it starts"));
-    assert_eq!(field(&mut world, ids[0], "policy-A", "start"), "2030-01-01T00:00:00");
+    // Ann's edit made room for Bob's last one.
+    for edits in [
+        [
+            ("Bob", "end_date", "2030-12-31"),
+            ("Ann", "start_date", "2030-01-01"),
+            ("Bob", "end_date", "2030-02-01"),
+        ],
+        [
+            ("Bob", "end_date", "2030-05-01"),
+            ("Ann", "end_date", "2030-12-31"),
+            ("Bob", "start_date", "2030-06-01"),
+        ],
+    ] {
+        let (mut world, ids) = World::of(1);
+        let mut publish = |name: &str, kind: &str, field: &str, day: &str| {
+            let body = json!({ "type": kind, "payload": { "policy_id": "A", field: day } });
+            let publication = fasti_policy::PolicyEvent::from_json(body).unwrap();
+            world.ask(ids[0], by(name, PersonRole::Editor, publication)).unwrap();
+        };
+        publish("Bob", "policy_start", "start_date", "2030-04-01");
+        for (name, field, day) in edits {
+            publish(name, "policy_update", field, day);
+        }
+        let before = world.event(ids[0], "policy-A").unwrap().event;
+        let result = undone(&mut world, ids[0], anns(false).into());
+        let after = world.event(ids[0], "policy-A").unwrap().event;
+        assert_eq!(after, before, "{result:?}");
+        assert_eq!(result[0].problem.as_deref(), Some("the policy would end before it starts"));
+    }
 }

@@ -10,8 +10,9 @@
 use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Condition};
-use fasti_events::event::{self, FieldEdits, Leaf};
+use fasti_events::event::{self, FieldEdits, Flat, Leaf};
 use fasti_events::status::Status;
+use fasti_events::time_fields::{FIRST_DAY, LAST_DAY};
 use fasti_policy::days::Authority;
 use fasti_policy::marks;
 use fasti_replication::log::graph::Index;
@@ -19,7 +20,7 @@ use fasti_replication::replica::Replica;
 
 use super::Selection;
 use super::approvals::{self, Reopening, Reversal};
-use super::restore::align_days;
+use super::restore::{align_days, reversed_days};
 use crate::model::{KeptFieldView, UndoOutcome, UndoneView};
 use crate::state::calendars::documents::{edit_of, keeps_conflict};
 use crate::state::rules::history;
@@ -74,8 +75,9 @@ fn plan_event(tx: &Transaction<'_>, uid: &str, selection: &Selection<'_>) -> Opt
     let is_selected = |at: Index| selection.contains(log, at);
 
     // `later` has the other edits that the selected ones had not seen.
-    let (selected, mut later): (Vec<Index>, Vec<Index>) =
+    let (selected, remaining): (Vec<Index>, Vec<Index>) =
         history::edits(log, calendars, uid).into_iter().partition(|at| is_selected(*at));
+    let mut later = remaining.clone();
     later.retain(|at| !log.graph().is_ancestor(*at, &selected));
     let target = EditTarget::load(log, calendars, uid);
     let event = &target.current()?.event;
@@ -93,8 +95,14 @@ fn plan_event(tx: &Transaction<'_>, uid: &str, selection: &Selection<'_>) -> Opt
     } else {
         FieldEdits::new()
     };
-    let problem =
-        align_days(&target, &mut edits, Authority::Terms).err().map(|error| error.to_string());
+    let moves_days = [FIRST_DAY, LAST_DAY].iter().any(|path| edits.contains_key(*path));
+    let aligned = if moves_days && !later.is_empty() && has_reversed_days(log, &remaining, &without)
+    {
+        Err(reversed_days())
+    } else {
+        align_days(&target, &mut edits, Authority::Terms)
+    };
+    let problem = aligned.err().map(|error| error.to_string());
     if problem.is_some() {
         edits.clear();
     }
@@ -110,6 +118,26 @@ fn plan_event(tx: &Transaction<'_>, uid: &str, selection: &Selection<'_>) -> Opt
     let kept = kept_fields(log, &selected, &later, &edits, existed);
     let title = event.title().to_owned();
     Some(EventUndo { title, edits, cancels_event, reversal, reopening, kept, problem })
+}
+
+/// Whether these edits give a policy a last day before its first. Their `merged` fields hide that, because they end it on its first day.
+///
+/// For example, Ana moves the start from April 1 to January 1, and Bo then sets the end to February 1. Without Ana's edit, the
+/// policy would end on April 1, which no one wrote.
+fn has_reversed_days(log: &Replica, edits: &[Index], merged: &Flat) -> bool {
+    let Some(Leaf::Text(first_day)) = merged.get(FIRST_DAY) else { return false };
+    if merged.get(LAST_DAY) != merged.get(FIRST_DAY) {
+        return false;
+    }
+
+    let last_day_of = |at: &Index| {
+        let edit = edit_of(log.graph(), *at)?;
+        let (_, day) = edit.fields.into_iter().find(|(path, _)| path == LAST_DAY)?;
+        Some((*at, day))
+    };
+    let newest = edits.iter().filter_map(last_day_of).max_by_key(|(at, _)| *at);
+    // ISO dates sort like their texts.
+    matches!(newest, Some((_, Some(Leaf::Text(last_day)))) if last_day < *first_day)
 }
 
 /// Writes nothing for a preview. A failure is reported for this event, and does not end the batch.

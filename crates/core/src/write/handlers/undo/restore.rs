@@ -58,11 +58,15 @@ pub(super) fn align_days(
     let was_aligned = !days::disagree(uid, &event::unflatten(before));
     let is_aligned = !days::disagree(uid, &event::unflatten(&after));
     if was_aligned && !is_aligned {
-        let reversed = || CommandError::NotAllowed("the policy would end before it starts".into());
-        let aligned = days::repair(uid, &after, authority).ok_or_else(reversed)?;
+        let aligned = days::repair(uid, &after, authority).ok_or_else(reversed_days)?;
         *edits = event::replace(before, &aligned);
     }
     Ok(())
+}
+
+/// The refusal of an undo or a restore that would put a policy's days out of order.
+pub(super) fn reversed_days() -> CommandError {
+    CommandError::NotAllowed("the policy would end before it starts".into())
 }
 
 /// Whether a path is a field or one of its members, as `locations/1/name` is of `locations`.
