@@ -617,8 +617,12 @@ fn edits_to_one_paragraph_conflict() {
 fn text_without_a_single_base_conflicts() {
     let (one, other) = (description("One", "Boston"), description("Denver", "Other"));
     series_apart(&one, &other).conflict(ConflictKind::Field);
-    // Both earlier edits are latest common ancestors.
-    text_apart(Offices::new()).patched_apart(SERIES, one, other).conflict(ConflictKind::Field);
+    // Both earlier edits are latest common ancestors. Only from level 4 is their merge the base.
+    let offices = text_apart(Offices::at_level(Level(3)));
+    offices.patched_apart(SERIES, one.clone(), other.clone()).conflict(ConflictKind::Field);
+    let mut offices = text_apart(Offices::new()).patched_apart(SERIES, one, other);
+    assert_eq!(offices.event(SERIES)["description"], text("One", "Other"));
+    offices.assert_no_conflict();
 }
 
 #[test]

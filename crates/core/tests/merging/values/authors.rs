@@ -30,7 +30,16 @@ fn a_merged_value_has_the_authors_of_all_its_parts() {
     let meetings = [json!({}), json!({"title": "New"}), json!({"except": ["2024-03-04"]})];
     let offices = [json!(["Erie"]), json!(["Erie", "Waco"]), json!(["Erie", "Reno"])];
     for (name, field, [base, older, newer]) in [
-        ("description", "description", ["A. B. C.", "A1. B. C.", "A. B. C1."].map(Value::from)),
+        (
+            "description",
+            "description",
+            [
+                "Meals are free. Ask Legal. Book early.",
+                "Meals are paid. Ask Legal. Book early.",
+                "Meals are free. Ask Legal. Book late.",
+            ]
+            .map(Value::from),
+        ),
         ("tags", "tags", [json!(["a"]), json!(["a", "b"]), json!(["c", "a"])]),
         ("fasti:offices", "offices", offices),
         ("fasti:meeting", "meetings", meetings.map(meeting)),
@@ -51,7 +60,7 @@ fn a_resolved_conflict_has_the_author_of_the_chosen_value() {
         network.diverge(json!({ name: older }), json!({ name: newer }));
         assert_eq!(network.writing_offices(name), [network.waco]);
         network.resolve(network.reno, older);
-        assert_eq!(network.writing_offices(name), [network.erie, network.reno]);
+        assert_eq!(network.writing_offices(name), [network.erie], "Reno only chose it");
     }
 }
 
@@ -67,11 +76,15 @@ fn a_value_that_was_written_again_has_only_its_new_author() {
 
 #[test]
 fn a_rejection_makes_nobody_an_author() {
-    let mut network = Network::new(text("A. B."));
-    network.update(network.reno, text("A0. B0."));
+    let mut network = Network::new(text("Meals are free. Ask Legal."));
+    network.update(network.reno, text("Meals are billed. Ask Sales."));
     network.approve(&[]).unwrap();
-    network.propose(network.erie, "dana", text("A1. B0."));
-    network.propose(network.waco, "maria", amended("2024-03-01", "description", "A1. B1."));
+    network.propose(network.erie, "dana", text("Meals are paid. Ask Sales."));
+    network.propose(
+        network.waco,
+        "maria",
+        amended("2024-03-01", "description", "Meals are paid. Ask Payroll."),
+    );
     network.reject("description");
     network.approve(&[]).unwrap();
     assert_eq!(network.writing_offices("payload/description"), [network.reno]);
@@ -80,37 +93,53 @@ fn a_rejection_makes_nobody_an_author() {
 
 #[test]
 fn the_author_of_a_rejected_amendment_did_not_write_its_replacement() {
-    let mut network = Network::new(text("A. B."));
+    let mut network = Network::new(text("Meals are free. Ask Legal."));
     network.approve(&[]).unwrap();
-    network.propose(network.erie, "dana", amended("2024-03-01", "description", "A. B1."));
+    network.propose(
+        network.erie,
+        "dana",
+        amended("2024-03-01", "description", "Meals are free. Ask Payroll."),
+    );
     network.reject("2024-03-01");
-    network.propose(network.waco, "maria", amended("2024-03-01", "description", "A. B2."));
+    network.propose(
+        network.waco,
+        "maria",
+        amended("2024-03-01", "description", "Meals are free. Ask Finance."),
+    );
     network.approve(&[]).unwrap();
     assert_eq!(network.writing_offices("2024-03-01/description"), [network.waco]);
 }
 
 #[test]
 fn pending_and_rejected_edits_take_no_part_from_its_author() {
-    let mut network = Network::new(text("A. B."));
-    network.update(network.reno, text("A1. B."));
+    let mut network = Network::new(text("Meals are free. Ask Legal."));
+    network.update(network.reno, text("Meals are paid. Ask Legal."));
     network.approve(&[]).unwrap();
-    network.propose(network.erie, "dana", text("A1."));
-    network.propose(network.waco, "maria", json!({"description": "A1. B. C.", "limit": 1}));
+    network.propose(network.erie, "dana", text("Meals are paid."));
+    network.propose(
+        network.waco,
+        "maria",
+        json!({"description": "Meals are paid. Ask Legal. Book early.", "limit": 1}),
+    );
     network.approve(&["limit"]).unwrap();
     assert_eq!(network.writing_offices("description"), [network.core, network.reno]);
     network.reject("description");
-    network.propose(network.erie, "dana", text("A1. B. D."));
+    network.propose(network.erie, "dana", text("Meals are paid. Ask Legal. Keep receipts."));
     network.approve(&[]).unwrap();
     assert_eq!(network.writing_offices("description"), [network.core, network.reno, network.erie]);
 }
 
 #[test]
 fn an_approved_merge_keeps_its_authors_beside_a_pending_or_rejected_change() {
-    let mut network = Network::new(text("A. B."));
-    network.diverge(text("A1. B."), text("A. B1."));
+    let mut network = Network::new(text("Meals are free. Ask Legal."));
+    network.diverge(text("Meals are paid. Ask Legal."), text("Meals are free. Ask Payroll."));
     network.heal();
     network.approve(&[]).unwrap();
-    network.propose(network.reno, "kim", json!({"description": "A1. C.", "limit": 1, "rate": 1}));
+    network.propose(
+        network.reno,
+        "kim",
+        json!({"description": "Meals are paid. Book early.", "limit": 1, "rate": 1}),
+    );
     network.approve(&["limit"]).unwrap();
     assert_eq!(network.writing_offices("description"), [network.erie, network.waco]);
     network.reject("description");
@@ -120,9 +149,12 @@ fn an_approved_merge_keeps_its_authors_beside_a_pending_or_rejected_change() {
 
 #[test]
 fn the_next_editor_did_not_write_what_an_erasure_kept() {
-    let mut network = Network::new(text("A. B."));
+    let mut network = Network::new(text("Meals are free. Ask Legal."));
     network.erase_history();
-    for (office, new) in [(network.erie, "A. B. C."), (network.waco, "A. B. D.")] {
+    for (office, new) in [
+        (network.erie, "Meals are free. Ask Legal. Book early."),
+        (network.waco, "Meals are free. Ask Legal. Keep receipts."),
+    ] {
         network.update(office, text(new));
         network.heal();
     }

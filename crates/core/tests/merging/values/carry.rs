@@ -184,7 +184,15 @@ fn an_erasure_keeps_the_conflict_of_every_value_with_parts() {
     let meetings = [json!({}), json!({"title": "New"}), json!({"except": ["2024-03-04"]})];
     for (name, [original, earlier, later]) in [
         ("description", [0, 1, 2000].map(long)),
-        ("note", ["A. B.", "A1. B.", "A. B1."].map(Value::from)),
+        (
+            "note",
+            [
+                "Meals are free. Ask Legal.",
+                "Meals are paid. Ask Legal.",
+                "Meals are free. Ask Payroll.",
+            ]
+            .map(Value::from),
+        ),
         ("tags", [json!(["a"]), json!(["a", "b"]), json!(["c", "a"])]),
         ("fasti:offices", [json!(["Erie"]), json!(["Erie", "Waco"]), json!(["Erie", "Reno"])]),
         ("fasti:meeting", meetings.map(meeting)),
@@ -251,7 +259,16 @@ fn every_value_with_parts_loses_the_rejected_part() {
     let with = |details: Value| meeting(details);
     for (name, [original, rejected, later], expected) in [
         ("tags", [json!(["a"]), json!(["a", "b"]), json!(["c", "a", "b"])], json!(["c", "a"])),
-        ("note", ["A. B.", "A1. B.", "A1. B1."].map(Value::from), json!("A. B1.")),
+        (
+            "note",
+            [
+                "Meals are free. Ask Legal.",
+                "Meals are paid. Ask Legal.",
+                "Meals are paid. Ask Payroll.",
+            ]
+            .map(Value::from),
+            json!("Meals are free. Ask Payroll."),
+        ),
         (
             "fasti:offices",
             [json!(["Erie"]), json!(["Erie", "Waco"]), json!(["Erie", "Reno", "Waco"])],
@@ -322,9 +339,36 @@ fn an_amendment_that_is_concurrent_with_the_rejection_is_a_conflict() {
 #[test]
 fn undoing_a_concurrent_earlier_change_is_a_conflict_for_every_value_with_parts() {
     for (name, [original, earlier, later], both) in [
-        ("description", ["A. B.", "A1. B.", "A. B1."].map(Value::from), json!("A1. B1.")),
-        ("description", ["A. B.", "A1. B1.", "A. B2."].map(Value::from), json!("A1. B2.")),
-        ("note", ["A. B.", "A1. B.", "A. B1."].map(Value::from), json!("A1. B1.")),
+        (
+            "description",
+            [
+                "Meals are free. Ask Legal.",
+                "Meals are paid. Ask Legal.",
+                "Meals are free. Ask Payroll.",
+            ]
+            .map(Value::from),
+            json!("Meals are paid. Ask Payroll."),
+        ),
+        (
+            "description",
+            [
+                "Meals are free. Ask Legal.",
+                "Meals are paid. Ask Payroll.",
+                "Meals are free. Ask Finance.",
+            ]
+            .map(Value::from),
+            json!("Meals are paid. Ask Finance."),
+        ),
+        (
+            "note",
+            [
+                "Meals are free. Ask Legal.",
+                "Meals are paid. Ask Legal.",
+                "Meals are free. Ask Payroll.",
+            ]
+            .map(Value::from),
+            json!("Meals are paid. Ask Payroll."),
+        ),
         ("tags", [json!(["a"]), json!(["a", "b"]), json!(["c", "a"])], json!(["c", "a", "b"])),
         (
             "fasti:offices",

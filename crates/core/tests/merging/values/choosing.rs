@@ -82,12 +82,10 @@ fn the_chooser_can_approve_and_the_writers_cannot() {
 }
 
 #[test]
-fn a_new_value_and_a_choice_at_level_4_count_as_writing() {
-    for (level, meals) in [(5, 65), (4, 60)] {
-        let mut network = Network::with_rival_proposals(level, Basis::Approved);
-        assert!(network.choose("pat", &travel(meals, &[])));
-        assert!(network.is_barred("pat"));
-    }
+fn a_new_value_counts_as_writing() {
+    let mut network = Network::with_rival_proposals(5, Basis::Approved);
+    assert!(network.choose("pat", &travel(65, &[])));
+    assert!(network.is_barred("pat"));
 }
 
 #[test]

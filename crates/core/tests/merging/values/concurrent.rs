@@ -120,24 +120,36 @@ fn a_text_of_120_kib_merges() {
 
 #[test]
 fn a_second_round_merges_from_the_result_of_the_first() {
-    let mut network = Network::new(text("A. B. C. D."));
-    network.diverge(text("A1. B. C. D."), text("A. B1. C. D."));
-    assert_eq!(network.terms()["description"], "A1. B1. C. D.");
-    network.diverge(text("A1. B. C2. D."), text("A2. B1. C. D2."));
-    assert_eq!(network.terms()["description"], "A2. B. C2. D2.");
+    let mut network = Network::new(text("Meals are free. Ask Legal. Book early. Keep receipts."));
+    network.diverge(
+        text("Meals are paid. Ask Legal. Book early. Keep receipts."),
+        text("Meals are free. Ask Payroll. Book early. Keep receipts."),
+    );
+    assert_eq!(
+        network.terms()["description"],
+        "Meals are paid. Ask Payroll. Book early. Keep receipts."
+    );
+    network.diverge(
+        text("Meals are paid. Ask Legal. Book online. Keep receipts."),
+        text("Meals are capped. Ask Payroll. Book early. Keep tickets."),
+    );
+    assert_eq!(
+        network.terms()["description"],
+        "Meals are capped. Ask Legal. Book online. Keep tickets."
+    );
     assert_eq!(network.disputed(), json!([]));
 }
 
 #[test]
 fn a_long_absent_office_revives_nothing_that_the_others_added_and_deleted() {
-    let mut network = Network::new(text("A. B. C."));
+    let mut network = Network::new(text("Meals are free. Ask Legal. Book early."));
     network.partition();
-    network.update(network.erie, text("A. New. B. C."));
+    network.update(network.erie, text("Meals are free. Tips count. Ask Legal. Book early."));
     network.exchange(network.erie, network.waco);
-    network.update(network.erie, text("A. B. C."));
-    network.update(network.waco, text("A. New. B1. C."));
-    network.update(network.reno, text("A. B. C1."));
-    assert_eq!(network.terms()["description"], "A. B1. C1.");
+    network.update(network.erie, text("Meals are free. Ask Legal. Book early."));
+    network.update(network.waco, text("Meals are free. Tips count. Ask Payroll. Book early."));
+    network.update(network.reno, text("Meals are free. Ask Legal. Book late."));
+    assert_eq!(network.terms()["description"], "Meals are free. Ask Payroll. Book late.");
     assert_eq!(network.disputed(), json!([]));
 }
 

@@ -37,7 +37,7 @@ fn edit(tokens: &[String], rng: &mut Rng, written: &mut BTreeSet<String>) -> Vec
     let mut edited = tokens.to_vec();
     while edited == tokens {
         for _ in 0..=rng.roll(2) {
-            let (at, fresh) = (rng.roll(edited.len()), format!("S{}.", written.len()));
+            let (at, fresh) = (rng.roll(edited.len()), format!("Rule{}.", written.len()));
             match rng.roll(4) {
                 0 => edited[at].clone_from(&fresh),
                 1 if edited.len() > 3 => drop(edited.remove(at)),
@@ -54,11 +54,11 @@ fn edit(tokens: &[String], rng: &mut Rng, written: &mut BTreeSet<String>) -> Vec
 }
 
 /// Returns the number of rounds that merged without a conflict.
-fn check(seed: u64) -> usize {
+fn check(level: u16, seed: u64) -> usize {
     let (mut rng, field) = (Rng(seed), Field(["description", "tags"][seed as usize % 2]));
-    let mut base = Vec::from_iter((0..8 + rng.roll(8)).map(|n| format!("S{n}.")));
+    let mut base = Vec::from_iter((0..8 + rng.roll(8)).map(|n| format!("Rule{n}.")));
     let mut written = BTreeSet::from_iter(base.clone());
-    let mut network = Network::new(json!({ field.0: field.encode(&base) }));
+    let mut network = Network::at_level(level, json!({ field.0: field.encode(&base) }));
     let (mut clean, mut authors) = (0, BTreeMap::new());
     for round in 0..ROUNDS {
         network.partition();
@@ -84,8 +84,9 @@ fn check(seed: u64) -> usize {
                 .find(|value| value.office == office)
                 .map_or(shown.clone(), |own| field.decode(&own.value))
         };
-        let context =
-            format!("seed {seed}, round {round}: {base:?} {sides:?} {conflict:?} {shown:?}");
+        let context = format!(
+            "level {level}, seed {seed}, round {round}: {base:?} {sides:?} {conflict:?} {shown:?}"
+        );
         for (office, side) in &sides {
             let variant = variant(*office);
             let distinct = BTreeSet::from_iter(variant.clone());
@@ -101,8 +102,9 @@ fn check(seed: u64) -> usize {
             assert!(kept.all(|token| variant.contains(token)), "dropped in {context}");
         }
         assert_eq!(shown, variant(sides.last().unwrap().0), "the newest is not shown in {context}");
-        // Some conflicts stay open through the next round.
-        if conflict.is_some() && rng.roll(2) == 0 {
+        // Some conflicts stay open until the next round's edits end them. From level 5, a text's conflict would outlast those.
+        let would_last = level >= 5 && field.0 == "description";
+        if conflict.is_some() && (rng.roll(2) == 0 || would_last) {
             network.resolve(network.core, field.encode(&variant(sides[0].0)));
         }
         clean += usize::from(conflict.is_none());
@@ -128,7 +130,9 @@ fn sentences_survive_with_many_seeds() {
 }
 
 fn check_seeds(seeds: u64) {
-    let clean: usize = (0..seeds).map(check).sum();
-    // Keeping every side whole would satisfy the other assertions.
-    assert!(clean * 3 > seeds as usize * ROUNDS, "only {clean} rounds merged");
+    for level in [4, Level::NEWEST.0] {
+        let clean: usize = (0..seeds).map(|seed| check(level, seed)).sum();
+        // Keeping every side whole would satisfy the other assertions.
+        assert!(clean * 3 > seeds as usize * ROUNDS, "only {clean} rounds merged at level {level}");
+    }
 }

@@ -200,16 +200,23 @@ fn later_edits_of_one_delivery_merge_too() {
 
 #[test]
 fn the_base_can_be_a_merge_of_concurrent_edits() {
-    let mut network = Network::new(text("A. B. C. D."));
+    let mut network = Network::new(text("Meals are free. Ask Legal. Book early. Keep receipts."));
     network.partition();
-    network.update(network.waco, text("A1. B. C. D."));
-    network.update(network.reno, text("A. B1. C. D."));
+    network.update(network.waco, text("Meals are paid. Ask Legal. Book early. Keep receipts."));
+    network.update(network.reno, text("Meals are free. Ask Payroll. Book early. Keep receipts."));
     network.heal();
     let delivery = network.subscribe(network.erie, Filter::default());
-    network.update(network.core, text("A1. B1. C1. D."));
+    network.update(network.core, text("Meals are paid. Ask Payroll. Book late. Keep receipts."));
     network.world.settle_for(2);
-    network.write_back(network.erie, (&delivery, None), text("A1. B1. C. D1."));
-    assert_eq!(network.terms()["description"], "A1. B1. C1. D1.");
+    network.write_back(
+        network.erie,
+        (&delivery, None),
+        text("Meals are paid. Ask Payroll. Book early. Keep copies."),
+    );
+    assert_eq!(
+        network.terms()["description"],
+        "Meals are paid. Ask Payroll. Book late. Keep copies."
+    );
     assert_eq!(network.disputed(), json!([]));
 }
 
