@@ -12,7 +12,7 @@ use fasti_core::command::{Approve, ConflictKind, ImportEdit, Object};
 use fasti_core::outbox::{
     Attempt, Filter, NewSubscription, Outcome, Secret, Start, SubscriptionId, Target, Tried, agreed,
 };
-use fasti_replication::statement::Remove;
+use fasti_replication::statement::{EDIT, Remove};
 use serde_json::{Value, json};
 
 const UID: &str = "policy-YSP";
@@ -131,6 +131,12 @@ impl Beside {
         self.world.ask(self.denver, said)
     }
 
+    /// The number of edits in Denver's log, which also has receipts.
+    fn edits(&self) -> usize {
+        let rows = self.world.offices[&self.denver].disk.rows();
+        rows.iter().filter(|row| row.entry.link.kind == EDIT).count()
+    }
+
     fn at(&mut self, office: OfficeId, uid: &str) -> Object {
         self.world.deliver();
         self.world.event(office, uid).unwrap().event
@@ -141,14 +147,14 @@ impl Beside {
 fn an_edit_of_what_was_agreed_is_an_edit_and_nothing_goes_round() {
     let mut it = Beside::new();
     assert!(it.says(UID, &json!({"title": "Youth sports"})).unwrap());
-    let entries = it.world.status(it.denver).entries;
+    let edits = it.edits();
     let (boston, denver) = (it.boston, it.denver);
     assert_eq!(it.at(boston, UID)["title"], "Youth sports");
     // It is owed what it said, as nobody knows yet that it is all there is; and then says the same again.
     assert_eq!(it.confirm_all()[0]["title"], "Youth sports");
     assert!(it.says(UID, &json!({})).unwrap());
     assert_eq!(it.confirm_all(), [] as [Object; 0]);
-    assert_eq!(it.world.status(denver).entries, entries);
+    assert_eq!(it.edits(), edits);
     // Once more, by restart.
     it.world.restart(denver);
     assert!(it.says(UID, &json!({"title": "Sports"})).unwrap());
@@ -215,11 +221,13 @@ fn what_was_written_at_once_is_a_conflict_at_every_office() {
     }
     it.world.settle();
     it.world.assert_agreed();
-    // What is written there on top of its own is no conflict of its own, and what it was told ends it.
+    // What is written there on top of its own is no conflict of its own. It is an edit from a copy, so the values that it replaces stay on offer.
     it.confirm_all();
     assert!(it.says(UID, &json!({"title": "Decided there"})).unwrap());
     it.world.settle_for(1);
-    assert!(it.world.conflicts(boston).is_empty());
+    let [conflict] = &it.world.conflicts(boston)[..] else { panic!("expected one conflict") };
+    let values = Vec::from_iter(conflict.values.iter().map(|side| &side.value));
+    assert_eq!(values, ["Decided there", "Boston's", "Denver's"]);
     assert_eq!(it.at(boston, UID)["title"], "Decided there");
 }
 

@@ -310,7 +310,7 @@ fn an_oversized_edit_that_would_publish_an_event_keeps_its_private_details() {
     let event =
         json!({ "start": "2030-04-01T09:00:00", "title": "Interview", "privacy": "private" });
     world.put(office, "a", event);
-    let patch = json!({ "privacy": "public", "description": "x".repeat(1 << 20) });
+    let patch = json!({ "privacy": "public", "description": "x".repeat(3_000_001) });
     let refused = world.try_patch(office, "a", patch);
     assert!(matches!(refused, Err(CommandError::TooLarge { .. })), "{refused:?}");
     assert_eq!(world.event(office, "a").unwrap().event["title"], "Interview");

@@ -97,7 +97,13 @@ fn only_admins_activate_and_two_may_do_so_at_once() {
     install(&mut world, founder, 5);
     install(&mut world, admin, 5);
     world.cut(founder, admin);
-    install(&mut world, boston, 5);
+    // Both admins catch up with Boston and then wait for each other. Boston leaves before it can relay an activation.
+    world.restart(boston);
+    world.input(boston, Input::Listening(Vec::new()));
+    world.settle_for(2);
+    isolate(&mut world, boston);
+    world.settle();
+    assert_eq!(ids.map(|office| active(&mut world, office)), [5, 5, 3]);
     heal(&mut world);
 
     let is_activation = |kind| kind == 18;

@@ -139,7 +139,7 @@ fn what_others_wrote_upon_it_stays_and_what_it_wrote_itself_does_not() {
         let event = world.event(id, "policy-A").unwrap().event;
         assert_eq!((&event["title"], event.get("color")), (&json!("Chicago's"), None));
         assert_eq!(event["description"], "after the removal");
-        assert_eq!(former(&mut world, id)[0].cut, 2);
+        assert_eq!(former(&mut world, id)[0].cut, 3, "two edits, and a receipt for Chicago's");
     }
     world.offices.remove(&boston);
     world.assert_agreed();

@@ -2,6 +2,8 @@
 //! on, and its own work goes on; once upgraded, it reads again what it held.
 #![allow(missing_docs, clippy::unwrap_used)]
 
+use std::collections::BTreeMap;
+
 use crate::common;
 
 use common::mallory::{Mallory, shown};
@@ -10,7 +12,7 @@ use fasti_base::ids::OfficeId;
 use fasti_core::query::{News, Reader};
 use fasti_replication::log::entry::{Link, RULES};
 use fasti_replication::log::row::Verdict;
-use fasti_replication::statement::{Admit, Statement};
+use fasti_replication::statement::{Admit, RECEIPT, Statement};
 use serde_json::json;
 
 /// Three offices, of which the third is upgraded and begins to write what the others don't know.
@@ -86,22 +88,31 @@ fn an_upgraded_office_reads_again_what_it_held() {
     world.settle();
     let verdicts = |world: &World| {
         let rows = world.offices[&ids[1]].disk.rows().into_iter();
-        rows.map(|row| (row.hash, row.verdict)).collect::<Vec<_>>()
+        rows.map(|row| (row.hash, row.verdict)).collect::<BTreeMap<_, _>>()
     };
     let (rows, expected) = (verdicts(&world), shown(&mut world, ids[1]));
     world.rules = 0;
     world.restore(ids[1], older);
     world.settle();
-    let deferred = verdicts(&world).into_iter().skip(known);
-    assert!(deferred.map(|it| it.1).eq([Verdict::Deferred; 3]));
+    // The three edits, and the receipts that follow them.
+    let later = world.offices[&ids[1]].disk.rows().into_iter().skip(known).map(|row| row.verdict);
+    assert_eq!(Vec::from_iter(later), vec![Verdict::Deferred; rows.len() - known]);
     world.rules = RULES;
     world.restart(ids[1]);
     // Whoever reads, and whoever follows, sees it as soon as it is there.
     for _ in 0..2 {
         world.settle_for(1);
-        assert_eq!(shown(&mut world, ids[1]), expected);
-        assert_eq!(verdicts(&world), rows);
+        let actual = shown(&mut world, ids[1]);
+        for member in ["events", "conflicts", "rejected", "deferred"] {
+            assert_eq!(actual[member], expected[member], "{member}");
+        }
+        let mut held = verdicts(&world);
         let disk = &world.offices[&ids[1]].disk;
+        // Its only new entry is a receipt for what it can now read.
+        let receipt = disk.rows().pop().unwrap();
+        assert_eq!((receipt.entry.log.author, receipt.entry.link.kind), (ids[1], RECEIPT));
+        held.remove(&receipt.hash);
+        assert_eq!(held, rows);
         let reader = Reader::office(&*disk.0);
         let (news, _) = reader.news("policies", 0, reader.last_number().unwrap(), 100).unwrap();
         let changed = |it: &(u64, News)| match &it.1 {

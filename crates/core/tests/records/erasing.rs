@@ -202,8 +202,9 @@ fn the_past_can_go_and_the_present_stay() {
 #[test]
 fn approvals_go_with_their_policy_and_none_comes_back_by_that() {
     let (mut world, ids) = World::of(2);
+    // Both have started, so the succession takes effect at once.
     for policy in ["OLD", "NEW"] {
-        world.publish(ids[1], policy, "2024-04-01");
+        world.publish(ids[1], policy, "2023-04-01");
     }
     world.settle();
     let approve = |policy: &str, supersedes: &[&str]| Approve {

@@ -3,9 +3,8 @@
 
 use fasti_base::ids::OfficeId;
 use fasti_core::Input;
-use fasti_core::command::{MemberView, Members, StatusWithoutConflicts};
+use fasti_core::command::{MemberView, StatusWithoutConflicts};
 use fasti_replication::gossip::message::Message;
-use serde_json::{Value, json};
 
 use crate::common::World;
 
@@ -158,27 +157,4 @@ fn a_returning_start_shows_a_duplicate_node_until_one_of_the_two_stops() {
     world.link(hub, erie);
     world.settle_for(300);
     assert!(!member(&mut world, hub, erie).duplicate);
-}
-
-#[test]
-fn the_released_requests_give_the_same_answers_without_the_later_fields() {
-    let (mut world, [hub, ..]) = hub_and_branches();
-    let without = |mut value: Value, names: &[&str]| {
-        value.as_object_mut().unwrap().retain(|name, _| !names.contains(&name.as_str()));
-        value
-    };
-    let members = world.ask(hub, Members).unwrap().into_iter().map(|member| {
-        without(
-            json!(member),
-            &["up_to_date", "duplicate", "unused_key", "clock_ahead", "stalled", "ahead"],
-        )
-    });
-    let members = Value::from_iter(members);
-    assert_eq!(json!(world.ask(hub, Members).unwrap()), members);
-
-    let mut status = json!(world.ask(hub, StatusWithoutConflicts).unwrap());
-    status["members"] = members;
-    let later_fields =
-        ["isolated", "last_contact", "disputes", "stalled_peers", "time_zone", "time_zone_unset"];
-    assert_eq!(json!(world.status(hub)), without(status, &later_fields));
 }

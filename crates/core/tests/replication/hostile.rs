@@ -7,6 +7,7 @@ use crate::common;
 use common::mallory::{Mallory, shown};
 use common::{World, signer};
 use fasti_base::ids::{EntryHash, Incarnation, LogId, OfficeId, TicketId};
+use fasti_base::level::Level;
 use fasti_core::Input;
 use fasti_core::command::ConflictKind;
 use fasti_events::event::Leaf;
@@ -16,7 +17,11 @@ use fasti_replication::statement::{Admit, EventEdit, Found, Invite, Role, Statem
 use serde_json::json;
 
 fn world_with_mallory() -> (World, Vec<OfficeId>, Mallory) {
-    let (mut world, ids) = World::of(3);
+    world_with_mallory_at(Level::NEWEST)
+}
+
+fn world_with_mallory_at(level: Level) -> (World, Vec<OfficeId>, Mallory) {
+    let (mut world, ids) = World::of_at_level(3, level);
     world.publish(ids[0], "A", "2024-04-01");
     world.settle();
     let mallory = Mallory::in_world_of(&mut world, &ids);
@@ -35,7 +40,7 @@ fn assert_agreed(world: &mut World, ids: &[OfficeId], rejected: u64) {
 type Lie = Box<dyn Fn(&mut EventEdit)>;
 
 /// Every rule for edits, broken once.
-fn lies() -> Vec<(&'static str, Lie)> {
+fn lies(fields_max: u32) -> Vec<(&'static str, Lie)> {
     fn field(path: &str, leaf: Option<Leaf>) -> Lie {
         let path = path.to_owned();
         Box::new(move |edit| edit.fields = vec![(path.clone(), leaf.clone())])
@@ -61,9 +66,9 @@ fn lies() -> Vec<(&'static str, Lie)> {
             Box::new(move |edit| edit.fields = vec![a.clone(), b.clone()])
         }),
         ("too many fields", {
-            Box::new(|edit| {
+            Box::new(move |edit| {
                 let field = |n| (format!("x{n:05}"), Some(Leaf::Bool(true)));
-                edit.fields = (0..4097).map(field).collect();
+                edit.fields = (0..=fields_max).map(field).collect();
             })
         }),
         ("an empty uid", uid("")),
@@ -81,16 +86,17 @@ fn lies() -> Vec<(&'static str, Lie)> {
     ]
 }
 
-type LieAboutPlace = fn(&mut Link);
+type LieAboutPlace = fn(&mut Link, u32);
 
 /// The same for what stands beside an edit. Mallory's honest link has one field, and the lowest number that it can have.
+/// Each lie gets the most fields that an edit may have.
 fn lies_about_places() -> [(&'static str, LieAboutPlace); 5] {
     [
-        ("a number that was there", |link| link.counter -= 1),
-        ("no number", |link| link.counter = 0),
-        ("a number far above", |link| link.counter += 4096),
-        ("the last number", |link| link.counter = u32::MAX),
-        ("about another event", |link| link.about = About([7; 16])),
+        ("a number that was there", |link, _| link.counter -= 1),
+        ("no number", |link, _| link.counter = 0),
+        ("a number far above", |link, fields_max| link.counter += fields_max),
+        ("the last number", |link, _| link.counter = u32::MAX),
+        ("about another event", |link, _| link.about = About([7; 16])),
     ]
 }
 
@@ -100,10 +106,15 @@ fn body_of(run: &mut Run) -> &mut Body {
 
 #[test]
 fn edits_that_break_the_rules_count_for_nothing_and_stop_nobody() {
-    let (mut world, ids, mut mallory) = world_with_mallory();
+    check_broken_rules(Level::BASE, 4096);
+    check_broken_rules(Level::NEWEST, 32_768);
+}
+
+fn check_broken_rules(level: Level, fields_max: u32) {
+    let (mut world, ids, mut mallory) = world_with_mallory_at(level);
     let before = shown(&mut world, ids[0])["events"].clone();
     let mut rejected = 0;
-    for (name, lie) in lies() {
+    for (name, lie) in lies(fields_max) {
         let mut edit = mallory.edit();
         lie(&mut edit);
         let link = mallory.editing(edit);
@@ -113,7 +124,7 @@ fn edits_that_break_the_rules_count_for_nothing_and_stop_nobody() {
     }
     for (name, lie) in lies_about_places() {
         let mut link = mallory.honest.clone();
-        lie(&mut link);
+        lie(&mut link, fields_max);
         mallory.write(&mut world, ids[0], link);
         rejected += 1;
         assert_eq!(world.status(ids[0]).rejected, rejected, "{name}");
@@ -176,7 +187,12 @@ fn statements_that_are_not_the_authors_to_make_count_for_nothing() {
 
 #[test]
 fn entries_that_are_not_properly_signed_and_chained_are_refused() {
-    let (mut world, ids, mut mallory) = world_with_mallory();
+    check_malformed_runs(Level::BASE, 128 * 1024);
+    check_malformed_runs(Level::NEWEST, 3 * 1024 * 1024);
+}
+
+fn check_malformed_runs(level: Level, bytes_max: usize) {
+    let (mut world, ids, mut mallory) = world_with_mallory_at(level);
     let good = mallory.run(vec![mallory.honest.clone()]);
     let before = shown(&mut world, ids[0]);
     let mut bad = Vec::new();
@@ -205,7 +221,7 @@ fn entries_that_are_not_properly_signed_and_chained_are_refused() {
     add("far ahead", true, &|run| run.first = u64::MAX - 2);
     add("with unsorted parents", true, &|run| run.links[0].parents = parents.clone());
     add("with a parent twice", true, &|run| run.links[0].parents = vec![EntryHash([1; 32]); 2]);
-    add("too large", true, &|run| body_of(run).statement = vec![0; 200_000]);
+    add("too large", true, &|run| body_of(run).statement = vec![0; bytes_max + 1]);
     add("of a person with a long name", true, &|run| {
         body_of(run).person = "x".repeat(65).into();
     });
@@ -667,11 +683,13 @@ fn an_office_whose_disk_and_clock_were_set_back_is_heard_again() {
     let (mut world, ids) = World::of(3);
     let [denver, boston, _] = ids[..] else { unreachable!() };
     let backup = world.offices[&denver].disk.clone();
-    world.publish(boston, "A", "2024-04-01");
+    // Ordinary events, because a receipt of Denver's from its own future would rightly raise the alarm about a slow clock.
+    let event = json!({"title": "Call", "start": "2024-04-01T09:00:00"});
+    world.put(boston, "a", event.clone());
     world.settle();
     world.pass(-3_600_000);
     world.restore(denver, backup);
-    world.publish(boston, "B", "2024-05-01");
+    world.put(boston, "b", event);
     world.settle_for(45);
     world.assert_agreed();
 }

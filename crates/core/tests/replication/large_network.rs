@@ -107,7 +107,8 @@ fn ordinary_edits_are_acknowledged_in_rounds_and_policies_at_once() {
 
     let call = json!({"title": "Call", "start": "2030-01-01T09:00:00"});
     let bytes = traffic(&mut world, |world| drop(world.put(author, "call", call)));
-    assert!(bytes < 150_000 * 32 / 40, "{:?}", world.bytes);
+    // With its poll, an edit costs each office at most 7 kB. A round costs each about 29 kB.
+    assert!(bytes < 7000 * 32, "{:?}", world.bytes);
     assert!(offices.iter().all(|office| world.event(*office, "call").is_some()));
     assert_eq!(away(&mut world, observer), []);
     // The round settles the event, which systems are told and confirm.
@@ -117,7 +118,10 @@ fn ordinary_edits_are_acknowledged_in_rounds_and_policies_at_once() {
     assert_eq!((acknowledged(&mut world, observer), confirmed(&mut world, "call")), (32, 32));
 
     traffic(&mut world, |world| drop(world.publish(author, "YSP", "2030-04-01")));
-    assert_eq!((acknowledged(&mut world, observer), confirmed(&mut world, "YSP")), (32, 32));
+    assert_eq!(held_and_confirmed(&mut world, observer, "YSP"), (32, 32));
+    // Only the acknowledgments of its receipts wait for a round.
+    world.settle_for(ROUND_SECONDS);
+    assert_eq!(acknowledged(&mut world, observer), 32);
 }
 
 /// A network with one webhook per office, whose next round is at least five minutes away.

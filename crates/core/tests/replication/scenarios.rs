@@ -242,8 +242,9 @@ fn an_in_sync_check_costs_less_than_200_bytes() {
     world.bytes.clear();
     world.input(ids[0], Input::Congested(ids[1]));
     world.deliver();
-    assert_eq!(world.bytes.keys().copied().collect::<Vec<_>>(), ["hello"]);
-    assert!(world.bytes["hello"] <= 100, "{:?}", world.bytes);
+    // Congestion may also have dropped the list of routes, which is empty here.
+    assert_eq!(world.bytes.keys().copied().collect::<Vec<_>>(), ["hello", "routes"]);
+    assert!(world.bytes.values().sum::<usize>() <= 100, "{:?}", world.bytes);
 }
 
 #[test]

@@ -113,7 +113,7 @@ fn the_proof_of_one_policy_hands_over_nobody_elses_calendar() {
         all.any(|it| it.windows(text.len()).any(|it| it == text.as_bytes()))
     };
     let all = bundle(&mut world, second, query(None, AsOf::Now));
-    assert!(has(&all, "Kim's operation") && has(&all, "2024-05-01"));
+    assert!(!has(&all, "Kim's operation") && has(&all, "2024-05-01"));
     let narrow = bundle(&mut world, second, query(Some("A"), AsOf::Now));
     assert!(has(&narrow, "2024-04-01"));
     assert!(!has(&narrow, "Kim's operation") && !has(&narrow, "2024-05-01"));
@@ -177,9 +177,10 @@ fn a_run_that_goes_on_beyond_the_heads_is_cut_and_still_proved() {
     let records = bundle(&mut world, founder, query(None, AsOf::Entries(vec![middle])));
     let Record::Entries(sealed) = &records[1] else { panic!("{records:?}") };
     let [Sealed { run, beyond: 1 }] = &sealed[..] else { panic!("{sealed:?}") };
-    assert_eq!(run.links.len(), 4);
+    // The founding, the activation of its level, and the three policies.
+    assert_eq!(run.links.len(), 5);
     let verified = verify(&records).unwrap();
-    assert_eq!((verified.entries, verified.report.policies.len()), (3, 2));
+    assert_eq!((verified.entries, verified.report.policies.len()), (4, 2));
     // What is beyond can't be passed off as something under them.
     let mut all = records.clone();
     if let Record::Entries(sealed) = &mut all[1] {
@@ -216,10 +217,15 @@ fn no_changed_byte_goes_unnoticed() {
     }
     // A number may be written in more than one way.
     assert!(same <= 2, "{same}");
-    for place in 0..records.len() {
+    // The report follows from the other records, so a bundle needs no copy of it.
+    let [evidence @ .., report @ Record::Report(_)] = &records[..] else { panic!("{records:?}") };
+    assert_eq!(verify(evidence).unwrap().json, right.json);
+    assert!(verify(&[&records[..], std::slice::from_ref(report)].concat()).is_err(), "two reports");
+    for place in 0..evidence.len() {
         let mut fewer = records.clone();
         fewer.remove(place);
         assert!(verify(&fewer).is_err(), "without {place}");
+        assert!(verify(&fewer[..fewer.len() - 1]).is_err(), "without {place} and the report");
         assert!(verify(&records[..place]).is_err(), "up to {place}");
         let mut more = records.clone();
         more.insert(place, records[place].clone());

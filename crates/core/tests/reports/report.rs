@@ -96,17 +96,13 @@ fn a_report_says_what_was_approved_when_by_whom_and_who_had_it() {
         world.ask(third, ReportQuery { policy: None, as_of: AsOf::Entries(heads), after: None });
     assert!(missing.is_err(), "it holds no such entry: {missing:?}");
 
-    // It comes back, and says that it holds all.
+    // It comes back, and its receipt proves that it holds all.
     world.link(third, founder);
     world.settle();
     let later = report(&mut world, founder, AsOf::Now);
-    assert_eq!(by_name(&away, &later), (true, false));
+    assert_eq!(by_name(&away, &later), (true, true));
     let then = report(&mut world, founder, AsOf::Time(approved));
     assert_eq!(by_name(&away, &then), (false, false), "not by then");
-    // Once it writes, that proves it.
-    world.publish(third, "C", "2024-06-01");
-    world.settle();
-    assert_eq!(by_name(&away, &report(&mut world, founder, AsOf::Now)), (true, true));
 }
 
 const YEAR: i64 = 365 * 86_400_000;
@@ -130,9 +126,12 @@ fn one_office_whose_clock_is_wrong_moves_nobody_elses_dates() {
         let drafted = world.wall();
         world.sleep(60);
         world.patch(second, "policy-A", json!({"title": "Moved"}));
-        let published = world.wall();
         world.settle_for(60);
         edit_at(&mut world, third, off);
+        // The last honest time before the approval is that of the second office's receipt for this edit.
+        let rows = world.offices[&founder].disk.rows();
+        let receipt = rows.iter().rfind(|row| row.entry.log.author == second).unwrap();
+        let received = receipt.entry.link.time;
         approve(&mut world, founder);
         world.settle_for(60);
         edit_at(&mut world, third, off);
@@ -148,7 +147,7 @@ fn one_office_whose_clock_is_wrong_moves_nobody_elses_dates() {
             let now = report(&mut world, founder, AsOf::Now);
             let by = &only(&now).policy.approved[0].by[0];
             assert!(!by.impossible, "{by:?}");
-            assert_eq!(by.not_before, Some(published), "{by:?}");
+            assert_eq!(by.not_before, Some(received), "{by:?}");
             let wrong: Vec<_> = only(&now).written.iter().filter(|it| it.by.impossible).collect();
             assert_eq!(wrong.len(), 1, "{off}: {wrong:?}");
             assert_eq!(wrong[0].by.office, third);
@@ -166,17 +165,14 @@ fn who_is_linked_with_three_and_far_from_them_writes_nothing_until_its_clock_is_
     world.settle_for(60);
     assert!(world.status(ids[0]).clock.is_some_and(|it| it.offices == 3 && !it.off));
     // Somebody sets it wrong, and it greets the others, whose clocks are right.
-    world.pass(YEAR);
+    world.clock_offsets.insert(ids[0], YEAR);
     world.input(ids[0], Input::Tick);
-    world.pass(-YEAR);
-    (0..3).for_each(|_| assert!(world.deliver_one()));
-    world.pass(YEAR);
     world.deliver();
     let refused = edit(&mut world).unwrap_err();
     assert_eq!(refused, CommandError::Clock { ahead: YEAR, offices: 3 });
     let told = world.alarms(ids[0]).last().unwrap();
     assert!(told.contains("is 365 days ahead of the median"), "{told}");
-    world.pass(-YEAR);
+    world.clock_offsets.clear();
     edit(&mut world).unwrap();
 }
 

@@ -492,6 +492,7 @@ fn what_can_not_be_booked_is_refused_with_what_to_do() {
     let (mut world, ids) = World::of(1);
     let denver = ids[0];
     add(&mut world, denver, "Room 1");
+    let before = entries(&mut world, denver);
     let request = |resource: &str, from, to| BookRequest {
         resource: resource.into(),
         uid: "e".into(),
@@ -506,7 +507,7 @@ fn what_can_not_be_booked_is_refused_with_what_to_do() {
     let again = NewResource { description: described("Room 1"), owner: None };
     let again = world.ask(denver, again).unwrap_err().to_string();
     assert!(again.contains("already"), "{again}");
-    assert_eq!(entries(&mut world, denver), 2);
+    assert_eq!(entries(&mut world, denver), before);
 }
 
 mod hostile {
