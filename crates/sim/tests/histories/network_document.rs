@@ -14,7 +14,8 @@ use super::world::{World, items};
 
 #[test]
 fn offices_agree_after_a_fork_and_with_a_latecomer() {
-    let outcome = run(&[Step::Check, Step::Check], None);
+    // Only a history whose length is a multiple of three ends with a fork.
+    let outcome = run(&[Step::Check, Step::Check, Step::Check], None);
     assert!(outcome.has_forked);
     assert_eq!(outcome.findings.found, []);
 }
