@@ -7,9 +7,10 @@ mod recorder;
 mod results;
 
 use std::fs::File;
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
-use std::process::Command;
 
+use flate2::read::GzDecoder;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -95,9 +96,9 @@ fn recordings() -> Vec<Recording> {
     let mut all = Vec::new();
     for file in std::fs::read_dir(directory()).unwrap() {
         let file = File::open(file.unwrap().path()).unwrap();
-        let gzip = Command::new("gzip").arg("-d").stdin(file).output().unwrap();
-        assert!(gzip.status.success(), "{}", String::from_utf8_lossy(&gzip.stderr));
-        all.extend(postcard::from_bytes::<Vec<Recording>>(&gzip.stdout).unwrap());
+        let mut bytes = Vec::new();
+        GzDecoder::new(file).read_to_end(&mut bytes).unwrap();
+        all.extend(postcard::from_bytes::<Vec<Recording>>(&bytes).unwrap());
     }
     all
 }

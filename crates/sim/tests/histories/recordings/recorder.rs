@@ -1,6 +1,10 @@
 //! Records this release's histories. The release script runs it.
 
-use std::process::Command;
+use std::fs::File;
+use std::io::Write as _;
+
+use flate2::Compression;
+use flate2::write::GzEncoder;
 
 use super::{OBSERVER, Recording, directory, partitions, results};
 use crate::histories::generator::{CURRENT_SEEDS, DRAFT_SEEDS};
@@ -40,9 +44,10 @@ fn record_this_release() {
         recordings.push(record("all inputs", seed, run::world_after(&history(seed))));
     }
 
-    let file = directory().join(RELEASE);
-    std::fs::write(&file, postcard::to_vec(&recordings).unwrap()).unwrap();
-    assert!(Command::new("gzip").args(["-9", "--no-name"]).arg(file).status().unwrap().success());
+    let file = File::create(directory().join(format!("{RELEASE}.gz"))).unwrap();
+    let mut gzip = GzEncoder::new(file, Compression::best());
+    gzip.write_all(&postcard::to_vec(&recordings).unwrap()).unwrap();
+    gzip.finish().unwrap();
 }
 
 fn record(kind: &str, seed: u64, mut world: World) -> Recording {
