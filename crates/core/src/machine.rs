@@ -78,6 +78,10 @@ use crate::write::transaction::Notes;
 
 /// What can happen to a node.
 #[derive(Clone, Debug)]
+#[expect(
+    clippy::large_enum_variant,
+    reason = "an input is moved once, and boxing would allocate for each request"
+)]
 pub enum Input {
     /// A request. Its response is an [`Effect::Reply`] with the same ID.
     Command(RequestId, Command),

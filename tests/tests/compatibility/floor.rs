@@ -68,8 +68,12 @@ fn each_old_fixture_reads_and_takes_a_write_once_it_is_activated() {
         assert!(node.call(&["status"]).unwrap().contains("read-only"));
         node.call(&["backup", home.path().join("new-backup").to_str().unwrap()]).unwrap();
         node.api().get("/v1/report").unwrap();
-        let bundle = node.api().ask("GET", "/v1/report?format=bundle", &[], "").unwrap();
-        assert_eq!(bundle.status, if level == 1 { 409 } else { 200 });
+        if level == 1 {
+            let refused = node.api().ask("GET", "/v1/report?format=bundle", &[], "").unwrap();
+            assert_eq!(refused.status, 409);
+        } else {
+            node.api().bytes("/v1/report?format=bundle").unwrap();
+        }
 
         activate_floor(&node);
         assert_eq!(events(&node), before);

@@ -102,6 +102,9 @@ pub(crate) fn still_says(then: &Value, now: &Value, at: &str) {
         (Value::Bool(false), Value::Bool(true)) if at.ends_with("/subscriptions/backlog") => {}
         // The fixtures use the default interval, which is shorter now.
         _ if at.ends_with("/look_every_s") && then == 10 => assert_eq!(now, 2, "{at}"),
+        // Up to 0.8, a policy without an approval was a draft, and a predecessor was superseded before its successor started.
+        _ if at.ends_with("/state") && then == "draft" && now == "published" => {}
+        _ if at.ends_with("/state") && then == "superseded" && now == "approved" => {}
         _ => match REWORDED.iter().find(|(old, _)| then == old) {
             Some((_, new)) => assert_eq!(now, new, "{at}"),
             None => assert_eq!(now, then, "{at}"),

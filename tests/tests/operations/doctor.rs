@@ -42,8 +42,10 @@ fn assert_every_check_is_a_metric(node: &Node) {
         .unwrap()
         .lines()
         .filter_map(|line| line.split('|').nth(1));
-    let documented: BTreeSet<&str> =
+    let mut documented: BTreeSet<&str> =
         rows.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect();
+    // Only a node that has such edits runs this check.
+    assert!(documented.remove("unwritten_edits"));
     let token = node.call(&["token", "add", "prometheus", "--scope", "metrics"]).unwrap();
     let token = format!("Bearer {}", token.trim());
     let request = ureq::get(format!("{}/metrics", node.api().address().0));

@@ -95,7 +95,7 @@ fn a_bundle_needs_level_2() {
 fn a_retry_of_a_write_from_before_the_upgrade_gets_its_result() {
     let (mut world, office) = World::at_level(Level(4));
     let key = IdempotencyKey::new("key", "put", &json!({}));
-    let request = || Once { key: Some(key.clone()), request: talk() };
+    let request = || Once { key: Some(key), request: talk() };
     let first = world.ask(office, request()).unwrap();
     upgrade(&mut world);
     assert_eq!(world.ask(office, request()).unwrap().entry, first.entry);

@@ -96,7 +96,7 @@ impl Node {
                     return tried.outcome;
                 }
                 Report::Observed(_, answer) => {
-                    answer.send(Ok(Answer::CopyOutcome(CopyOutcome::Deferred))).unwrap()
+                    answer.send(Ok(Answer::CopyOutcome(CopyOutcome::Deferred))).unwrap();
                 }
                 // This node has no database. The end-to-end tests cover storing the token.
                 Report::Rotated(..) | Report::Mailing(..) => {}

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::Release;
 use super::policies::POLICIES;
 use super::subscriptions::move_receivers;
-use crate::compatibility::upgrade::{does, upgrade_to_level_5};
+use crate::compatibility::upgrade::{activate_floor, does, upgrade_to_level_5};
 
 /// Waits until a subscription has confirmed everything, and returns the number of deliveries since the node started.
 pub(super) fn drain(node: &Node, system: &str) -> Value {
@@ -100,6 +100,7 @@ fn each_releases_queue_and_corrections_are_delivered_once_and_nothing_else() {
             does(&node, &format!("system pause {system}"));
         }
 
+        activate_floor(&node);
         // A publication without a change has each row compared. CRM never got the revoked policy.
         for (id, _) in POLICIES.iter().filter(|_| !release.is_first()) {
             publish(&node, "policy_update", &json!({ "policy_id": id }));

@@ -73,14 +73,6 @@ impl Interface {
         interface
     }
 
-    /// Counts these facts as kept. Each item has a subject, and its facts with spaces between them.
-    pub(super) fn excusing(mut self, retired: &[(&str, &str)]) -> Self {
-        for (subject, facts) in retired {
-            facts.split(' ').for_each(|fact| self.add(subject, fact));
-        }
-        self
-    }
-
     /// One line per subject: the subject, a tab, and its facts.
     pub(super) fn to_text(&self) -> String {
         let line = |(subject, facts): (&String, &BTreeSet<String>)| {
