@@ -203,7 +203,10 @@ fn another_spelling_of_a_value_is_no_change() {
 #[test]
 fn a_delayed_start_does_not_reinstate_a_policy_that_was_canceled_after_it() {
     for source in ["/erp", "/other"] {
-        let node = with_policy(json!({}));
+        let node = TestNode::start();
+        let mut start = publication("policy_start", json!({ "start_date": "2090-04-01" }));
+        start["time"] = json!("2019-12-01T00:00:00Z");
+        post(&node, "/v1/publish", &start);
         let cancel = json!({
             "specversion": "1.0", "id": "2", "source": "/erp", "type": "policy_cancel",
             "time": "2020-01-01T12:00:00+01:00", "data": { "policy_id": "A" },
@@ -220,7 +223,7 @@ fn a_delayed_start_does_not_reinstate_a_policy_that_was_canceled_after_it() {
         let data = r#"{"policy_id":"A","start_date":"2090-05-01"}"#;
         let got = send(&node, "POST /v1/publish", &headers, data);
         assert_eq!(got.status, 201);
-        assert!(warnings(&got).contains("later time"), "{source}: {}", got.text);
+        assert!(warnings(&got).contains("not applied"), "{source}: {}", got.text);
         let policy = policy(&node);
         assert_eq!(
             [&policy["status"], &policy["fasti:policy"]["start"]],

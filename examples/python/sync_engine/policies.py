@@ -195,8 +195,9 @@ class SignOff:
             by=Signature.from_json(json["by"]),
             note=json["note"],
             repeated=json["repeated"],
-            answered=tuple(map(SignOffRequest.from_json, json["answered"])),
-            open=tuple(map(SignOffRequest.from_json, json["open"])),
+            # The response to a retraction has neither list.
+            answered=tuple(map(SignOffRequest.from_json, json.get("answered", ()))),
+            open=tuple(map(SignOffRequest.from_json, json.get("open", ()))),
             warnings=tuple(json.get("warnings", ())),
         )
 

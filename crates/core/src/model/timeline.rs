@@ -324,8 +324,11 @@ pub struct AnsweredRequests {
     #[serde(flatten)]
     pub sign_off: SignOffView,
     /// The requests that it answers.
+    // The response to a retraction has neither list.
+    #[serde(default)]
     pub answered: Vec<RequestView>,
     /// The requests that this office has not answered.
+    #[serde(default)]
     pub open: Vec<RequestView>,
     /// The version's documents, in all of its periods.
     #[serde(skip)]
