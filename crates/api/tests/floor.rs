@@ -23,7 +23,7 @@ fn a_refused_request_succeeds_unchanged_after_the_activation() {
     let publication = json!({ "type": "policy_start", "payload": payload });
     let json = |request: &'static str, body: Value| (request, "application/json", body.to_string());
     let requests = [
-        json("POST /v1/publish", publication.clone()),
+        json("POST /v1/publish", publication),
         json("PUT /v1/events/lunch", json!({ "start": "2090-04-01T12:00:00" })),
         json("POST /v1/policies/A/propose", json!({})),
         ("POST /v1/publish", "application/cloudevents-batch+json", batch()),

@@ -6,11 +6,6 @@ use serde_json::{Value, json};
 
 use crate::common::{self, send};
 
-fn node() -> TestNode {
-    let node = TestNode::start();
-    node
-}
-
 fn merge(node: &TestNode, field: &Value, base: &Value, sides: &Value) -> Value {
     common::json(
         node,
@@ -22,7 +17,7 @@ fn merge(node: &TestNode, field: &Value, base: &Value, sides: &Value) -> Value {
 
 #[test]
 fn values_merge_by_their_parts_and_nothing_is_written() {
-    let node = node();
+    let node = TestNode::start();
     let entries = || send(&node, "GET /v1/status", &[], "").json()["entries"].as_u64().unwrap();
     let before = entries();
     let long = |changed: &[usize]| {
@@ -60,7 +55,7 @@ fn values_merge_by_their_parts_and_nothing_is_written() {
 
 #[test]
 fn a_clash_has_each_sides_variant_and_whole_sentences() {
-    let node = node();
+    let node = TestNode::start();
     let sides = json!([
         "Apply by Mar. 31; ask\nfirst. Fly coach.",
         "Apply by Apr. 15; ask\nfirst. Fly coach only."

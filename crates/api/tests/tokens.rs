@@ -10,8 +10,7 @@ struct Caller<'a>(&'a TestNode, String);
 
 impl<'a> Caller<'a> {
     fn operator(node: &'a TestNode) -> Self {
-        let operator = Self(node, format!("Bearer {}", TestNode::TOKEN));
-        operator
+        Self(node, format!("Bearer {}", TestNode::TOKEN))
     }
 
     #[track_caller]

@@ -9,11 +9,6 @@ use crate::common::json;
 
 const ORIGINAL: &str = "A,,2020-01-01,50,";
 
-fn start() -> TestNode {
-    let node = TestNode::start();
-    node
-}
-
 fn list(node: &TestNode, rows: &[&str]) -> Value {
     let file = format!("ID,Amended from,Start,Limit,Suspended for\n{}", rows.join("\n"));
     import(node, "policies?source=a&cancel_missing=true", file.as_bytes())
@@ -34,7 +29,7 @@ fn terms(node: &TestNode) -> Value {
 #[test]
 fn each_row_changes_only_its_own_period() {
     for day in ["2020-01-01", "2021-01-01", "2090-01-01"] {
-        let node = start();
+        let node = TestNode::start();
         for (original, cells, expected) in [
             ("50", "75,", json!({ "limit": "75" })),
             ("55", "75,", json!({ "limit": "75" })),
@@ -53,7 +48,7 @@ fn each_row_changes_only_its_own_period() {
 
 #[test]
 fn an_outdated_row_keeps_a_later_edit_or_removal() {
-    let (node, rows) = (start(), [ORIGINAL, "A,2021-01-01,,75,"]);
+    let (node, rows) = (TestNode::start(), [ORIGINAL, "A,2021-01-01,,75,"]);
     list(&node, &rows);
     for amendment in [json!({ "limit": 80 }), Value::Null] {
         publish(&node, json!({ "fasti:amendments": { "2021-01-01": amendment } }));
@@ -64,7 +59,7 @@ fn an_outdated_row_keeps_a_later_edit_or_removal() {
 
 #[test]
 fn a_missing_amendment_is_removed_unless_its_policy_is_missing_too() {
-    let node = start();
+    let node = TestNode::start();
     list(&node, &[ORIGINAL, "A,2021-01-01,,75,"]);
     for (old, new) in [("2021-01-01", "2022-01-01"), ("2022-01-01", "2021-01-01")] {
         let report = list(&node, &[ORIGINAL, &format!("A,{new},,75,")]);
@@ -78,7 +73,7 @@ fn a_missing_amendment_is_removed_unless_its_policy_is_missing_too() {
 
 #[test]
 fn a_file_without_the_column_corrects_todays_terms_and_numbers_stay_numbers() {
-    let node = start();
+    let node = TestNode::start();
     list(&node, &[ORIGINAL]);
     publish(&node, json!({ "limit": 50 }));
     list(&node, &[ORIGINAL, "A,2021-01-01,2020-01-01,75,"]);
@@ -90,7 +85,7 @@ fn a_file_without_the_column_corrects_todays_terms_and_numbers_stay_numbers() {
 
 #[test]
 fn rows_that_cannot_be_amendments_are_reported() {
-    let node = start();
+    let node = TestNode::start();
     for (row, problem) in [
         ("B,2021-01-01,,75,", "no such policy to amend"),
         ("B,,2020-01-01,,All", "needs its own row"),
@@ -106,7 +101,7 @@ fn rows_that_cannot_be_amendments_are_reported() {
 
 #[test]
 fn under_required_approval_each_change_is_reported_as_pending() {
-    let node = start();
+    let node = TestNode::start();
     list(&node, &[ORIGINAL, "B,,2020-01-01,,"]);
     json(&node, "PATCH /v1/policy-settings", r#"{"require_approval": true}"#);
     let report = list(&node, &[ORIGINAL, "A,2021-01-01,,75,", "C,,2020-01-01,,"]);
@@ -116,7 +111,7 @@ fn under_required_approval_each_change_is_reported_as_pending() {
 
 #[test]
 fn an_unknown_office_is_refused_with_the_valid_names() {
-    let node = start();
+    let node = TestNode::start();
     for (name, hint) in [("denver", "did you mean \"Denver\"?"), ("Reno", "the offices are \"")] {
         let file = format!("ID,Start,Offices\nA,2020-01-01,{name}");
         let message = messages(&import(&node, "policies", file.as_bytes())).concat();

@@ -9,11 +9,6 @@ use super::sources::{member, missing, user};
 use super::{events, import, messages, upload};
 use crate::common::json;
 
-fn start() -> TestNode {
-    let node = TestNode::start();
-    node
-}
-
 fn file(name: &str) -> Vec<u8> {
     super::case(&format!("../registers/{name}"))
 }
@@ -59,7 +54,7 @@ fn table(node: &TestNode, names: &str) -> Vec<String> {
 
 #[test]
 fn a_renamed_list_keeps_its_private_column_and_zone_and_cancels_nothing() {
-    let node = start();
+    let node = TestNode::start();
     let flags =
         format!("&calendar=h&time_zone=America/New_York{}", column("Confidential", "private"));
     run(&node, "events", "1-hearings-jan.csv", &flags);
@@ -83,7 +78,7 @@ fn no_revision_under_any_name_publishes_a_private_row() {
         ["a", "b", ""].into_iter().flat_map(|source| [0, 1, 8].map(|kept| (source, kept)))
     {
         for header in ["Meeting,Date,Closed", "Meeting,Date,In camera"] {
-            let (node, first) = (start(), String::from_iter((1..=8).map(row)));
+            let (node, first) = (TestNode::start(), String::from_iter((1..=8).map(row)));
             import(
                 &node,
                 &format!("events?source=a{}", column("Closed", "private")),
@@ -112,7 +107,7 @@ fn a_doubtful_file_stops_until_the_user_names_the_source_or_makes_the_choice() {
         (format!("b{}", column("Notes", "auto")), true),
         (format!("b{}", column("C", "text")), true),
     ] {
-        let node = start();
+        let node = TestNode::start();
         policies(&node, &format!("a{}", column("Notes", "skip")), &list("A"));
         upload(&node, "policies?source=b", list("B").as_bytes()).assert_problem(
             422,
@@ -128,7 +123,7 @@ fn a_doubtful_file_stops_until_the_user_names_the_source_or_makes_the_choice() {
 
 #[test]
 fn the_latest_edition_lends_its_choices_and_only_to_its_own_user() {
-    let (node, list) = (start(), "ID,Start,Notes\nA,2020-01-06,Secret");
+    let (node, list) = (TestNode::start(), "ID,Start,Notes\nA,2020-01-06,Secret");
     policies(&node, &format!("jan{}", column("Notes", "skip")), list);
     policies(&node, &format!("feb{}", column("Notes", "text")), &list.replace("Secret", "Open"));
     assert_eq!(
@@ -145,7 +140,7 @@ fn the_latest_edition_lends_its_choices_and_only_to_its_own_user() {
 
 #[test]
 fn a_renamed_register_keeps_its_column_of_repeals() {
-    let node = start();
+    let node = TestNode::start();
     run(&node, "policies", "1-register-jan.csv", &column("Repealed", "end_date"));
     let report = run(&node, "policies", "1-register-feb.csv", "");
     assert_eq!(policy(&node, "A-1")["fasti:policy"]["end"], "2026-06-30");
@@ -157,7 +152,7 @@ fn a_renamed_register_keeps_its_column_of_repeals() {
 
 #[test]
 fn two_lists_with_one_name_never_cancel_each_other() {
-    let node = start();
+    let node = TestNode::start();
     for (name, is_told) in
         [("finance", false), ("systems", true), ("finance", false), ("systems", false)]
     {
@@ -177,7 +172,7 @@ fn two_lists_with_one_name_never_cancel_each_other() {
 
 #[test]
 fn a_second_list_that_counts_from_one_replaces_nothing_unless_asked() {
-    let node = start();
+    let node = TestNode::start();
     run(&node, "policies", "2-finance.csv", "");
     for _ in 0..2 {
         let report = run(&node, "policies", "2-systems.csv", "&cancel_missing=true");
@@ -214,7 +209,7 @@ fn many_clashing_ids_stop_the_import_and_a_skipped_policy_gets_no_amendment() {
         let rows = (1..=count).map(|id| format!("\n{id},,{title} {id},{year}-01-06"));
         format!("ID,Amended from,Title,Start{}", String::from_iter(rows))
     };
-    let node = start();
+    let node = TestNode::start();
     policies(&node, "orders", &list("Order", 2020, 4));
     let before = events(&node);
     upload(&node, "policies?source=measures", list("Measure", 2021, 9).as_bytes()).assert_problem(
@@ -234,7 +229,7 @@ fn calendars_that_count_their_uids_keep_their_own_meetings() {
     for (host, sources) in
         [("default", ["a", "b"]), ("default", ["", ""]), ("example.org", ["a", "b"])]
     {
-        let node = start();
+        let node = TestNode::start();
         for (name, source) in
             ["2-spring.ics", "2-summer.ics"].into_iter().zip(sources).cycle().take(4)
         {
@@ -248,7 +243,7 @@ fn calendars_that_count_their_uids_keep_their_own_meetings() {
 
 #[test]
 fn repealed_and_draft_rows_stay_out_of_force() {
-    let node = start();
+    let node = TestNode::start();
     for _ in 0..2 {
         let report = run(&node, "policies", "3-status.csv", "");
         assert_eq!(report["standings"], json!({ "in_force": 1, "ended": 1, "draft": 1 }));
@@ -272,7 +267,7 @@ fn no_sequence_of_statuses_puts_a_repealed_or_draft_row_into_force() {
         ",,2021-01-04",
         ",,Yes",
     ];
-    let node = start();
+    let node = TestNode::start();
     for (at, (first, second)) in
         cells.iter().flat_map(|first| cells.map(|second| (first, second))).enumerate()
     {
@@ -297,7 +292,7 @@ fn no_sequence_of_statuses_puts_a_repealed_or_draft_row_into_force() {
 
 #[test]
 fn statuses_can_be_mapped_and_an_old_version_yields_to_the_current_one() {
-    let node = start();
+    let node = TestNode::start();
     let list = "ID,Start,Stage\nA,2020-01-06,Parked\nB,2019-01-07,Superseded\nB,2020-01-06,Active\nC,TBD,Draft";
     let query = format!("policies?source=a&dry_run=true{}", column("Stage", "status"));
     assert_warns(&upload(&node, &query, list.as_bytes()).json(), "--status \"Parked=current\"");
@@ -315,7 +310,7 @@ fn statuses_can_be_mapped_and_an_old_version_yields_to_the_current_one() {
 
 #[test]
 fn a_later_effective_date_offers_an_amendment() {
-    let node = start();
+    let node = TestNode::start();
     run(&node, "policies", "3-version-1.csv", "source=meals");
     let next = String::from_utf8(file("3-version-2.csv")).unwrap().replace("2037", "2097");
     let report = policies(&node, "meals", &next);
@@ -334,7 +329,7 @@ fn a_later_effective_date_offers_an_amendment() {
 
 #[test]
 fn struck_text_and_footnote_marks_are_not_live_text() {
-    let node = start();
+    let node = TestNode::start();
     let report = run(&node, "policies", "4-struck.xlsx", "");
     assert_eq!(table(&node, "uid"), ["policy-R-1", "policy-R-3"]);
     let values = [("R-1", "description"), ("R-1", "limit"), ("R-3", "limit")]
@@ -347,7 +342,7 @@ fn struck_text_and_footnote_marks_are_not_live_text() {
 
 #[test]
 fn skipping_a_column_affects_no_other_list_and_says_what_stays() {
-    let node = start();
+    let node = TestNode::start();
     run(&node, "policies", "5-staff.csv", "");
     assert_warns(
         &run(&node, "policies", "5-staff.csv", &column("Notes", "skip")),
@@ -369,7 +364,7 @@ fn skipping_a_column_affects_no_other_list_and_says_what_stays() {
 
 #[test]
 fn unlikely_dates_and_times_name_their_cell() {
-    let node = start();
+    let node = TestNode::start();
     let report = run(&node, "events", "6-times.csv", "&time_zone=America/Denver");
     assert_eq!(report["problems"][0]["line"], 3);
     for text in [
@@ -390,7 +385,7 @@ fn unlikely_dates_and_times_name_their_cell() {
 
 #[test]
 fn headings_and_footnotes_are_not_records() {
-    let node = start();
+    let node = TestNode::start();
     for (name, canceled) in [("7-sections-1.csv", json!([])), ("7-sections-2.csv", json!(["F-2"]))]
     {
         let report = run(&node, "policies", name, "source=s&cancel_missing=true");
@@ -402,7 +397,7 @@ fn headings_and_footnotes_are_not_records() {
 
 #[test]
 fn the_header_is_never_a_record_and_a_missing_column_is_one_error() {
-    let (node, orders) = (start(), file("7-data-as-header.csv"));
+    let (node, orders) = (TestNode::start(), file("7-data-as-header.csv"));
     upload(&node, &format!("policies?{}", column("Order", "policy_id")), &orders).assert_problem(
         422,
         "invalid",
@@ -424,7 +419,7 @@ fn the_header_is_never_a_record_and_a_missing_column_is_one_error() {
 
 #[test]
 fn text_from_word_survives_the_workbook() {
-    let node = start();
+    let node = TestNode::start();
     assert_eq!(
         json(&node, "POST /v1/publish", &String::from_utf8(file("8-word.json")).unwrap()).status,
         201
@@ -436,7 +431,7 @@ fn text_from_word_survives_the_workbook() {
     let request = crate::common::agent().get(format!("http://{}/v1/export/policies", node.address));
     let mut response =
         request.header("authorization", format!("Bearer {}", TestNode::TOKEN)).call().unwrap();
-    let (workbook, other) = (response.body_mut().read_to_vec().unwrap(), start());
+    let (workbook, other) = (response.body_mut().read_to_vec().unwrap(), TestNode::start());
     assert_eq!(import(&node, "policies", &workbook)["changed"], 0);
     // An exported row creates no policy.
     import(&other, "policies", b"policy_id,start_date\nW-1,2027-01-01\nW-2,2027-01-01");
@@ -450,7 +445,7 @@ fn text_from_word_survives_the_workbook() {
 
 #[test]
 fn past_meetings_are_never_missing() {
-    let node = start();
+    let node = TestNode::start();
     run(&node, "events", "9-year-1.csv", "source=board&cancel_missing=true");
     assert_eq!(
         missing(&run(&node, "events", "9-year-2.csv", "source=board&cancel_missing=true")),
@@ -497,7 +492,7 @@ fn no_other_edition_of_a_list_publishes_its_skipped_column() {
         ("feb", wide.replace("Notes", "Status")),
         ("other", wide.replace("Notes", "Remarks")),
     ] {
-        let node = start();
+        let node = TestNode::start();
         policies(&node, "jan", &edition("", ""));
         policies(&node, &format!("feb{}", column("Notes", "skip")), &wide);
         let got = upload(&node, &format!("policies?source={source}"), file.as_bytes());
@@ -508,7 +503,7 @@ fn no_other_edition_of_a_list_publishes_its_skipped_column() {
 #[test]
 fn an_ended_row_cancels_no_extended_or_newer_policy() {
     let (node, list) =
-        (start(), "ID,Title,Start,End,Status\nA,Travel,2020-01-06,2025-12-31,Expired");
+        (TestNode::start(), "ID,Title,Start,End,Status\nA,Travel,2020-01-06,2025-12-31,Expired");
     policies(&node, "register", list);
     let extension = json!({ "type": "policy_update", "payload": { "policy_id": "A", "end_date": "2090-12-31" } });
     json(&node, "POST /v1/publish", &extension.to_string());
@@ -525,7 +520,7 @@ fn an_ended_row_cancels_no_extended_or_newer_policy() {
 
 #[test]
 fn another_calendars_list_lends_no_zone() {
-    let (node, list) = (start(), b"Title,Date,Time\nBoard,2090-01-05,10:00");
+    let (node, list) = (TestNode::start(), b"Title,Date,Time\nBoard,2090-01-05,10:00");
     import(&node, "events?source=a&calendar=east&time_zone=Asia/Tokyo", list);
     assert!(!import(&node, "events?source=b&calendar=west", list).to_string().contains("Tokyo"));
 }
@@ -534,7 +529,7 @@ fn another_calendars_list_lends_no_zone() {
 fn each_edition_applies_its_changes_to_the_last_one_under_any_name() {
     let editions = [("2025-06-30", "$35"), ("", "$40"), ("", "$35"), ("2025-06-30", "")];
     for names in [["a", "b", "c", "d"], ["a", "b", "a", "b"], ["a", "b", "b", ""]] {
-        let node = start();
+        let node = TestNode::start();
         for (name, (repeal, fee)) in names.into_iter().zip(editions) {
             let list =
                 format!("ID,Title,Start,Repealed Date,Fee\nA,Signs,2021-02-20,{repeal},{fee}");
@@ -553,7 +548,7 @@ fn a_list_with_the_same_numbers_and_dates_replaces_no_title() {
         let rows = (1..=count).map(|id| format!("\n2026-{id},{kind} {id},2026-01-13"));
         format!("Number,Title,Effective{}", String::from_iter(rows))
     };
-    let node = start();
+    let node = TestNode::start();
     policies(&node, "ordinances", &list("Ordinance", 3));
     assert_eq!(policies(&node, "resolutions", &list("Resolution", 2))["skipped"], 2);
     upload(&node, "policies?source=resolutions", list("Resolution", 3).as_bytes()).assert_problem(
@@ -568,14 +563,15 @@ fn a_list_with_the_same_numbers_and_dates_replaces_no_title() {
 
 #[test]
 fn a_duplicate_row_hides_no_policy_from_the_effect() {
-    let report = policies(&start(), "a", "ID,Start\nA,2020-01-06\nB,2020-01-06\nB,2021-01-04");
+    let report =
+        policies(&TestNode::start(), "a", "ID,Start\nA,2020-01-06\nB,2020-01-06\nB,2021-01-04");
     assert_eq!(report["standings"], json!({ "in_force": 2 }));
 }
 
 #[test]
 fn correcting_a_status_reinstates_the_policy_that_it_canceled() {
     for names in [["a", "a", "a"], ["a", "b", "c"]] {
-        let node = start();
+        let node = TestNode::start();
         let editions = [("Active", "in_force"), ("Repealed", "cancelled"), ("Active", "in_force")];
         for (name, (status, standing)) in names.into_iter().zip(editions) {
             let report = policies(&node, name, &format!("ID,Start,Status\nA,2020-01-06,{status}"));
@@ -597,7 +593,7 @@ fn any_column_that_retires_a_row_keeps_it_out_of_force() {
         ("Repealed Date", "", "2021-01-04"),
         ("Status", "Adopted", "Retired"),
     ];
-    let node = start();
+    let node = TestNode::start();
     let pairs = columns.iter().flat_map(|one| columns.iter().map(move |other| (one, other)));
     for (at, (one, other)) in pairs.filter(|(one, other)| one != other).enumerate() {
         let file = format!(

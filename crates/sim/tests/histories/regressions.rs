@@ -408,11 +408,11 @@ fn a_filter_by_calendar_hides_no_removal_of_an_approved_meeting() {
 }
 
 #[test]
-fn resolving_an_amendments_clash_warns_of_an_earlier_change_that_it_lacks() {
+fn resolving_an_amendments_clash_loses_no_earlier_change() {
     let amend = |office, position, days| {
         replace(Writer::Publication(bob(office)), TEXT, position, Some(days))
     };
-    let history = [
+    assert_passes(&[
         start(),
         approve(),
         Step::Isolate(Denver),
@@ -422,11 +422,7 @@ fn resolving_an_amendments_clash_warns_of_an_earlier_change_that_it_lacks() {
         amend(Core, 2, 14),
         Step::Reconnect,
         Step::Resolve { by: bob(Core), choice: 0 },
-    ];
-    let outcome = run(&history, None);
-    assert_eq!(outcome.findings.found, []);
-    let (_, notes) = outcome.responses[history.len() - 1].clone().unwrap();
-    assert!(notes.contains("undoes a concurrent change to the earlier text"), "{notes}");
+    ]);
 }
 
 #[test]

@@ -5,9 +5,10 @@ use super::imports::{Crate, Module};
 const ADD_ON_CRATES: [&str; 3] = ["connectors", "import", "mail"];
 
 /// The add-ons inside of other crates, with their descendants.
-const ADD_ON_MODULES: [&str; 8] = [
+const ADD_ON_MODULES: [&str; 9] = [
     "api/caldav",
     "api/routes/calendar_apps",
+    "api/stored",
     "api/v1/export",
     "api/v1/import",
     "delivery/add_ons/notices",
