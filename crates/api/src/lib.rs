@@ -68,6 +68,7 @@ mod routes;
 mod server;
 pub mod services;
 mod state;
+#[cfg(feature = "add-ons")]
 mod stored;
 #[cfg(feature = "testing")]
 pub mod testing;
