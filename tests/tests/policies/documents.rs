@@ -218,7 +218,8 @@ fn previous_release_sends_and_receives_documents() {
         assert_arrives(to, &publish(from, &from.name, &content), &content);
         // A dropped request would have ended the first attempt, and some bytes would have been sent twice.
         let sent = metric(from.api(), r#"fasti_bytes_out_total{lane="sync"}"#);
-        assert!(sent < (4 << 20) + (16 << 10), "{sent}");
+        // On a busy machine, each chunk has only 4 KiB, and a header of up to 64 bytes.
+        assert!(sent < (4 << 20) + (64 << 10), "{sent}");
     }
 }
 
