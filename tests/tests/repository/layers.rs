@@ -288,7 +288,7 @@ fn the_lower_crates_depend_only_on_what_their_design_allows() {
         ("booking", &["base", "replication"], false),
         ("events", &["base", "calendar"], true),
         ("policy", &["base", "calendar", "events"], false),
-        ("document", &["base", "events"], true),
+        ("document", &["events"], true),
     ] {
         let manifest = fasti_tests::tests_dir().join(format!("../crates/{name}/Cargo.toml"));
         let manifest = std::fs::read_to_string(manifest).unwrap();
