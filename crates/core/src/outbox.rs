@@ -108,10 +108,10 @@ use crate::model::Appended;
 pub use crate::model::systems::attempt::{AttemptRecord, AttemptStatus};
 pub use crate::model::systems::receipt::{ERASED, IDENTITY, SplitReceipt, feed_identity};
 pub use crate::model::systems::{
-    Agreed, Attempt, Backlog, Capabilities, CommonOptions, Confirmed, Delivery, DeliveryState,
-    Direction, Filter, Format, NewSubscription, Outcome, Owed, Pause, RoomTaken, SUBSCRIPTIONS_MAX,
-    Secret, Start, Subscription, SubscriptionEdit, SubscriptionId, System, SystemState, Systems,
-    Target, TargetKind, Tried,
+    Agreed, Attempt, Backlog, Capabilities, Confirmed, DeclaredKind, Delivery, DeliveryState,
+    Direction, Filter, Format, NewSubscription, Options, Outcome, Owed, Pause, RoomTaken,
+    SUBSCRIPTIONS_MAX, Secret, Start, Subscription, SubscriptionEdit, SubscriptionId, System,
+    SystemState, Systems, Target, TargetKind, Tried,
 };
 use crate::state::CalendarState;
 pub use crate::state::calendars::copies::edit_notes;

@@ -140,10 +140,10 @@ impl System {
 /// # Errors
 /// A [`TargetError`] that names the first invalid field.
 pub fn check(target: &Target, reach: Reach) -> Result<(), TargetError> {
-    let options: Value = serde_json::from_str(&target.options).unwrap_or_default();
     check_password("callback_url", &target.url)?;
     for name in ["replies", "api"] {
-        check_password(name, options[name].as_str().unwrap_or_default())?;
+        let url = target.options.get(name).and_then(Value::as_str);
+        check_password(name, url.unwrap_or_default())?;
     }
     add_ons::require(target)?;
     offline(target, &Zone::utc(), reach).map(drop)
@@ -164,9 +164,10 @@ pub fn body(target: &Target, delivery: &Delivery) -> (&'static str, String) {
             add_ons::body(target, delivery)
         }
         Some(Kind::Directory) => ("text/calendar", folder::written(delivery)),
-        Some(Kind::Webhook | Kind::RabbitMq | Kind::Nats | Kind::Kafka) => {
-            (envelope::content_type(target.format()), envelope::body(target.format(), delivery))
-        }
+        Some(Kind::Webhook | Kind::RabbitMq | Kind::Nats | Kind::Kafka) => (
+            envelope::content_type(target.options.format()),
+            envelope::body(target.options.format(), delivery),
+        ),
         Some(Kind::Feed) | None => ("text/plain", "nothing is sent to this target".into()),
     }
 }
@@ -179,10 +180,9 @@ pub fn shown(target: &Target) -> Value {
 pub(crate) fn shown_in(target: &Target, office_zone: &Zone) -> Value {
     let system = offline(target, office_zone, Reach::Any);
     let mut shown = system.map_or(Value::Null, |system| system.shown());
-    let stored: Value = serde_json::from_str(&target.options).unwrap_or_default();
     // The API has the kind as a field, and refuses it as an option.
     for name in common_options(target).iter().filter(|name| **name != "kind") {
-        if let Some(value) = stored.get(name) {
+        if let Some(value) = target.options.get(name) {
             shown[name] = value.clone();
         }
     }

@@ -71,7 +71,7 @@ impl Webhook {
         }
         headers.insert(
             CONTENT_TYPE,
-            HeaderValue::from_static(envelope::content_type(target.format())),
+            HeaderValue::from_static(envelope::content_type(target.options.format())),
         );
         headers.insert(USER_AGENT, HeaderValue::from_static(http::AGENT));
 
@@ -79,7 +79,7 @@ impl Webhook {
         let tls = options.authentication.tls(options.ca.as_deref())?;
         let http = Http::with_tls(reach, proxy, tls, timeout);
         let client = Client::new(http, &options.authentication, refresh_tokens)?;
-        Ok(Self { uri, options, format: target.format(), headers, client })
+        Ok(Self { uri, options, format: target.options.format(), headers, client })
     }
 
     pub(crate) fn shown(&self) -> Value {

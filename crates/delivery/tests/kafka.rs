@@ -230,7 +230,7 @@ fn what_is_wrong_is_said_when_it_is_asked_for() {
     assert!(check(json!({ "sasl": "gssapi" })).starts_with("options"));
     assert!(check(json!({ "ca": "x" })).starts_with("ca"));
     let url = "kafka+tls://u:hunter2@a,b:9094/fasti".to_owned();
-    let target = Target { url, options: json!({ "sasl": "scram-sha-256" }).to_string() };
+    let target = Target { url, options: json!({ "sasl": "scram-sha-256" }).to_string().into() };
     let shown = format!("{} {}", target.shown(), fasti_delivery::shown(&target));
     assert!(shown.contains("scram-sha-256") && !shown.contains("hunter2"), "{shown}");
 }

@@ -294,7 +294,7 @@ fn what_is_wrong_is_said_when_it_is_asked_for() {
     assert!(check("amqp://a,b", json!({ "exchange": "x" })).contains("one host"));
     assert!(check("amqp://a?exchange=x", json!({})).contains("use options instead"));
     let url = "amqps://u:hunter2@rabbit.example.org/office".to_owned();
-    let target = Target { url, options: json!({ "exchange": "x" }).to_string() };
+    let target = Target { url, options: json!({ "exchange": "x" }).to_string().into() };
     let shown = format!("{} {}", target.shown(), fasti_delivery::shown(&target));
     assert!(shown.contains("\"routing_key\":\"{type}\"") && !shown.contains("hunter2"), "{shown}");
 }

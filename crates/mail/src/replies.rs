@@ -88,9 +88,7 @@ impl ReplySource {
     /// Without the password.
     pub(super) fn shown(&self) -> String {
         match self {
-            Self::Account { url, .. } => {
-                Target { url: url.clone(), options: String::new() }.shown()
-            }
+            Self::Account { url, .. } => Target { url: url.clone(), options: "{}".into() }.shown(),
             Self::Folder(path) => format!("maildir://{}", path.display()),
         }
     }

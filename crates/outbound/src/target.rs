@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fasti_core::outbox::{CommonOptions, Target};
+use fasti_core::outbox::{Options, Target};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
@@ -65,24 +65,23 @@ impl Timeout {
     }
 }
 
-/// Checks all of a target's options, and returns those of its connector.
+/// Checks all of a target's options, and returns those of its connector as that connector's type.
 pub fn parse_options<T>(target: &Target) -> Result<T, TargetError>
 where
     T: Default + Serialize + DeserializeOwned,
 {
     let invalid = |problem: String| TargetError::new("options", problem);
-    let mut options: Map<String, Value> =
-        serde_json::from_str(&target.options).map_err(|error| invalid(error.to_string()))?;
+    let options = target.options.fields().map_err(|problem| invalid(problem.to_owned()))?;
 
-    // The serialized defaults show which options the connector has. Each option is parsed alone, so that an error names it.
+    // The serialized defaults show which options the connector has. Each option is read alone, so that an error names it.
     let own = json!(T::default());
     let common = common_options(target);
-    for (name, value) in &options {
-        let option = json!({ name: value });
+    for (name, value) in options {
         if common.contains(&name.as_str()) {
-            CommonOptions::deserialize(option)
+            Options::check_common(name, value)
                 .map_err(|error| TargetError::new(name, error.to_string()))?;
         } else if own.get(name).is_some() {
+            let option = json!({ name: value });
             T::deserialize(option).map_err(|error| invalid(format!("{name}: {error}")))?;
         } else if name == "format" {
             return Err(TargetError::new(name, "the plain format is available only for webhooks"));
@@ -93,8 +92,9 @@ where
         }
     }
 
-    options.retain(|name, _| own.get(name).is_some());
-    T::deserialize(Value::Object(options)).map_err(|error| invalid(error.to_string()))
+    let mut own_options = options.clone();
+    own_options.retain(|name, _| own.get(name).is_some());
+    T::deserialize(Value::Object(own_options)).map_err(|error| invalid(error.to_string()))
 }
 
 /// The names of the options that the core, and not the connector, reads for this kind of target.

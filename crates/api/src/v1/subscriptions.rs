@@ -185,7 +185,7 @@ async fn shown(app: &AppState, mut view: SubscriptionView) -> Result<Subscriptio
         view,
         test_failed,
         options: targets.describe(&target),
-        format: target.format(),
+        format: target.options.format(),
         kind: Kind::of(&target),
         direction: target.direction(),
         secret: None,
@@ -269,7 +269,7 @@ async fn parse(app: &AppState, body: SubscribeBody) -> Result<NewSubscription, P
 
 /// Describes a target for the audit log. The rest of its URL can be a credential.
 pub(super) fn destination(target: &Target) -> String {
-    let token = target.token().map(|name| format!(", token={name:?}")).unwrap_or_default();
+    let token = target.options.token().map(|name| format!(", token={name:?}")).unwrap_or_default();
     format!("{}, private={}{token}", redact::url(&target.url), target.gets_private_details())
 }
 

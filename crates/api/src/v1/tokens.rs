@@ -9,7 +9,7 @@ use fasti_base::error::CommandError;
 use fasti_core::command::{
     CheckAdmission, EditSubscription, Person, StatusWithoutConflicts, Subscriptions,
 };
-use fasti_core::outbox::{SubscriptionEdit, Target};
+use fasti_core::outbox::SubscriptionEdit;
 use fasti_replication::statement::Role;
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -209,8 +209,7 @@ pub(crate) async fn remove(
 
     let mut paused = Vec::new();
     for view in app.handle.ask(Subscriptions).await? {
-        let target = Target { url: view.url, options: view.options };
-        if target.token().as_ref() == Some(&name) {
+        if view.options.token() == Some(name.as_str()) {
             let edit = SubscriptionEdit { paused: Some(true), ..SubscriptionEdit::default() };
             app.handle.ask(EditSubscription { system: view.id.to_string(), edit }).await?;
             paused.push(view.name);

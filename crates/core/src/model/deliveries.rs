@@ -139,9 +139,9 @@ pub struct SubscriptionView {
     pub name: String,
     /// The target URL, without credentials.
     pub url: String,
-    /// The target's options as JSON text, including their secrets. They are not serialized.
+    /// The target's options, including their secrets. They are not serialized.
     #[serde(skip)]
-    pub options: String,
+    pub options: systems::Options,
     /// Selects the changes to deliver.
     #[serde(flatten)]
     pub filter: Filter,
@@ -540,7 +540,7 @@ mod tests {
             id: SubscriptionId(0x0a0b),
             name: "CRM".into(),
             url: "https://crm.example.org".into(),
-            options: String::new(),
+            options: systems::Options::default(),
             filter: Filter { types: ["policy_start".into()].into(), ..Filter::default() },
             state: SystemState::Active,
             problem: None,

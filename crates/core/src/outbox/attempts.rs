@@ -197,8 +197,8 @@ fn flight(
     after_start: Option<Index>,
 ) -> Flight {
     // A CloudEvents receiver may wait for the settled state, so a tentative delivery leaves the cursor where it is.
-    let is_last =
-        delivery.state != DeliveryState::Tentative || subscription.target.format() == Format::Plain;
+    let is_last = delivery.state != DeliveryState::Tentative
+        || subscription.target.options.format() == Format::Plain;
     let moves_cursor = is_last && current.tracks_history(&subscription.filter);
 
     Flight {

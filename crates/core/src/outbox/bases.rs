@@ -101,7 +101,7 @@ pub(super) fn issue(
     };
 
     let text = delivery.base.insert(token.text(&current.uid));
-    if subscription.target.is_two_way() {
+    if subscription.target.options.is_two_way() {
         for fields in delivery.policy.iter_mut().chain(&mut delivery.payload) {
             fields.insert(BASE.into(), text.as_str().into());
         }

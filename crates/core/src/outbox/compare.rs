@@ -118,7 +118,7 @@ impl Outbox {
     /// Other subscriptions have queued as settled an event that no longer is. Those whose format shows the state need a new
     /// version.
     fn renew_for_others(&mut self, id: SubscriptionId, uid: &str, now: Now) {
-        let others = self.ids(|queue| queue.subscription.target.format() != Format::Plain);
+        let others = self.ids(|queue| queue.subscription.target.options.format() != Format::Plain);
         for other in others.into_iter().filter(|other| *other != id) {
             self.renew(other, uid, now);
         }

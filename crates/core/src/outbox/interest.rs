@@ -26,10 +26,10 @@ impl<'a> From<&'a Subscription> for Interest<'a> {
         Self {
             filter: &subscription.filter,
             shows_effective: subscription.target.shows_effective(),
-            is_plain: subscription.target.format() == Format::Plain,
+            is_plain: subscription.target.options.format() == Format::Plain,
             is_calendar: subscription.target.is_calendar(),
             omits_proposals: subscription.target.omits_proposals(),
-            has_token: subscription.target.token().is_some(),
+            has_token: subscription.target.options.token().is_some(),
             subscription: Some(subscription),
         }
     }

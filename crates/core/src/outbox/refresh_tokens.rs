@@ -59,8 +59,7 @@ impl<'a> RefreshTokens<'a> {
 }
 
 fn configured(target: &Target) -> Option<Secret> {
-    let options: serde_json::Value = serde_json::from_str(&target.options).ok()?;
-    Some(Secret(options["oauth"]["refresh_token"].as_str()?.into()))
+    target.options.refresh_token().map(|token| Secret(token.into()))
 }
 
 fn row(configured: &Secret) -> Vec<u8> {

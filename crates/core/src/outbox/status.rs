@@ -13,7 +13,7 @@ use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
 use super::{Outbox, Queue, flags, progress};
-use crate::model::systems::{Pause, System, SystemState, Systems, Target};
+use crate::model::systems::{Pause, System, SystemState, Systems, TargetKind};
 use crate::state::CalendarState;
 use crate::state::settings::day_in;
 
@@ -125,5 +125,5 @@ pub(super) fn gets_policies(system: &System) -> bool {
 
 /// A notice has only the scheme of a system's URL, which suffices to tell.
 pub(super) fn is_mail(system: &System) -> bool {
-    Target { url: format!("{}:", system.scheme()), options: String::new() }.is_mail()
+    TargetKind::from_scheme(&format!("{}:", system.scheme())) == Some(TargetKind::Mail)
 }

@@ -245,7 +245,7 @@ fn pause_after_edit(
 fn has_other_view(before: &Target, after: &Target) -> bool {
     before.shows_effective() != after.shows_effective()
         || before.omits_proposals() != after.omits_proposals()
-        || before.format() != after.format()
+        || before.options.format() != after.options.format()
         || before.is_import_only() != after.is_import_only()
 }
 

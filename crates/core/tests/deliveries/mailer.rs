@@ -12,7 +12,7 @@ use crate::common::World;
 use crate::common::systems::{answer, taken};
 
 fn add_mail(world: &mut World, office: OfficeId, options: Value, filter: Filter) {
-    let target = Target { url: "smtp://mail.example".into(), options: options.to_string() };
+    let target = Target { url: "smtp://mail.example".into(), options: options.to_string().into() };
     let (start, secret) = (Start::Beginning, Secret(vec![7; 32]));
     world
         .ask(office, NewSubscription { name: "Mail".into(), target, filter, start, secret })

@@ -23,7 +23,7 @@ const CLOUD_EVENTS: &str = "cloudevents";
 fn subscribe(world: &mut World, at: OfficeId, format: &str, filter: Filter, start: Start) {
     let target = Target {
         url: "https://crm.example".into(),
-        options: json!({"format": format, "effective": false}).to_string(),
+        options: json!({"format": format, "effective": false}).to_string().into(),
     };
     let secret = Secret(vec![7; 32]);
     world.ask(at, NewSubscription { name: "crm".into(), target, filter, start, secret }).unwrap();
@@ -419,8 +419,10 @@ fn a_confidential_event_follows_the_filter_and_the_private_option() {
         let (mut world, denver) = World::new();
         let options = json!({"format": format, "private": private}).to_string();
         let case = format!("{options} {filter:?}");
-        let (target, secret) =
-            (Target { url: "https://crm.example".into(), options }, Secret(vec![7; 32]));
+        let (target, secret) = (
+            Target { url: "https://crm.example".into(), options: options.into() },
+            Secret(vec![7; 32]),
+        );
         world
             .ask(
                 denver,

@@ -360,7 +360,7 @@ mod tests {
             tokio::spawn(serve(listener, Arc::clone(&accepted)));
         }
         // Shorter than `CONNECT_TIMEOUT`, so that one address could use all of it.
-        let options = json!({ "timeout_s": 4 }).to_string();
+        let options = json!({ "timeout_s": 4 }).to_string().into();
         let target = Target { url: format!("nats://{}/fasti", found[0]), options };
         let nats = Nats::new(&target, Reach::Any).unwrap();
         within(nats.timeout, nats.dial("127.0.0.1", found[0].port(), &found)).await?;

@@ -121,7 +121,7 @@ pub(crate) fn subscription(url: &str, options: &Value) -> Arc<Subscription> {
     Arc::new(Subscription {
         id: SubscriptionId(7),
         name: "A system".into(),
-        target: Target { url: url.to_owned(), options: options.to_string() },
+        target: Target { url: url.to_owned(), options: options.to_string().into() },
         filter: Default::default(),
         secrets: vec![Secret(vec![1; 32])],
         rotation_ends: 0,
@@ -332,6 +332,6 @@ pub(crate) fn arrived(messages: &[Value], count: usize) -> usize {
 
 /// What is wrong with a target.
 pub(crate) fn refused(reach: Reach, url: &str, options: &Value) -> String {
-    let target = Target { url: url.to_owned(), options: options.to_string() };
+    let target = Target { url: url.to_owned(), options: options.to_string().into() };
     fasti_delivery::check(&target, reach).expect_err("it is refused").to_string()
 }

@@ -86,7 +86,7 @@ fn link_local_and_unspecified_addresses_are_refused() {
 }
 
 fn target(url: &str, options: &Value) -> Target {
-    Target { url: url.into(), options: options.to_string() }
+    Target { url: url.into(), options: options.to_string().into() }
 }
 
 #[test]

@@ -141,7 +141,8 @@ impl Life {
         if self.world.scenario.systems.plain {
             target.options =
                 json!({ "format": "plain", "effective": at % 4 == 1, "proposals": true })
-                    .to_string();
+                    .to_string()
+                    .into();
         }
         let new = NewSubscription { name, target, filter, start, secret: Secret(vec![1; 32]) };
         self.operation(at, Operation::Subscribe { start }, Command::Subscribe(new))

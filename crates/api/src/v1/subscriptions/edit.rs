@@ -163,25 +163,29 @@ fn edited_kind(
     if body.kind.is_some() || !kind::is_http(url) {
         return Ok(body.kind);
     }
-    let kind = match (Kind::of(old), Kind::of_url(url)) {
-        (Some(kind), _) if url == old.url => kind,
-        (Some(Kind::Feed), _) | (_, Some(Kind::Feed)) => Kind::Feed,
-        (Some(Kind::Webhook), _) => Kind::Webhook,
-        (None, _) if body.format.is_some() => Kind::Webhook,
-        (None, _) => return Err(invalid("kind", KIND_NEEDED)),
+
+    let is_same_url = url == old.url;
+    let is_feed_url = Kind::of_url(url) == Some(Kind::Feed);
+    let kind = match Kind::of(old) {
+        Some(kind) if is_same_url => kind,
+        Some(Kind::Feed) => Kind::Feed,
+        _ if is_feed_url => Kind::Feed,
+        Some(Kind::Webhook) => Kind::Webhook,
+        // The old target was no HTTP URL, or an unchecked one. Only webhooks have a format.
+        None if body.format.is_some() => Kind::Webhook,
+        None => return Err(invalid("kind", KIND_NEEDED)),
     };
     Ok(Some(kind))
 }
 
-/// The stored options with a request's changes. They lack the kind, which [`TargetFields::into_target`] adds again.
+/// The stored options with a request's changes. The [`Kind`] is not among them: see [`edited_kind`].
 fn edited_options(
     app: &AppState,
     old: &Target,
     url: &str,
     body: &EditSubscriptionBody,
 ) -> Result<Map<String, Value>, Problem> {
-    let mut options: Map<String, Value> = serde_json::from_str(&old.options).unwrap_or_default();
-    options.shift_remove("kind");
+    let mut options = old.options.to_editable();
     if !kind::is_synced(url) {
         options.shift_remove("direction");
     }

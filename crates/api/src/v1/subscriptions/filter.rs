@@ -9,7 +9,6 @@ use fasti_base::ids::OfficeId;
 use fasti_core::command::Offices;
 use fasti_core::names::{self, CalendarNames, NameError};
 use fasti_core::outbox::{Filter, Target, TargetKind};
-use serde_json::Value;
 
 use super::NO_CHANGES;
 use crate::http::problem::{Problem, invalid};
@@ -51,7 +50,7 @@ impl FilterNames {
         stored: Option<&Target>,
     ) -> Result<(), Problem> {
         let is_stored =
-            stored.is_some_and(|stored| calendar_option(stored) == calendar_option(target));
+            stored.is_some_and(|stored| stored.options.calendar() == target.options.calendar());
         if is_stored {
             return Ok(());
         }
@@ -59,11 +58,8 @@ impl FilterNames {
 
         let found = self.calendars.destination(&name);
         let found = found.map_err(|error| invalid("options/calendar", error.to_string()))?;
-        if let Some(id) = found.filter(|id| *id != name)
-            && let Ok(Value::Object(mut options)) = serde_json::from_str(&target.options)
-        {
-            options.insert("calendar".into(), id.into());
-            target.options = Value::Object(options).to_string();
+        if let Some(id) = found.filter(|id| *id != name) {
+            target.options.set_calendar(id);
         }
         Ok(())
     }
@@ -110,10 +106,6 @@ fn id_if_new(name: &str, stored: &BTreeSet<String>, found: Result<&str, NameErro
 /// The name of the calendar for imported events. For a feed, it defaults to the subscription's name.
 fn import_calendar(target: &Target, subscription: &str) -> Option<String> {
     let is_feed = target.kind() == Some(TargetKind::Feed);
-    calendar_option(target).or_else(|| is_feed.then(|| subscription.to_owned()))
-}
-
-fn calendar_option(target: &Target) -> Option<String> {
-    let options: Value = serde_json::from_str(&target.options).ok()?;
-    options["calendar"].as_str().map(str::to_owned)
+    let default = is_feed.then_some(subscription);
+    target.options.calendar().or(default).map(str::to_owned)
 }

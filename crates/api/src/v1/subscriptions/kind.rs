@@ -21,17 +21,23 @@ pub(super) enum Kind {
 impl Kind {
     /// `None` for other targets, such as brokers, and for a stored URL whose kind was never settled.
     pub(super) fn of(target: &Target) -> Option<Self> {
-        match target.kind()? {
-            _ if target.is_unchecked() => None,
-            TargetKind::Webhook => Some(Self::Webhook),
-            TargetKind::Feed => Some(Self::Feed),
-            _ => None,
+        if target.is_unchecked() {
+            return None;
         }
+        Self::of_target_kind(target.kind()?)
     }
 
     /// The kind that a URL has without the `kind` option.
     pub(super) fn of_url(url: &str) -> Option<Self> {
-        Self::of(&Target { url: url.into(), options: "{}".into() })
+        Self::of_target_kind(TargetKind::from_url(url)?)
+    }
+
+    fn of_target_kind(kind: TargetKind) -> Option<Self> {
+        match kind {
+            TargetKind::Webhook => Some(Self::Webhook),
+            TargetKind::Feed => Some(Self::Feed),
+            _ => None,
+        }
     }
 
     /// Stores the kind as an option, unless the URL already implies it.

@@ -47,5 +47,5 @@ pub(super) fn check(app: &AppState, target: &Target) -> Result<(), CommandError>
 
 /// Whether the caller is the named token that owns the target.
 pub(super) fn is_own(app: &AppState, target: &Target) -> bool {
-    app.token_name().is_some_and(|name| target.token().as_deref() == Some(name))
+    app.token_name().is_some_and(|name| target.options.token() == Some(name))
 }

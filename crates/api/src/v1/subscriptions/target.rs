@@ -46,7 +46,7 @@ impl TargetFields {
             options.entry("token").or_insert_with(|| name.into());
         }
 
-        let target = Target { url, options: Value::Object(options).to_string() };
+        let target = Target { url, options: options.into() };
         // Validating another kind of target can touch this machine's files.
         ownership::check_kind(app, &target)?;
         app.handle

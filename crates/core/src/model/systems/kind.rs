@@ -43,7 +43,7 @@ pub enum Direction {
 }
 
 impl TargetKind {
-    /// The kind that a URL's scheme names. An HTTP URL can also be a feed: see `Target::kind`.
+    /// The kind that a URL's scheme names. An HTTP URL can also be a feed: see [`Self::from_url`].
     pub fn from_scheme(url: &str) -> Option<Self> {
         Some(match url.split_once(':')?.0 {
             "http" | "https" => Self::Webhook,
@@ -58,6 +58,16 @@ impl TargetKind {
             "file" => Self::Directory,
             _ => return None,
         })
+    }
+
+    /// The kind of a URL without the `kind` option. An HTTP URL is a feed if its path ends in `.ics`.
+    pub fn from_url(url: &str) -> Option<Self> {
+        let path = url.split(['?', '#']).next().unwrap_or_default();
+        let is_file = path.rsplit_once('.').is_some_and(|(_, end)| end.eq_ignore_ascii_case("ics"));
+        match Self::from_scheme(url)? {
+            Self::Webhook if is_file => Some(Self::Feed),
+            kind => Some(kind),
+        }
     }
 
     /// Whether its receipts have events' text or addresses.

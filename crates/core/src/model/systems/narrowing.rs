@@ -2,8 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use serde_json::Value;
-
 use super::kind::Direction;
 use super::subscription::{Filter, Subscription, Target};
 
@@ -31,12 +29,8 @@ pub(crate) fn has_other_recipient(old: &Target, new: &Target) -> bool {
 /// The parts of a target that select its recipient.
 fn recipient(target: &Target) -> impl PartialEq + use<> {
     let query = target.url.split_once('?').map(|(_, query)| query.to_owned());
-    let options = options(target);
-    (target.shown(), query, RECIPIENT_OPTIONS.map(|name| options[name].clone()))
-}
-
-fn options(target: &Target) -> Value {
-    serde_json::from_str(&target.options).unwrap_or_default()
+    let options = RECIPIENT_OPTIONS.map(|name| target.options.non_null(name).cloned());
+    (target.shown(), query, options)
 }
 
 /// Whether a system may get events, send edits, read private details, read unapproved changes, and read proposals.
@@ -51,10 +45,9 @@ fn rights(target: &Target) -> [bool; 5] {
 }
 
 fn is_redirected(old: &Target, new: &Target) -> bool {
-    let before = options(old);
-    let after = options(new);
-    let granted = GRANTING_OPTIONS.into_iter().filter(|name| !before[*name].is_null());
-    old.url != new.url || granted.chain(RECIPIENT_OPTIONS).any(|name| before[name] != after[name])
+    let is_changed = |name| old.options.non_null(name) != new.options.non_null(name);
+    let granted = GRANTING_OPTIONS.into_iter().filter(|name| old.options.non_null(name).is_some());
+    old.url != new.url || granted.chain(RECIPIENT_OPTIONS).any(is_changed)
 }
 
 fn is_narrowed(old: &Filter, new: &Filter) -> bool {

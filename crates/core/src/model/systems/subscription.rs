@@ -13,6 +13,7 @@ pub use fasti_replication::notice::systems::Filter;
 use serde::{Deserialize, Serialize};
 
 use super::kind::{Direction, TargetKind};
+use super::options::{DeclaredKind, Format, Options};
 
 /// The maximum number of subscriptions per node, which is as many as fit in its status.
 pub const SUBSCRIPTIONS_MAX: usize = 64;
@@ -48,42 +49,13 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// The body format of a webhook.
-#[derive(
-    Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, schemars::JsonSchema,
-)]
-#[serde(rename_all = "lowercase")]
-#[schemars(rename = "DeliveryFormat")]
-pub enum Format {
-    /// A CloudEvent, sent for each change and again when the change settles.
-    #[default]
-    CloudEvents,
-    /// `{"type", "payload"}`, sent once for each change.
-    Plain,
-}
-
-/// The options that the core applies. All others belong to the target's connector.
-#[derive(Debug, Default, Deserialize)]
-#[serde(default)]
-pub struct CommonOptions {
-    private: bool,
-    effective: Option<bool>,
-    proposals: Option<bool>,
-    two_way: bool,
-    format: Format,
-    direction: Option<Direction>,
-    /// For an HTTP URL: `webhook` or `feed`. See also [`Target::is_unchecked`].
-    kind: Option<String>,
-    token: Option<String>,
-}
-
 /// An external system's URL and options, as they are stored.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Target {
     /// The URL, whose scheme selects the connector. It may contain a password.
     pub url: String,
-    /// The options, as JSON text.
-    pub options: String,
+    /// The options, which may contain secrets.
+    pub options: Options,
 }
 
 impl fmt::Debug for Target {
@@ -93,69 +65,56 @@ impl fmt::Debug for Target {
 }
 
 impl Target {
-    /// Whether it may be a webhook or a feed. Up to store format 11, a URL without a kind was marked so if it did not answer.
+    /// Whether it may be a webhook or a feed: see [`DeclaredKind::Unchecked`].
     pub fn is_unchecked(&self) -> bool {
-        self.common().kind.is_some_and(|kind| kind == "unchecked")
+        self.options.kind() == Some(DeclaredKind::Unchecked)
     }
 
-    /// `None` for an unknown scheme. Without the `kind` option, an HTTP URL is a feed if its path ends in `.ics`.
+    /// `None` for an unknown scheme. The `kind` option decides for an HTTP URL, if it is set.
     pub fn kind(&self) -> Option<TargetKind> {
-        let kind = TargetKind::from_scheme(&self.url)?;
-        let path = self.url.split(['?', '#']).next().unwrap_or_default();
-        let is_file = path.rsplit_once('.').is_some_and(|(_, end)| end.eq_ignore_ascii_case("ics"));
-        let is_feed = || self.common().kind.map_or(is_file, |kind| kind == "feed");
-        Some(if kind == TargetKind::Webhook && is_feed() { TargetKind::Feed } else { kind })
+        let is_http = TargetKind::from_scheme(&self.url) == Some(TargetKind::Webhook);
+        match self.options.kind() {
+            Some(DeclaredKind::Feed) if is_http => Some(TargetKind::Feed),
+            Some(DeclaredKind::Webhook | DeclaredKind::Unchecked) if is_http => {
+                Some(TargetKind::Webhook)
+            }
+            _ => TargetKind::from_url(&self.url),
+        }
     }
 
     /// The `direction` option, or the direction of its kind.
     pub fn direction(&self) -> Direction {
         let default = self.kind().map_or(Direction::Send, |kind| kind.capabilities().direction);
-        self.common().direction.unwrap_or(default)
-    }
-
-    /// The `token` option: the name of the API token that manages the subscription.
-    pub fn token(&self) -> Option<String> {
-        self.common().token
-    }
-
-    /// The `format` option.
-    pub fn format(&self) -> Format {
-        self.common().format
+        self.options.direction().unwrap_or(default)
     }
 
     /// Whether the system gets effective versions. Only `effective=false` asks for working copies.
     pub fn shows_effective(&self) -> bool {
-        self.is_calendar() || self.common().effective.unwrap_or(true)
+        self.is_calendar() || self.options.effective().unwrap_or(true)
     }
 
     /// Whether it got effective versions up to store format 11, when working copies were the default.
     pub(crate) fn showed_effective_in_format_11(&self) -> bool {
-        self.is_calendar() || self.common().effective == Some(true)
+        self.is_calendar() || self.options.effective() == Some(true)
     }
 
     /// Whether the system gets a policy only once it is adopted.
     ///
     /// Calendars label a first proposal, so they get it. Other systems need `proposals=true`, which `effective=false` implies.
     pub fn omits_proposals(&self) -> bool {
-        let CommonOptions { effective, proposals, .. } = self.common();
-        let wants_working_copy = effective == Some(false);
-        !self.is_calendar() && !proposals.unwrap_or(wants_working_copy)
+        let wants_working_copy = self.options.effective() == Some(false);
+        !self.is_calendar() && !self.options.proposals().unwrap_or(wants_working_copy)
     }
 
     /// Whether the system gets users' private events in full: through the `private` option, or because it mails only
     /// their invitees.
     pub fn gets_private_details(&self) -> bool {
-        self.common().private || self.mails_attendees()
+        self.options.private() || self.mails_attendees()
     }
 
     /// Whether people read the system as a calendar, which keeps the past of a policy that has ended.
     pub(crate) fn is_calendar(&self) -> bool {
         TargetKind::from_scheme(&self.url).is_some_and(|kind| kind.capabilities().is_calendar)
-    }
-
-    /// Whether payloads carry their delivery's base.
-    pub(crate) fn is_two_way(&self) -> bool {
-        self.common().two_way
     }
 
     /// Whether events are only read from the system.
@@ -174,21 +133,18 @@ impl Target {
 
     /// The mail address of a synced calendar's owner, in lowercase.
     pub(crate) fn owner_address(&self) -> Option<String> {
-        let options: serde_json::Value = serde_json::from_str(&self.options).ok()?;
+        if !self.options.is_json() {
+            return None;
+        }
         let is_mailbox = matches!(self.kind()?, TargetKind::Microsoft | TargetKind::Google);
         // The mailbox is the URL's host part.
         let mailbox = if is_mailbox { self.url.split('/').nth(2) } else { None };
-        Some(options["address"].as_str().or(mailbox)?.replace("%40", "@").to_lowercase())
-    }
-
-    fn common(&self) -> CommonOptions {
-        serde_json::from_str(&self.options).unwrap_or_default()
+        Some(self.options.address().or(mailbox)?.replace("%40", "@").to_lowercase())
     }
 
     /// Whether it mails each event to that event's attendees, and not to the addresses in a `to` option.
     pub(crate) fn mails_attendees(&self) -> bool {
-        let options = || serde_json::from_str::<serde_json::Value>(&self.options);
-        self.is_mail() && options().is_ok_and(|options| options["to"].is_null())
+        self.is_mail() && self.options.is_json() && self.options.non_null("to").is_none()
     }
 
     /// The URL's scheme.
@@ -257,7 +213,7 @@ impl Matches for Filter {
 
 /// Plain callbacks expect a policy's payload, so they get other events only on request.
 pub(crate) fn filter_with_defaults(mut filter: Filter, target: &Target) -> Filter {
-    if filter.types.is_empty() && target.format() == Format::Plain {
+    if filter.types.is_empty() && target.options.format() == Format::Plain {
         filter.types = PolicyKind::ALL.map(|kind| kind.as_str().to_owned()).into();
     }
     filter

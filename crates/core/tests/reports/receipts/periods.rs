@@ -129,7 +129,7 @@ fn a_claim_for_a_period_that_is_due_at_a_crash_is_signed_at_startup() {
 /// Policy A is in force. A mailing list at the office has handled its start and this change.
 fn mailed_policy(types: &[&str], mut change: serde_json::Value) -> (World, OfficeId, OfficeId) {
     let (mut world, [core, office, _]) = network();
-    let options = json!({ "to": "staff@example.org" }).to_string();
+    let options = json!({ "to": "staff@example.org" }).to_string().into();
     let list = NewSubscription {
         name: "staff".into(),
         target: Target { url: "smtp://mail.example".into(), options },

@@ -10,7 +10,7 @@ use std::fmt::Write as _;
 use anyhow::{Context as _, anyhow, bail};
 use fasti_api::path_segment;
 use fasti_core::command::{PlannedAction, PlannedChange, SyncPreview};
-use fasti_core::outbox::{Target, TargetKind};
+use fasti_core::outbox::TargetKind;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
@@ -92,9 +92,8 @@ fn add(client: &Client, args: SystemArgs, json: bool) -> anyhow::Result<String> 
 
 /// Refuses an HTTP URL that could be a feed's, because the API takes a `callback_url` for a webhook and sends it events.
 fn check_kind(args: &SystemArgs) -> anyhow::Result<()> {
-    let bare = Target { url: args.url.clone(), options: "{}".into() };
     let is_declared = args.filter.kind.is_some() || args.filter.format.is_some();
-    if bare.kind() == Some(TargetKind::Webhook) && !is_declared {
+    if TargetKind::from_url(&args.url) == Some(TargetKind::Webhook) && !is_declared {
         bail!(
             "this URL could be a webhook or a feed; add --kind webhook to send this office's events to it, or --kind feed to import its events"
         );

@@ -42,9 +42,7 @@ impl Targets for TargetService {
     }
 
     fn certificate_expires(&self, target: &Target) -> Option<i64> {
-        let options: Value = serde_json::from_str(&target.options).ok()?;
-        let chains = [&options["oauth"]["certificate"], &options["client_cert"]];
-        chains.iter().filter_map(|pem| certificate::first_expiry(pem.as_str()?)).min()
+        target.options.certificates().filter_map(certificate::first_expiry).min()
     }
 
     fn test(&self, subscription: Arc<Subscription>) -> Pending<Result<String, ServiceError>> {

@@ -133,7 +133,7 @@ impl Subscription {
         if self.filter.approved {
             return "approved versions only";
         }
-        let target = Target { url: self.url.clone(), options: self.options.to_string() };
+        let target = Target { url: self.url.clone(), options: self.options.to_string().into() };
         match (target.shows_effective(), target.omits_proposals()) {
             (true, true) => "adopted terms only",
             (true, false) => "effective versions and first proposals",
