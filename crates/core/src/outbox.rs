@@ -25,7 +25,7 @@
 //! | Build and send it | `queue`, `attempts`, `delivery`, `mailed_terms`, `results` |
 //! | Remember each copy | `row`, `rows`, `receipts`, `origin`, `remarks`, `bases`, `write_backs` |
 //! | Manage subscriptions | `subscribing`, `progress`, `failed_tests`, `refresh_tokens`, `former` |
-//! | Inform other offices | `status`, `flags`, `confirmations`, `held_periods` |
+//! | Inform other offices | `status`, `notice`, `flags`, `confirmations`, `held_periods` |
 //! | Answer queries | `delivered`, `unconfirmed`, `missing`, `skipped`, `reach`, `readiness`, `preview` |
 //! | Resume after a restore or an upgrade | `restored`, `stored` |
 
@@ -50,6 +50,7 @@ mod lost_bases;
 mod mailed_terms;
 pub(crate) mod mailer;
 mod missing;
+mod notice;
 mod origin;
 mod plan;
 pub(crate) mod preview;

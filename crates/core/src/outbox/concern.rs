@@ -1,7 +1,7 @@
 //! Which external systems of any office are sent an event.
 //!
-//! A node knows another office's subscriptions only from that office's status notice, which has a [`System`] for each: its
-//! filter, and the time `since` which it gets changes. This file infers from those two what the system was sent.
+//! A node knows another office's subscriptions only from that office's status notice, which has a [`ReportedSystem`] for each:
+//! its filter, and the time since which it gets changes. This file infers from those two what the system was sent.
 //!
 //! For example, Boston's payroll system subscribed on March 1, with a filter for `policy_start`:
 //!
@@ -21,9 +21,9 @@ use jiff::civil::Date;
 use super::current::Current;
 use super::finality;
 use super::interest::Interest;
-use super::status::is_mail;
+use super::notice::ReportedSystem;
 use super::transitions::is_canceled;
-use crate::model::systems::{DeliveryState, Filter, System, mailed};
+use crate::model::systems::{DeliveryState, Filter, mailed};
 use crate::state::CalendarState;
 use crate::state::approvals::StatementKind;
 use crate::state::rules::adoption::Scope;
@@ -145,20 +145,20 @@ impl<'a> Concern<'a> {
     }
 
     /// The version that a system is sent if its office is in the audience.
-    pub(super) fn coverage(&self, system: &System) -> Coverage {
+    pub(super) fn coverage(&self, system: &ReportedSystem) -> Coverage {
         if self.is_never_sent_to(system) {
             return Coverage::None;
         }
 
-        let System { filter, since, .. } = system;
+        let ReportedSystem { filter, intake, .. } = system;
         let selects_newest = self.current.matches(filter);
-        if selects_newest && self.newest_sent_at(filter) >= *since {
+        if selects_newest && intake.includes(self.newest_sent_at(filter)) {
             return Coverage::Newest;
         }
 
         // The last change did not send the event, but an earlier one may have.
         match self.last_selected_change_at(filter) {
-            Some(time) if time < *since => Coverage::Missed,
+            Some(time) if !intake.includes(time) => Coverage::Missed,
             // Edits of one step have the same time, and are delivered together.
             Some(time) if time == self.current.changed_at(filter) => Coverage::Newest,
             Some(_) => Coverage::Earlier,
@@ -168,11 +168,10 @@ impl<'a> Concern<'a> {
     }
 
     /// Whether the event is left out, whenever the system subscribed and whichever changes its filter selects.
-    fn is_never_sent_to(&self, system: &System) -> bool {
+    fn is_never_sent_to(&self, system: &ReportedSystem) -> bool {
         let is_unadopted = self.current.is_unadopted(Interest::anywhere(&system.filter));
-        let only_invites = system.mails_attendees_since().is_some();
-        let is_past_mail = is_mail(system) && self.is_over;
-        is_unadopted || only_invites || is_past_mail
+        let is_past_mail = system.is_mail() && self.is_over;
+        is_unadopted || system.mails_attendees || is_past_mail
     }
 
     /// The time of the last entry that sends the event to a system that does not have it yet.

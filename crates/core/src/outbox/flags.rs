@@ -29,11 +29,8 @@ pub(super) enum Flag<'a> {
 }
 
 impl Flag<'_> {
-    pub(super) fn is_in(self, status: &Systems, system: &str) -> bool {
-        status.heads.contains(&self.digest(system))
-    }
-
-    fn digest(self, system: &str) -> EntryHash {
+    /// The flag's form in a notice, for the system with this name.
+    pub(super) fn digest(self, system: &str) -> EntryHash {
         let (tag, uid) = match self {
             Self::Outdated(uid) => (0, uid),
             Self::NoOtherOutdated => (1, ""),

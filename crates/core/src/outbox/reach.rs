@@ -1,6 +1,6 @@
 //! How far an event has spread: which offices hold it, and which of their external systems confirmed it.
 //!
-//! Other offices' systems are known from their status notices ([`Systems`]). A notice has each system's filter, the hashed UIDs
+//! Other offices' systems are known from their status notices ([`OfficeStatus`]). A notice has each system's filter, the hashed UIDs
 //! of its oldest unconfirmed events, the entries that the office had then, and a [`Flag`] for each outdated policy.
 //!
 //! A [`Concern`] has the facts about one event, and infers each system's [`Coverage`]: whether it is sent the newest change or an
@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::CommandError;
-use fasti_base::ids::{EntryHash, OfficeId};
+use fasti_base::ids::OfficeId;
 use fasti_replication::gossip::Gossip;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
@@ -18,15 +18,14 @@ use fasti_replication::statement::Role;
 use super::concern::{Concern, Coverage};
 use super::flags::Flag;
 use super::missing::{self, Possession};
-use super::status::{self, gets_policies};
-use super::{Outbox, StepContext};
-use crate::model::systems::{System, Systems};
+use super::notice::{Listing, OfficeStatus, ReportedSystem, includes};
+use super::{Outbox, StepContext, status};
 use crate::model::{
     MissingSystem, OfficeReach, ReachView, SystemReach, SystemStatus, UnconfirmedView,
 };
 use crate::outbox;
 use crate::query::viewer::Context;
-use crate::query::views::{systems::said, title};
+use crate::query::views::title;
 
 /// The deliveries that an office reports as unconfirmed, and the number of further ones that its notice omits. `office` is a
 /// name or a key.
@@ -42,14 +41,15 @@ pub(crate) fn unconfirmed(
     });
     let (key, member) = found.ok_or_else(|| CommandError::UnknownMember(office.to_owned()))?;
 
-    let systems = said(gossip, key).map_or_else(Vec::new, |status| status.systems);
+    let systems =
+        OfficeStatus::announced(gossip, key).map_or_else(Vec::new, |status| status.systems);
     let uids = unconfirmed_uids(cx, &systems);
 
     let mut views = Vec::new();
     let mut omitted = 0;
     for system in systems {
-        omitted += (system.pending + system.dead).saturating_sub(system.unconfirmed.len() as u64);
-        views.extend(system.unconfirmed.iter().map(|(hash, since)| UnconfirmedView {
+        omitted += system.unconfirmed_count.saturating_sub(system.oldest_unconfirmed.len() as u64);
+        views.extend(system.oldest_unconfirmed.iter().map(|(hash, since)| UnconfirmedView {
             office: *key,
             office_name: member.name.clone(),
             system: system.name.clone(),
@@ -65,8 +65,8 @@ pub(crate) fn unconfirmed(
 }
 
 /// Finds the UIDs behind the hashes of unconfirmed events, by a scan of this node's events.
-fn unconfirmed_uids(cx: Context<'_>, systems: &[System]) -> BTreeMap<u64, String> {
-    let unconfirmed = systems.iter().flat_map(|system| &system.unconfirmed);
+fn unconfirmed_uids(cx: Context<'_>, systems: &[ReportedSystem]) -> BTreeMap<u64, String> {
+    let unconfirmed = systems.iter().flat_map(|system| &system.oldest_unconfirmed);
     let hashes: BTreeSet<u64> = unconfirmed.map(|(hash, _)| *hash).collect();
 
     let mut uids = BTreeMap::new();
@@ -95,16 +95,14 @@ pub(crate) fn reach(
 
     let mut offices = Vec::new();
     for (office, member) in log.roster().members_in_use() {
-        let notice = latest_systems(gossip, office);
-        let has_entries =
-            notice.as_ref().is_some_and(|notice| includes(log, &notice.heads, &causes));
+        let notice = OfficeStatus::latest(gossip, office);
+        let has_entries = notice.as_ref().is_some_and(|notice| notice.has_entries(log, &causes));
         // Erie confirms July's amendment in June, and goes offline. In July, its systems may still have June's terms.
         let is_recent = concern.last_dated_change(office)
             <= status::day_of_notice(log, calendars, gossip, office);
         let has_heard = has_entries && is_recent;
-        // This office's own notice can be a second old, and lack a system that was just added or moved.
         let status =
-            if log.is_own_key(office) { Some(status::systems(outbox, log)) } else { notice };
+            if log.is_own_key(office) { Some(status::current(outbox, log)) } else { notice };
         let systems = status.as_ref().map_or_else(Vec::new, |status| {
             systems_of(&concern, outbox, office, status, has_heard).listed
         });
@@ -114,7 +112,7 @@ pub(crate) fn reach(
             auditor: member.roles == [Role::Auditor],
             holds: holds(log, gossip, office, concern.entry),
             systems,
-            more_systems: status.map_or(0, |status| status.more),
+            more_systems: status.map_or(0, |status| status.omitted),
         });
     }
 
@@ -141,13 +139,6 @@ fn holds(log: &Replica, gossip: &Gossip, office: &OfficeId, entry: Index) -> boo
         || gossip.acknowledgment(office).is_some_and(|ack| includes(log, &ack.heads, &[entry]))
 }
 
-/// Whether an office with these heads has all these entries.
-fn includes(log: &Replica, heads: &[EntryHash], entries: &[Index]) -> bool {
-    let graph = log.graph();
-    let held: Vec<Index> = heads.iter().filter_map(|head| graph.index(head)).collect();
-    entries.iter().all(|at| graph.is_ancestor(*at, &held))
-}
-
 /// The systems of all offices that should have a policy, and are not sent it.
 pub(crate) fn missing(cx: StepContext<'_>, outbox: &Outbox, uid: &str) -> Vec<MissingSystem> {
     let Some(concern) = Concern::of(cx.log, cx.calendars, uid, cx.now.wall) else {
@@ -156,10 +147,9 @@ pub(crate) fn missing(cx: StepContext<'_>, outbox: &Outbox, uid: &str) -> Vec<Mi
 
     let mut missing = Vec::new();
     for (office, _) in cx.log.roster().members_in_use() {
-        // This office's own notice can be a second old, and lack a system that was just added.
         let status = match cx.log.is_own_key(office) {
-            true => Some(status::systems(outbox, cx.log)),
-            false => latest_systems(cx.gossip, office),
+            true => Some(status::current(outbox, cx.log)),
+            false => OfficeStatus::latest(cx.gossip, office),
         };
         let Some(status) = status else { continue };
         missing.extend(systems_of(&concern, outbox, office, &status, true).missing);
@@ -182,7 +172,7 @@ pub(super) fn systems_of(
     concern: &Concern<'_>,
     outbox: &Outbox,
     office: &OfficeId,
-    status: &Systems,
+    status: &OfficeStatus,
     has_heard: bool,
 ) -> OfficeSystems {
     let is_skipped = concern.skips(office);
@@ -205,7 +195,7 @@ pub(super) fn systems_of(
 
         let is_outdated = |uid: &&String| match is_own {
             true => missing::has_outdated_copy(outbox, &system.name, uid),
-            false => Flag::Outdated(uid).is_in(status, &system.name),
+            false => status.has_flag(system, Flag::Outdated(uid)),
         };
         let outdated = |uid: &str, certain| MissingSystem {
             office: *office,
@@ -226,7 +216,7 @@ pub(super) fn systems_of(
                 // A notice has room for only so many flags. Without them, only the office's receipt shows that the delivery of
                 // an earlier change carried the newest version.
                 let is_current = is_own
-                    || Flag::NoOtherOutdated.is_in(status, &system.name)
+                    || status.has_flag(system, Flag::NoOtherOutdated)
                     || (has_one_recipient && concern.has_receipt(office));
                 if is_current {
                     systems.listed.push(reach);
@@ -234,8 +224,8 @@ pub(super) fn systems_of(
                     systems.missing.push(outdated(&concern.current.uid, false));
                 }
             }
-            Coverage::Missed if concern.current.has_versions() && gets_policies(system) => {
-                let gets_unended = Flag::GetsUnended.is_in(status, &system.name);
+            Coverage::Missed if concern.current.has_versions() && system.gets_policies() => {
+                let gets_unended = status.has_flag(system, Flag::GetsUnended);
                 systems.add_latecomer(concern, outbox, office, reach, gets_unended);
             }
             Coverage::Missed | Coverage::None => {}
@@ -281,26 +271,17 @@ impl OfficeSystems {
     }
 }
 
-/// An office's systems, from its reply to a poll or else from its notice.
-pub(super) fn latest_systems(gossip: &Gossip, office: &OfficeId) -> Option<Systems> {
-    let replied =
-        gossip.replied_systems(office).and_then(|body| postcard::from_bytes_exact(body).ok());
-    replied.or_else(|| said(gossip, office))
-}
-
 /// A system's status for an event with its meeting and deadlines, judged by the unconfirmed events in its notice.
-fn system_reach(system: &System, has_heard: bool, uids: &[String]) -> SystemReach {
-    let unconfirmed = uids.iter().filter_map(|uid| system.unconfirmed(uid)).max();
-    let (status, since) = match unconfirmed {
-        Some(Some(since)) => (SystemStatus::Pending, Some(since)),
-        // The notice omits some unconfirmed events, and this may be one of them.
-        Some(None) => (SystemStatus::Unknown, None),
-        None if has_heard => (SystemStatus::Confirmed, None),
-        None => (SystemStatus::Unknown, None),
+fn system_reach(system: &ReportedSystem, has_heard: bool, uids: &[String]) -> SystemReach {
+    let listing = uids.iter().map(|uid| system.listing(uid)).max().unwrap_or(Listing::Clear);
+    let (status, since) = match listing {
+        Listing::Unconfirmed(since) => (SystemStatus::Pending, Some(since)),
+        Listing::Clear if has_heard => (SystemStatus::Confirmed, None),
+        Listing::Clear | Listing::Unknown => (SystemStatus::Unknown, None),
     };
     SystemReach {
         name: system.name.clone(),
-        kind: system.scheme().to_owned(),
+        kind: system.scheme.clone(),
         state: system.state,
         status,
         since,

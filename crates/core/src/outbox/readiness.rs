@@ -1,5 +1,5 @@
 //! Finds, for the schedule of policies, the facts that no signed receipt has: which offices' external systems lack a policy
-//! now, and whether its meeting has its room. The systems are known from each office's status notice ([`Systems`]).
+//! now, and whether its meeting has its room. The systems are known from each office's status notice ([`OfficeStatus`]).
 
 use std::cell::LazyCell;
 
@@ -7,11 +7,8 @@ use fasti_base::ids::OfficeId;
 use fasti_policy::PolicyKind;
 
 use super::concern::Concern;
-use super::flags::Flag;
-use super::reach::{self, latest_systems};
-use super::status::{gets_policies, is_mail};
-use super::{Outbox, StepContext};
-use crate::model::systems::{System, Systems};
+use super::notice::{OfficeStatus, ReportedSystem};
+use super::{Outbox, StepContext, reach};
 use crate::model::{PolicyReadiness, SystemStatus};
 use crate::state::rules::room_status;
 
@@ -23,12 +20,8 @@ pub(crate) fn of_policies(
 ) -> Vec<PolicyReadiness> {
     let mut offices = Vec::new();
     for (office, _) in cx.log.roster().members_in_use() {
-        let Some(mut status) = latest_systems(cx.gossip, office) else { continue };
-        let mut systems = std::mem::take(&mut status.systems);
-        systems.retain(|system| {
-            gets_policies(system) || Flag::FormerRecipient.is_in(&status, &system.name)
-        });
-        status.systems = systems;
+        let Some(mut status) = OfficeStatus::latest(cx.gossip, office) else { continue };
+        status.retain_policy_holders();
         if !status.systems.is_empty() {
             offices.push((*office, status));
         }
@@ -39,7 +32,7 @@ pub(crate) fn of_policies(
 fn of_policy(
     cx: StepContext<'_>,
     outbox: &Outbox,
-    offices: &[(OfficeId, Systems)],
+    offices: &[(OfficeId, OfficeStatus)],
     uid: &str,
 ) -> PolicyReadiness {
     let StepContext { log, calendars, now, .. } = cx;
@@ -95,15 +88,16 @@ impl Summary {
     }
 
     /// Whether a system takes every change of the policy, and has confirmed all its deliveries.
-    fn is_surely_sent_to(&self, system: &System) -> bool {
+    fn is_surely_sent_to(&self, system: &ReportedSystem) -> bool {
         let filter = &system.filter;
         let takes_types =
             self.is_policy && PolicyKind::ALL.iter().all(|kind| filter.accepts(kind.as_str()));
         let takes_calendar =
             filter.calendars.is_empty() || filter.calendars.contains(&self.calendar);
-        let is_selective = filter.approved || !filter.offices.is_empty() || is_mail(system);
-        let is_idle = system.pending == 0 && system.dead == 0;
+        let is_selective = filter.approved || !filter.offices.is_empty() || system.is_mail();
+        let is_idle = system.unconfirmed_count == 0;
+        let takes_last_edit = system.intake.includes(self.edited);
 
-        takes_types && takes_calendar && !is_selective && is_idle && system.since <= self.edited
+        takes_types && takes_calendar && !is_selective && is_idle && takes_last_edit
     }
 }

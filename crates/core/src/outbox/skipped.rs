@@ -7,11 +7,9 @@ use fasti_policy::timeline::Timeline;
 use fasti_replication::statement::Role;
 
 use super::concern::Concern;
-use super::reach::latest_systems;
-use super::status::{self, gets_policies};
-use super::{Outbox, StepContext};
+use super::notice::{Listing, OfficeStatus, ReportedSystem};
+use super::{Outbox, StepContext, status};
 use crate::model::SkippedSystem;
-use crate::model::systems::System;
 
 /// The maximum number of systems, and of offices, that a warning names.
 const NAMED_MAX: usize = 10;
@@ -27,7 +25,7 @@ pub(crate) fn systems(cx: StepContext<'_>, uid: &str) -> Vec<SkippedSystem> {
         let mut systems = systems_at(cx, office);
         // A system that has yet to confirm the cancellation is listed as pending instead.
         systems.retain(|system| {
-            concern.uids.iter().all(|uid| system.unconfirmed(uid).flatten().is_none())
+            !concern.uids.iter().any(|uid| matches!(system.listing(uid), Listing::Unconfirmed(_)))
         });
         skipped.extend(interested(&concern, systems).map(|system| SkippedSystem {
             office: *office,
@@ -54,11 +52,11 @@ pub(crate) fn warning(cx: StepContext<'_>, outbox: &Outbox, uid: &str) -> Option
     }
 
     let concern = Concern::of(log, calendars, uid, now.wall)?;
-    let skipped = quoted_list(interested(&concern, status::systems(outbox, log).systems))?;
+    let skipped = quoted_list(interested(&concern, status::current(outbox, log).systems))?;
     let unserved = log.roster().members_in_use().filter(|(key, member)| {
         is_in_audience(key)
             && member.roles != [Role::Auditor]
-            && !systems_at(cx, key).iter().any(gets_policies)
+            && !systems_at(cx, key).iter().any(ReportedSystem::gets_policies)
     });
     let unserved = quoted_list(unserved.map(|(_, member)| member.name.clone()))?;
 
@@ -69,12 +67,12 @@ pub(crate) fn warning(cx: StepContext<'_>, outbox: &Outbox, uid: &str) -> Option
     ))
 }
 
-fn systems_at(cx: StepContext<'_>, office: &OfficeId) -> Vec<System> {
-    latest_systems(cx.gossip, office).map_or_else(Vec::new, |status| status.systems)
+fn systems_at(cx: StepContext<'_>, office: &OfficeId) -> Vec<ReportedSystem> {
+    OfficeStatus::latest(cx.gossip, office).map_or_else(Vec::new, |status| status.systems)
 }
 
 /// The names of the systems whose filters select the policy.
-fn interested(concern: &Concern<'_>, systems: Vec<System>) -> impl Iterator<Item = String> {
+fn interested(concern: &Concern<'_>, systems: Vec<ReportedSystem>) -> impl Iterator<Item = String> {
     let selected = systems.into_iter().filter(|system| concern.coverage(system).is_sent());
     selected.map(|system| system.name)
 }

@@ -1,7 +1,7 @@
 //! Builds the status notice in which this office describes its external systems to the others.
 //!
 //! The notice is signed, is not part of the log, and replaces the previous one. It has each system's filter and unconfirmed
-//! events, so an office that also has the entries can tell of any event whether those systems confirmed it.
+//! events, so an office that also has the entries can tell of any event whether those systems confirmed it. `notice` decodes it.
 
 use fasti_base::disk::Pages;
 use fasti_base::ids::OfficeId;
@@ -12,8 +12,9 @@ use fasti_replication::notice::{ACK_HEADS_MAX, Topic};
 use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
+use super::notice::{Intake, OfficeStatus};
 use super::{Outbox, Queue, flags, progress};
-use crate::model::systems::{Pause, System, SystemState, Systems, TargetKind};
+use crate::model::systems::{Pause, System, SystemState, Systems};
 use crate::state::CalendarState;
 use crate::state::settings::day_in;
 
@@ -35,13 +36,6 @@ impl Queue {
     /// This subscription's entry in the notice.
     pub(super) fn status(&self, pages: &Pages) -> System {
         let subscription = &self.subscription;
-        // Other offices take every matching change since this time as confirmed.
-        let since = if subscription.target.is_import_only() {
-            i64::MAX
-        } else {
-            let covered_since = progress::COVERED_SINCE.get(pages, subscription.id);
-            subscription.since.max(covered_since.unwrap_or(i64::MIN))
-        };
         // A backlog of existing events counts as one delivery.
         let backlog = u64::from(subscription.backlog.is_some());
 
@@ -49,12 +43,22 @@ impl Queue {
             name: subscription.name.clone(),
             kind: subscription.announced_kind(),
             filter: subscription.filter.clone(),
-            since,
+            since: self.intake(pages).since(),
             state: self.state(),
             pending: self.slots.len() as u64 - self.dead + backlog,
             dead: self.dead,
             unconfirmed: self.oldest_unconfirmed(),
         }
+    }
+
+    /// Other offices take every matching change in it as confirmed, unless the notice lists it.
+    fn intake(&self, pages: &Pages) -> Intake {
+        let subscription = &self.subscription;
+        if subscription.target.is_import_only() {
+            return Intake::ImportOnly;
+        }
+        let covered_since = progress::COVERED_SINCE.get(pages, subscription.id);
+        Intake::Since(subscription.since.max(covered_since.unwrap_or(i64::MIN)))
     }
 
     /// The hashed UIDs of the events that have been unconfirmed longest, each with the time since when.
@@ -83,9 +87,6 @@ pub(crate) fn dead_systems(outbox: &Outbox, uid: &str) -> Vec<String> {
 
 /// The notice for all of this node's systems, ordered by name.
 pub(crate) fn systems(outbox: &Outbox, log: &Replica) -> Systems {
-    let mut heads = log.graph().heads();
-    heads.truncate(ACK_HEADS_MAX);
-
     let mut all: Vec<System> =
         outbox.queues.values().map(|queue| queue.status(&outbox.pages)).collect();
     all.sort_by(|a, b| a.name.cmp(&b.name));
@@ -100,8 +101,16 @@ pub(crate) fn systems(outbox: &Outbox, log: &Replica) -> Systems {
     let systems: Vec<System> = all.into_iter().take_while(fits).collect();
     let more = (count - systems.len()) as u32;
 
-    heads.extend(flags::of_queues(outbox.queues.values(), bytes_left));
-    Systems { heads, systems, more }
+    let mut heads = log.graph().heads();
+    heads.truncate(ACK_HEADS_MAX);
+    let flags = flags::of_queues(outbox.queues.values(), bytes_left);
+    Systems { heads: [heads, flags].concat(), systems, more }
+}
+
+/// This office's status as its peers would decode it. Its last notice can be a second old, and lack a system that was just
+/// added or moved.
+pub(super) fn current(outbox: &Outbox, log: &Replica) -> OfficeStatus {
+    systems(outbox, log).into()
 }
 
 /// The network's day on which an office signed its last notice, by that office's clock. The notice covers the terms of that day.
@@ -115,15 +124,4 @@ pub(crate) fn day_of_notice(
     let signed_at = i64::try_from(notice.counter).ok()?;
     let zone = calendars.settings().zone(log.graph(), &|_| true);
     Some(day_in(&zone, signed_at))
-}
-
-/// Whether a system can be sent policies. False for a target that is only read, a room's calendar, and invitation mail.
-pub(super) fn gets_policies(system: &System) -> bool {
-    let is_only_read = system.since == i64::MAX;
-    !is_only_read && system.filter.room.is_none() && system.mails_attendees_since().is_none()
-}
-
-/// A notice has only the scheme of a system's URL, which suffices to tell.
-pub(super) fn is_mail(system: &System) -> bool {
-    TargetKind::from_scheme(&format!("{}:", system.scheme())) == Some(TargetKind::Mail)
 }

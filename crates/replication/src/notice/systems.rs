@@ -18,7 +18,7 @@ pub const ATTENDEES_TAG: &str = "+attendees.";
 /// An office's statement that its systems have confirmed all matching changes up to these heads, except those listed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Systems {
-    /// The office's heads, at most as many as in an acknowledgment.
+    /// The office's heads, at most as many as in an acknowledgment. The digests of flags about its systems follow them.
     pub heads: Vec<EntryHash>,
     /// The systems, sorted by name.
     pub systems: Vec<System>,
@@ -35,7 +35,7 @@ pub struct System {
     pub kind: String,
     /// The changes that it receives.
     pub filter: Filter,
-    /// It receives changes from this time on, in Unix milliseconds by their authors' clocks.
+    /// It receives changes from this time on, in Unix milliseconds by their authors' clocks. `i64::MAX` if it is only read.
     pub since: i64,
     /// Its health.
     pub state: SystemState,
@@ -118,19 +118,6 @@ impl System {
     /// If it mails attendees, its creation time in milliseconds since 1970.
     pub fn mails_attendees_since(&self) -> Option<i64> {
         self.kind.split_once(ATTENDEES_TAG)?.1.parse().ok()
-    }
-
-    /// Since when an event is unconfirmed. `None` if it is confirmed, and `Some(None)` if the list is too incomplete to
-    /// tell.
-    pub fn unconfirmed(&self, uid: &str) -> Option<Option<i64>> {
-        let name = name_of(uid);
-        let named = self.unconfirmed.iter().find(|(other, _)| *other == name);
-        let all_named = self.unconfirmed.len() as u64 == self.pending + self.dead;
-        match named {
-            Some((_, since)) => Some(Some(*since)),
-            None if all_named => None,
-            None => Some(None),
-        }
     }
 }
 
