@@ -1,6 +1,15 @@
 //! Which conflicts an approver settles by approving one side, and which approver may do that.
 //!
-//! A conflict's [`ConflictTopic`] names its sides. The four-eyes rule limits who may approve a side.
+//! For example, Ana and Bo concurrently change the limit of an approved policy. An approver picks Bo's limit, which settles the
+//! conflict and approves that limit in one step.
+//!
+//! | Term | Meaning |
+//! |---|---|
+//! | `subject` | The part of the policy that the conflict is about, such as the limit, with its sides ([`ConflictTopic`]) |
+//! | Side | One of the competing edits |
+//! | Pending change | A part's edits that take effect only with an approval |
+//! | `scope` | The entries that count. Leaving out the later ones gives the policy as a side's author knew it. |
+//! | Contribution | An edit whose author may not approve a side, if the [`four_eyes`] rule is on |
 
 use std::collections::BTreeSet;
 
@@ -20,8 +29,11 @@ pub(crate) fn is_awaited(record: &PolicyRecord<'_>, subject: &ConflictTopic) -> 
         return false;
     }
     match record.stage() {
+        // Every edit needs an approval.
         PolicyStage::Approved | PolicyStage::Proposed => true,
+        // It is in force without an approval, so edits take effect at once unless they are proposed.
         PolicyStage::Published => subject.has_proposed_side(record),
+        // It is not in force, and concerns approvers only if the log has a proposal for it.
         PolicyStage::Draft | PolicyStage::Rejected | PolicyStage::Revoked => {
             !record.statements.proposals.is_empty()
         }
@@ -41,6 +53,8 @@ pub(crate) fn check(
     }
 
     four_eyes::check_entries(scope, actor, contributions(record, subject))?;
+
+    // An adopted policy is approved part by part. Any other is approved whole, so all its authors count.
     let changes = record.stage().is_adopted().then(|| subject.changes(record));
     four_eyes::check(record, actor, changes.as_deref())
 }
