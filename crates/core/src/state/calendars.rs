@@ -12,6 +12,7 @@
 //! [`CalendarState::pages`] and [`CalendarState::take_writes`], or its rows are never committed.
 
 pub(crate) mod acknowledgments;
+pub(crate) mod awaited_changes;
 pub(crate) mod changes;
 pub(crate) mod cleanup;
 pub(crate) mod conflicts;
@@ -24,7 +25,6 @@ pub(crate) mod documents;
 pub(crate) mod imports;
 pub(crate) mod located;
 pub(crate) mod merge_queue;
-pub(crate) mod open_edits;
 pub(crate) mod people;
 pub(crate) mod policy_cache;
 pub(crate) mod private;
@@ -36,6 +36,7 @@ pub(crate) mod required;
 pub(crate) mod rows;
 pub(crate) mod seen_addresses;
 pub(crate) mod sent;
+pub(crate) mod unpaired_saves;
 mod updates;
 mod validation;
 pub(crate) mod working_copy;

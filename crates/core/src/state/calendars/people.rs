@@ -196,7 +196,8 @@ impl PeopleIndex {
     pub(crate) fn purge(&mut self, uid: &str) {
         self.purge_personal(uid);
         copies::purge_notes(&mut self.pages, uid);
-        super::open_edits::purge(&mut self.pages, uid);
+        super::awaited_changes::purge(&mut self.pages, uid);
+        super::unpaired_saves::purge(&mut self.pages, uid);
         self.update(uid, |people| {
             if people.is_secret != Some(true) {
                 *people = EventPeople::default();

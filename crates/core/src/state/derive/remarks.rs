@@ -10,7 +10,7 @@ use fasti_policy::meeting_edit::has_same_meetings;
 use fasti_replication::replica::Replica;
 
 use crate::state::CalendarState;
-use crate::state::calendars::{copies, open_edits};
+use crate::state::calendars::{awaited_changes, copies};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::effective;
 use crate::state::rules::record::PolicyRecord;
@@ -31,7 +31,7 @@ pub(super) fn drop_decided_notes(
         if policies.contains(&policy) && is_decided(log, calendars, &policy, editor, &note.uid) {
             let pages = calendars.people_mut().pages_mut();
             copies::set_note(pages, editor, &note.uid, None);
-            open_edits::set_awaited(pages, editor, &note.uid, &BTreeSet::new());
+            awaited_changes::set(pages, editor, &note.uid, &BTreeSet::new());
             calendars.projection_mut().relist_after_step(&note.uid);
             uids.insert(note.uid);
         }
@@ -49,7 +49,7 @@ fn is_decided(
 ) -> bool {
     // The stored working copy lacks this step's edits.
     let record = PolicyRecord::at(Scope::now(log, calendars), policy, calendars.today());
-    let awaited = open_edits::awaited(calendars.people().pages(), editor, uid);
+    let awaited = awaited_changes::of_note(calendars.people().pages(), editor, uid);
     if record.lifecycle.shows_proposal() {
         return false;
     }

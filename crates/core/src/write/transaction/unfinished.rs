@@ -13,9 +13,10 @@ use fasti_base::person::Tag;
 use fasti_events::edit_note::EditNote;
 
 use super::Transaction;
+use crate::state::calendars::awaited_changes;
 use crate::state::calendars::copies;
-use crate::state::calendars::open_edits::{self, UnpairedSave};
 use crate::state::calendars::recent::Half;
+use crate::state::calendars::unpaired_saves::{self, UnpairedSave};
 use crate::state::rules::{effective, meetings};
 
 impl Transaction<'_> {
@@ -51,7 +52,7 @@ impl Transaction<'_> {
     /// Replaces the actor's saves that wait for their other half.
     pub(crate) fn set_unpaired_saves(&mut self, all: &[UnpairedSave]) {
         let editor = self.editor();
-        open_edits::set_unpaired_saves(self.calendars.people_mut().pages_mut(), editor, all);
+        unpaired_saves::set(self.calendars.people_mut().pages_mut(), editor, all);
     }
 
     /// Sets or removes the note that the actor's calendar shows on an event.
@@ -67,7 +68,7 @@ impl Transaction<'_> {
     /// Adds to the changes that the actor's note on an event is about. Returns whether any of them awaits approval.
     pub(crate) fn await_changes(&mut self, uid: &str, keys: impl Iterator<Item = String>) -> bool {
         let editor = self.editor();
-        let mut all = open_edits::awaited(self.calendars.people().pages(), editor, uid);
+        let mut all = awaited_changes::of_note(self.calendars.people().pages(), editor, uid);
         all.extend(keys);
         if all.is_empty() {
             return false;
@@ -75,7 +76,7 @@ impl Transaction<'_> {
 
         let record = self.policy(&effective::source(self.calendars, uid));
         all.retain(|key| record.pending().changes.iter().any(|change| change.key == *key));
-        open_edits::set_awaited(self.calendars.people_mut().pages_mut(), editor, uid, &all);
+        awaited_changes::set(self.calendars.people_mut().pages_mut(), editor, uid, &all);
         !all.is_empty()
     }
 }

@@ -19,8 +19,8 @@ use serde_json::json;
 
 use crate::state::calendars::copies::RecordedHome;
 use crate::state::calendars::documents::edit_of;
-use crate::state::calendars::open_edits::{self, Action, UnpairedSave};
 use crate::state::calendars::recent::WINDOW;
+use crate::state::calendars::unpaired_saves::{self, Action, UnpairedSave};
 use crate::state::rules::history;
 use crate::write::handlers::events;
 use crate::write::interpret::Change;
@@ -175,7 +175,7 @@ pub(super) fn settle(
 
 /// The actor's halves, oldest first.
 fn remembered(tx: &Transaction<'_>) -> Vec<UnpairedSave> {
-    open_edits::unpaired_saves(tx.calendars().people().pages(), tx.editor())
+    unpaired_saves::of_editor(tx.calendars().people().pages(), tx.editor())
 }
 
 /// The actor's halves from within minutes of an event's save, newest first.

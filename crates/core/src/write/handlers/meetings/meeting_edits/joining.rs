@@ -19,7 +19,7 @@ use jiff::civil::Date;
 
 use super::halves::{self, NewEvent, Removal};
 use super::{Outcome, PolicyReference, load};
-use crate::state::calendars::open_edits::Action;
+use crate::state::calendars::unpaired_saves::Action;
 use crate::state::rules::staff;
 use crate::write::interpret::meeting::{as_in_calendars, without_additions};
 use crate::write::transaction::Transaction;

@@ -1,16 +1,12 @@
-//! Edits in calendars that are not finished: halves that lack their other half, and changes that await approval.
+//! Saves by calendar apps that are one half of a change to a policy's meeting, and lack the other half.
 //!
-//! A calendar app makes some changes to a policy's meeting in two saves, such as ending a series and creating its continuation.
-//! Each is one half, and is stored as an [`UnpairedSave`] until the other arrives. Each belongs to the user or synced calendar
-//! that edited, which a hashed [`Tag`] names. The events that a policy generates share a UID prefix, which is the `family` in the
-//! key below.
+//! A calendar app makes some changes in two saves, such as ending a series and creating its continuation. Each is one half, and is
+//! stored as an [`UnpairedSave`] until the other arrives. It belongs to the user or synced calendar that edited, which a hashed
+//! [`Tag`] names.
 //!
 //! ```text
-//! Table::Meta   "halves/" tag of the editor (12)                    ->  [UnpairedSave]
-//!               "awaited/" the policy's family, editor (12), UID    ->  the keys of pending changes
+//! Table::Meta   "halves/" tag of the editor (12)  ->  [UnpairedSave]
 //! ```
-
-use std::collections::BTreeSet;
 
 use fasti_base::disk::{Pages, Table};
 use fasti_base::person::Tag;
@@ -18,7 +14,6 @@ use fasti_policy::parts;
 use serde::{Deserialize, Serialize};
 
 const HALVES: &[u8] = b"halves/";
-const AWAITED: &[u8] = b"awaited/";
 /// Beyond this, an editor's oldest half is dropped.
 const HALVES_MAX: usize = 100;
 
@@ -43,27 +38,15 @@ pub(crate) enum Action {
 }
 
 /// An editor's halves, oldest first.
-pub(crate) fn unpaired_saves(pages: &Pages, editor: Tag) -> Vec<UnpairedSave> {
+pub(crate) fn of_editor(pages: &Pages, editor: Tag) -> Vec<UnpairedSave> {
     pages.read_as(Table::Meta, &[HALVES, &editor.0].concat()).unwrap_or_default()
 }
 
-pub(crate) fn set_unpaired_saves(pages: &mut Pages, editor: Tag, all: &[UnpairedSave]) {
+pub(crate) fn set(pages: &mut Pages, editor: Tag, all: &[UnpairedSave]) {
     let key = [HALVES, &editor.0].concat();
     match &all[all.len().saturating_sub(HALVES_MAX)..] {
         [] => pages.remove(Table::Meta, &key),
         newest => pages.put_as(Table::Meta, &key, &newest),
-    }
-}
-
-/// The pending changes that an editor's note on an event is about. Empty if an older release wrote the note.
-pub(crate) fn awaited(pages: &Pages, editor: Tag, uid: &str) -> BTreeSet<String> {
-    pages.read_as(Table::Meta, &awaited_key(editor, uid)).unwrap_or_default()
-}
-
-pub(crate) fn set_awaited(pages: &mut Pages, editor: Tag, uid: &str, keys: &BTreeSet<String>) {
-    match keys.is_empty() {
-        true => pages.remove(Table::Meta, &awaited_key(editor, uid)),
-        false => pages.put_as(Table::Meta, &awaited_key(editor, uid), keys),
     }
 }
 
@@ -73,20 +56,15 @@ pub(super) fn purge(pages: &mut Pages, uid: &str) {
         return;
     }
     let family = parts::family(uid);
-    pages.remove_all(Table::Meta, &[AWAITED, family.as_bytes()].concat());
     let is_about = |half: &UnpairedSave| {
         half.series.starts_with(&family)
             || matches!(&half.action, Action::Pasted { uid: copy, .. } if copy == uid)
     };
     for editor in pages.collect(Table::Meta, HALVES, |key, _| Some(Tag(*key.first_chunk()?))) {
-        let mut all = unpaired_saves(pages, editor);
+        let mut all = of_editor(pages, editor);
         if all.iter().any(is_about) {
             all.retain(|half| !is_about(half));
-            set_unpaired_saves(pages, editor, &all);
+            set(pages, editor, &all);
         }
     }
-}
-
-fn awaited_key(editor: Tag, uid: &str) -> Vec<u8> {
-    [AWAITED, parts::family(uid).as_bytes(), &editor.0, uid.as_bytes()].concat()
 }
