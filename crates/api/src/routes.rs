@@ -24,6 +24,7 @@ use crate::http::problem::Problem;
 use crate::http::{attachments, dry_run};
 use crate::openapi::Endpoint;
 use crate::state::ServerState;
+use crate::v1::automerge::urls as automerge_urls;
 use crate::v1::{attempts, automerge, documents, drafts, duties, people, policy_spans, tokens};
 use crate::v1::{
     backup, bookings, calendars, change_password, changes, conflicts, deliveries, doctor, erasures,
@@ -154,8 +155,8 @@ routes! {
     READER   get    "/v1/report/overview"              report::{overview, OVERVIEW};
 
     READER   get    "/v1/automerge/network"            automerge::{read, READ};
-    READER   post   "/v1/automerge/urls"               automerge::{add_url, ADD_URL};
-    READER   delete "/v1/automerge/urls/{id}"          automerge::{remove_url, REMOVE_URL};
+    READER   post   "/v1/automerge/urls"               automerge_urls::{add_url, ADD_URL};
+    READER   delete "/v1/automerge/urls/{id}"          automerge_urls::{remove_url, REMOVE_URL};
     ANYONE   get    "/automerge"                       automerge::{connect, CONNECT};
     ANYONE   post   "/automerge/submit"                drafts::{submit, SUBMIT};
     ANYONE   options "/automerge/submit"               drafts::{preflight, PREFLIGHT};
