@@ -12,7 +12,7 @@ use anyhow::Context as _;
 use fasti_base::ids::{EntryHash, Incarnation, LogId, NetworkId, OfficeId, TicketId};
 use fasti_base::time::Now;
 use fasti_core::command::{Approve, Condition};
-use fasti_core::{Command, Config, Core, Effect, Input};
+use fasti_core::{Call, Config, Core, Effect, Input};
 use fasti_events::event::{self, Leaf};
 use fasti_policy::PolicyEvent;
 use fasti_replication::bodies::receipts::Receipt;
@@ -216,8 +216,8 @@ impl Past {
                 expires: i64::MAX,
             };
             let admit = Admit::new(&network, signer.office(), &ticket);
-            past.core.handle(past.now, Input::Command(0, Command::Invite(invite)));
-            past.core.handle(past.now, Input::Command(0, Command::Admit(admit)));
+            past.core.handle(past.now, Input::Call(0, Call::new(invite)));
+            past.core.handle(past.now, Input::Call(0, Call::new(admit)));
             past.step()?;
             let log = LogId { author: signer.office(), incarnation: Incarnation(1) };
             past.authors.push(Author { signer, log, seq: 0, last: EntryHash(network.0) });
@@ -244,8 +244,8 @@ impl Past {
             PolicyEvent::from_json(json!({ "type": "policy_start", "payload": payload }))?;
         let approve =
             Approve { policy: policy.into(), supersedes: Vec::new(), condition: Condition::Always };
-        self.core.handle(self.now, Input::Command(0, publish.into()));
-        self.core.handle(self.now, Input::Command(0, approve.into()));
+        self.core.handle(self.now, Input::Call(0, Call::new(publish)));
+        self.core.handle(self.now, Input::Call(0, Call::new(approve)));
         self.step()?;
         let approval =
             fasti_replication::log::row(&*self.store, self.core.entries() as u32 - 1)?.hash;

@@ -9,7 +9,7 @@ use fasti_base::disk::{DiskError, Memory, Write};
 use fasti_base::ids::{NetworkId, OfficeId, TicketId};
 use fasti_base::time::Now;
 use fasti_core::query::Reader;
-use fasti_core::{Command, Config, Core, Input};
+use fasti_core::{Call, Config, Core, Input};
 use fasti_policy::PolicyEvent;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{Bundle, Signer};
@@ -183,14 +183,14 @@ fn admit(author: &mut Office, network: NetworkId, newcomer: &Signer) {
     let id = TicketId(ticket.office().0);
     let invite =
         Invite { ticket: id, name: "Denver".into(), roles: vec![Role::Office], expires: i64::MAX };
-    author.handle(Input::Command(1, Command::Invite(invite)));
+    author.handle(Input::Call(1, Call::new(invite)));
     let admit = Admit::new(&network, newcomer.office(), &ticket);
-    author.handle(Input::Command(2, Command::Admit(admit)));
+    author.handle(Input::Call(2, Call::new(admit)));
     author.step();
 }
 
 fn publish(author: &mut Office, number: u64) {
-    author.handle(Input::Command(number, Command::Publish(policy(number))));
+    author.handle(Input::Call(number, Call::new(policy(number))));
 }
 
 /// A publication as programs make them: it becomes an event of 12 fields.

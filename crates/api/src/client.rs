@@ -12,8 +12,9 @@ use std::sync::Arc;
 use fasti_base::disk::Disk;
 use fasti_base::error::CommandError;
 use fasti_core::command::{
-    ConflictCursor, CountConflicts, Object, PlanPolicyCalendar, PlanRead, PolicyOutline,
-    PolicyRange, PolicyView, ReadPlan, ReadScope, Request, StatusView, StatusWithoutConflicts,
+    Call, ConflictCursor, CountConflicts, IdempotencyKey, Object, Outcome, PlanPolicyCalendar,
+    PlanRead, PolicyOutline, PolicyRange, PolicyView, ReadPlan, ReadScope, Reply, Request,
+    StatusView, StatusWithoutConflicts, WriteOptions,
 };
 use fasti_core::query::{Batch, Keyed, List, Page, PageRange, Reader, Snapshot, Viewer};
 use tokio::task::JoinSet;
@@ -22,6 +23,7 @@ use tokio::task::JoinSet;
 pub(crate) use self::stream::{PIECE_BYTES, PIECE_TIME};
 pub(crate) use self::stream::{Rest, json_page};
 use crate::handle::Handle;
+use crate::handle::queue::PendingReply;
 use crate::readers::Pool;
 use crate::services::Storage;
 use crate::yielding::YieldingDisk;
@@ -50,28 +52,62 @@ impl Client {
 
     /// Sends a request to the engine, waiting for room in its queue.
     pub async fn ask<R: Request>(&self, request: R) -> Result<R::Answer, CommandError> {
-        let pending = self.queue.send(self.viewer.command(request.into())).await?;
-        R::from_reply(pending.wait().await)
+        R::from_reply(self.call(Call::new(request)).await)
     }
 
-    /// Sends several requests in order before waiting for any, so that they can share a commit.
+    /// Like [`Self::ask`], for several requests that can share a commit.
     pub(crate) async fn ask_all<R: Request>(
         &self,
         requests: Vec<R>,
     ) -> Vec<Result<R::Answer, CommandError>> {
-        let mut queued = Vec::with_capacity(requests.len());
-        for request in requests {
-            queued.push(self.queue.send(self.viewer.command(request.into())).await);
+        let calls = requests.into_iter().map(Call::new).collect();
+        self.call_all(calls).await.into_iter().map(R::from_reply).collect()
+    }
+
+    /// Like [`Self::ask`], for a request that is carried out at most once for a key.
+    pub(crate) async fn ask_once<R: Request>(
+        &self,
+        request: R,
+        key: Option<IdempotencyKey>,
+    ) -> Result<R::Answer, CommandError> {
+        let options = WriteOptions { key, ..WriteOptions::default() };
+        R::from_reply(self.call(Call::with_options(request, options)).await)
+    }
+
+    /// Sends a write, and returns its response with its effects on policies.
+    pub async fn write<R: Request>(
+        &self,
+        request: R,
+        options: WriteOptions,
+    ) -> Result<Outcome<R::Answer>, CommandError> {
+        Outcome::from_reply::<R>(self.call(Call::write(request, options)).await)
+    }
+
+    /// Sends any call. Only the office's own client can name another user.
+    pub async fn call(&self, call: Call) -> Reply {
+        self.send(call).await?.wait().await
+    }
+
+    /// Sends several calls in order before waiting for any, so that they can share a commit.
+    pub(crate) async fn call_all(&self, calls: Vec<Call>) -> Vec<Reply> {
+        let mut queued = Vec::with_capacity(calls.len());
+        for call in calls {
+            queued.push(self.send(call).await);
         }
 
-        let mut answers = Vec::with_capacity(queued.len());
+        let mut replies = Vec::with_capacity(queued.len());
         for pending in queued {
-            answers.push(match pending {
-                Ok(pending) => R::from_reply(pending.wait().await),
+            replies.push(match pending {
+                Ok(pending) => pending.wait().await,
                 Err(error) => Err(error),
             });
         }
-        answers
+        replies
+    }
+
+    async fn send(&self, mut call: Call) -> Result<PendingReply, CommandError> {
+        call.user = self.viewer.user().or(call.user);
+        self.queue.send(call).await
     }
 
     /// A page of a list that the engine keeps in memory.

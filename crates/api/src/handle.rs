@@ -9,13 +9,13 @@ use std::io;
 use std::sync::Arc;
 
 use fasti_base::error::CommandError;
-use fasti_core::command::{ReportView, Request};
+use fasti_core::command::{Call, ReportView, Request};
 use fasti_core::proof::Evidence;
 use fasti_core::query::{RecordsIndex, SearchIndex};
 use fasti_core::step::Appended;
 use tokio::sync::{Mutex, OwnedMutexGuard, broadcast, mpsc};
 
-use self::queue::{Queue, QueuedCommand};
+use self::queue::{Queue, QueuedCall};
 use crate::document;
 use crate::inventory::DocumentInventory;
 use crate::network_document::NetworkDocument;
@@ -34,7 +34,7 @@ const BATCHES_MAX: usize = 1024;
 #[derive(Debug)]
 pub struct EngineEnd {
     /// The queue of requests, in order of arrival.
-    pub commands: mpsc::Receiver<QueuedCommand>,
+    pub commands: mpsc::Receiver<QueuedCall>,
     /// The channel on which to broadcast changes, in order, as soon as they are durable.
     pub appended: broadcast::Sender<Arc<[Appended]>>,
 }
@@ -118,7 +118,7 @@ impl Handle {
 
     /// Sends a request as the office, from a thread outside the runtime.
     pub(crate) fn ask_blocking<R: Request>(&self, request: R) -> Result<R::Answer, CommandError> {
-        R::from_reply(self.queue.ask_blocking(request.into()))
+        R::from_reply(self.queue.ask_blocking(Call::new(request)))
     }
 
     /// Waits for the index that all searches share.

@@ -106,7 +106,7 @@ pub use v1::report::{
 /// The channel to Fasti's own engine, and the thread of the network's Automerge document.
 pub mod internal {
     pub use crate::handle::EngineEnd;
-    pub use crate::handle::queue::QueuedCommand;
+    pub use crate::handle::queue::QueuedCall;
     pub use crate::network_document::{HeadsReport, MemoryNetworkStore, NetworkStore};
     pub use crate::network_keeper::NetworkKeeper;
 }

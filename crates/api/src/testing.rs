@@ -25,7 +25,7 @@ use fasti_base::time::Now;
 use fasti_core::command::{self, Condition, Object, Patch, Request as _};
 use fasti_core::query::Reader;
 use fasti_core::step::Appended;
-use fasti_core::{Command, Config, Core, Effect, Input, Reply};
+use fasti_core::{Call, Config, Core, Effect, Input, Reply};
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::Signer;
 use fasti_replication::statement::{Admit, Invite, Role};
@@ -36,7 +36,7 @@ pub use self::in_memory::{InMemoryServer, NetworkConnection};
 pub use self::paused_read::PausedRead;
 use self::paused_read::{NextPause, PausingDisk};
 pub use self::services::{MemoryAccess, services};
-use crate::handle::queue::QueuedCommand;
+use crate::handle::queue::QueuedCall;
 use crate::network_document::MemoryNetworkStore;
 use crate::network_keeper::NetworkKeeper;
 use crate::services::{
@@ -203,6 +203,14 @@ impl TestNode {
         self.state.ask(request)
     }
 
+    /// Like [`Self::ask`], for a request with a user or options.
+    ///
+    /// # Errors
+    /// The core's error.
+    pub fn call(&self, call: Call) -> Reply {
+        self.state.run(call)
+    }
+
     /// Returns Boston with a copy of the current calendar. It receives no later changes, so its edits can conflict with
     /// them.
     pub fn boston(&self) -> Boston<'_> {
@@ -293,7 +301,7 @@ impl Boston<'_> {
     pub fn patch(&mut self, uid: &str, patch: &Value) {
         let patch = patch.as_object().cloned().unwrap_or_else(Object::new);
         let patch = Patch { uid: uid.into(), patch, condition: Condition::Always };
-        self.core.handle(now(), Input::Command(0, patch.into()));
+        self.core.handle(now(), Input::Call(0, Call::new(patch)));
         let boston = self.core.office();
         self.node.state.input(Input::Connected(boston));
         for effect in step(&mut self.core, &self.disk) {
@@ -378,27 +386,26 @@ impl State {
         });
         locked(&self.engine).followers = Some(end.appended);
         std::thread::spawn(move || {
-            while let Some(QueuedCommand { command, reply }) = end.commands.blocking_recv() {
-                let _ = reply.send(self.run(command));
+            while let Some(QueuedCall { call, reply }) = end.commands.blocking_recv() {
+                let _ = reply.send(self.run(call));
             }
         });
         handle
     }
 
     fn ask<R: command::Request>(&self, request: R) -> Result<R::Answer, CommandError> {
-        R::from_reply(self.run(request.into()))
+        R::from_reply(self.run(Call::new(request)))
     }
 
-    fn run(&self, command: Command) -> Reply {
+    fn run(&self, call: Call) -> Reply {
         // The server checks revocations in the background, which must not use up a failure that is meant for a request.
-        let is_background = || {
-            ["CheckAccess", "SetAccess"].iter().any(|name| format!("{command:?}").contains(name))
-        };
+        let is_background =
+            || ["CheckAccess", "SetAccess"].iter().any(|name| format!("{call:?}").contains(name));
         if let Some(Some(error)) = locked(&self.engine).failures.pop_front_if(|_| !is_background())
         {
             return Err(error);
         }
-        if command.writes()
+        if call.writes()
             && let Some(Some(error)) = locked(&self.engine).write_failures.pop_front()
         {
             return Err(error);
@@ -406,7 +413,7 @@ impl State {
 
         // Without a peer network, a command that the core does not answer in one step never completes.
         let unanswered = || Err(CommandError::Unavailable("it waits for others".into()));
-        self.input(Input::Command(0, command)).unwrap_or_else(unanswered)
+        self.input(Input::Call(0, call)).unwrap_or_else(unanswered)
     }
 
     /// Gives the core an input, commits its step and tells followers. Returns the step's response, and drops other effects.

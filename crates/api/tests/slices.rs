@@ -2,7 +2,7 @@
 
 use data_encoding::BASE64;
 use fasti_api::testing::TestNode;
-use fasti_core::Command;
+use fasti_core::Call;
 use fasti_core::command::{
     Approve, BookingsQuery, Condition, ConflictCursor, ConflictsQuery, CountConflicts, Person,
     PersonRole, Status,
@@ -131,7 +131,7 @@ fn no_command_of_a_users_request_checks_all_conflicts() {
     get(&node, &editor, "/v1/status");
     node.take_most_rows_read();
     let person = Person { name: "ann".into(), role: PersonRole::Editor };
-    node.ask(Command::By { person, command: Box::new(Status.into()) }).unwrap();
+    node.call(Call::by(person, Status)).unwrap();
     let of_all = node.take_most_rows_read();
 
     for path in ["/v1/status", "/metrics", "/readyz", "/v1/conflicts?to_decide=false"] {

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 use fasti_base::disk::{DiskError, Memory};
 use fasti_base::time::Now;
 use fasti_core::command::{Approve, AsOf, Condition, Patch, Put, ReportQuery, Reported};
-use fasti_core::{Answer, Command, Config, Core, Effect, Input};
+use fasti_core::{Answer, Call, Command, Config, Core, Effect, Input};
 use fasti_policy::PolicyEvent;
 use fasti_replication::log::entry::Signer;
 use serde_json::{Value, json};
@@ -44,7 +44,7 @@ impl Node {
     }
 
     fn ask(&mut self, command: Command) -> Answer {
-        self.core.handle(self.now, Input::Command(1, command));
+        self.core.handle(self.now, Input::Call(1, Call::new(command)));
         let effects = self.core.step(self.now).persist(|writes| {
             self.disk.commit(writes);
             Ok::<_, DiskError>(())

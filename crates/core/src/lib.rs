@@ -41,7 +41,7 @@ mod write;
 pub use machine::step::{Effect, RequestId, Step};
 pub use machine::{Config, Core, Input, OpenError, backup, repair, step};
 pub use model::command;
-pub use model::command::{Answer, Command, Reply};
+pub use model::command::{Answer, Call, Command, Reply};
 pub use query::report::proof;
 #[cfg(feature = "mutations")]
 pub use state::caching;

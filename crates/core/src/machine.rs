@@ -41,7 +41,6 @@ mod topology;
 mod upkeep;
 mod write_gate;
 
-use fasti_base::actor::Actor;
 use fasti_base::disk::{DiskError, Pages, Table, Write};
 use fasti_base::ids::OfficeId;
 use fasti_base::time::{Instant, Now, Rng};
@@ -68,7 +67,7 @@ use self::upkeep::Upkeep;
 use self::write_gate::WriteGate;
 use crate::machine::step::{Effect, RequestId, Step};
 use crate::model::Appended;
-use crate::model::command::{Command, Reply};
+use crate::model::command::{Call, Reply};
 use crate::model::systems::Tried;
 use crate::outbox::Outbox;
 use crate::outbox::recent::RecentPolicies;
@@ -84,7 +83,7 @@ use crate::write::transaction::Notes;
 )]
 pub enum Input {
     /// A request. Its response is an [`Effect::Reply`] with the same ID.
-    Command(RequestId, Command),
+    Call(RequestId, Call),
     /// A peer connected.
     Connected(OfficeId),
     /// A peer disconnected.
@@ -156,7 +155,7 @@ pub struct Core {
     loops: Loops,
 
     /// The requests to write that wait for `gate` to open, in order of arrival.
-    parked: Vec<(RequestId, Command)>,
+    parked: Vec<(RequestId, Call)>,
     /// The responses that the next step releases.
     responses: Vec<(RequestId, Reply)>,
     /// The alarms and audit records that the next step releases.
@@ -179,7 +178,7 @@ impl Core {
 
         let Self { log, gossip, .. } = self;
         match input {
-            Input::Command(request, command) => self.accept(now, request, command),
+            Input::Call(request, call) => self.accept(now, request, call),
             Input::Connected(peer) => {
                 self.topology.introductions.connected();
                 gossip.connected(log, now, peer);
@@ -245,11 +244,11 @@ impl Core {
         Step { writes: self.take_writes(), effects: ordered }
     }
 
-    /// Answers a [query](Command::is_query) without a step, for a node that cannot commit. `None` for other commands.
+    /// Answers a [query](Call::is_query) without a step, for a node that cannot commit. `None` for other calls.
     ///
     /// Call this only between a step and the next input. Otherwise the answer may show data that is not durable.
-    pub fn query(&mut self, now: Now, command: Command) -> Option<Reply> {
-        command.is_query().then(|| self.answer(now, command))
+    pub fn query(&mut self, now: Now, call: Call) -> Option<Reply> {
+        call.is_query().then(|| self.dispatcher(now).execute(call))
     }
 
     /// Advances the components' clocks. Returns the position of the next entry.
@@ -262,11 +261,11 @@ impl Core {
     }
 
     /// Runs a request, or parks a write for [`Self::run_due_work`].
-    fn accept(&mut self, now: Now, request: RequestId, command: Command) {
-        if command.writes() {
-            self.parked.push((request, command));
+    fn accept(&mut self, now: Now, request: RequestId, call: Call) {
+        if call.writes() {
+            self.parked.push((request, call));
         } else {
-            self.execute(now, request, command);
+            self.execute(now, request, call);
         }
     }
 
@@ -294,8 +293,8 @@ impl Core {
         self.collect_alarms();
 
         if !self.parked.is_empty() && self.gate.try_open(&mut self.log, &self.gossip, now) {
-            for (request, command) in std::mem::take(&mut self.parked) {
-                self.execute(now, request, command);
+            for (request, call) in std::mem::take(&mut self.parked) {
+                self.execute(now, request, call);
             }
         }
 
@@ -347,14 +346,9 @@ impl Core {
         }
     }
 
-    /// Runs a request as the node itself. A user's request is wrapped in a command that changes the actor.
-    fn answer(&mut self, now: Now, command: Command) -> Reply {
-        self.dispatcher(now).execute(&Actor::NODE, command)
-    }
-
     /// Runs a request, and keeps its response for the next step.
-    fn execute(&mut self, now: Now, request: RequestId, command: Command) {
-        let response = self.answer(now, command);
+    fn execute(&mut self, now: Now, request: RequestId, call: Call) {
+        let response = self.dispatcher(now).execute(call);
         self.responses.push((request, response));
     }
 

@@ -85,7 +85,7 @@ fn answer(node: &mut Node, request: Request<Body>) {
         };
         let core = async {
             while let Some(request) = commands.recv().await {
-                let _ = request.reply.send(node.ask(request.command));
+                let _ = request.reply.send(node.call(request.call));
             }
             std::future::pending().await
         };

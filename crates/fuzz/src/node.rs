@@ -8,7 +8,7 @@ use fasti_base::error::CommandError;
 use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_base::time::{Instant, Now};
 use fasti_core::command::{ConflictsQuery, EventsQuery, FormerMembers, Request, Status};
-use fasti_core::{Config, Core, Effect, Input, OpenError, Reply};
+use fasti_core::{Call, Config, Core, Effect, Input, OpenError, Reply};
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{Bundle, Signer};
 use fasti_replication::log::row::Row;
@@ -103,16 +103,20 @@ impl Node {
     }
 
     pub(crate) fn ask<R: Request>(&mut self, request: R) -> Result<R::Answer, CommandError> {
+        R::from_reply(self.call(Call::new(request)))
+    }
+
+    pub(crate) fn call(&mut self, call: Call) -> Reply {
         self.requests += 1;
         let number = self.requests;
-        self.input(Input::Command(number, request.into()));
+        self.input(Input::Call(number, call));
         // A write waits until the node has decided which log to continue.
         if !self.replies.contains_key(&number) {
             self.pass(2);
         }
         match &self.failed {
             Some(error) => Err(error.clone().into()),
-            None => R::from_reply(self.replies.remove(&number).expect("an answer")),
+            None => self.replies.remove(&number).expect("an answer"),
         }
     }
 

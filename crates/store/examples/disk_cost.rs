@@ -14,7 +14,7 @@ use fasti_base::disk::Disk;
 use fasti_base::time::Now;
 use fasti_core::command::{Condition, Put};
 use fasti_core::query::Reader;
-use fasti_core::{Command, Config, Core, Input};
+use fasti_core::{Call, Command, Config, Core, Input};
 use fasti_replication::log::entry::Signer;
 use fasti_store::{CACHE_BYTES, CommitError, Meta, Store};
 use serde_json::json;
@@ -131,7 +131,7 @@ fn step(core: &mut Core, store: &Store, numbers: std::ops::Range<u64>) -> Result
             event: event(number),
             condition: Condition::Always,
         });
-        core.handle(NOW, Input::Command(number, put));
+        core.handle(NOW, Input::Call(number, Call::new(put)));
     }
     let step = core.step(NOW);
     cost.core = start.elapsed();

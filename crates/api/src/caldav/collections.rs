@@ -11,7 +11,10 @@ use axum::response::{IntoResponse, Response};
 use fasti_base::error::CommandError;
 use fasti_base::person::PersonRole;
 use fasti_calendar::Kind;
-use fasti_core::command::{CheckCalendarHold, Condition, Discard, DryRun, EditCalendar, Object};
+use fasti_core::command::{
+    Call, CheckCalendarHold, Command, Condition, Discard, EditCalendar, Object, Reply, Task,
+    WriteOptions,
+};
 use fasti_core::query::{ItemHead, Reader};
 use fasti_events::collection::{COMPONENTS, DEFAULT_CALENDAR, is_name};
 use fasti_policy::POLICIES;
@@ -433,8 +436,8 @@ async fn check_deletion(context: &Context, id: &str) -> Result<(), Refusal> {
     let mut events = events_after(context, id, String::new()).await?;
     while let Some(last_name) = events.last().map(|event| event.name.clone()) {
         let discard = |ItemHead { uid, .. }| Discard { uid, condition: Condition::Always };
-        let discards: Vec<Discard> = events.into_iter().map(discard).collect();
-        for result in context.handle.ask(DryRun(discards)).await? {
+        let discards = events.into_iter().map(discard).map(Command::from).collect();
+        for result in predict(context, discards).await? {
             match result {
                 Ok(_) | Err(CommandError::UnknownEvent(_)) => {}
                 Err(error) => return Err(error.into()),
@@ -444,10 +447,17 @@ async fn check_deletion(context: &Context, id: &str) -> Result<(), Refusal> {
     }
 
     let deletion = EditCalendar { calendar: id.to_owned(), patch: None };
-    for result in context.handle.ask(DryRun(vec![deletion])).await? {
+    for result in predict(context, vec![deletion.into()]).await? {
         result?;
     }
     Ok(())
+}
+
+/// The replies that these commands would get.
+async fn predict(context: &Context, commands: Vec<Command>) -> Result<Vec<Reply>, CommandError> {
+    let tasks = commands.into_iter().map(|command| Task::new(command, WriteOptions::default()));
+    let call = Call::dry_run(tasks.collect());
+    context.handle.call(call).await?.into_predictions()
 }
 
 /// The page of a calendar's events whose names follow `after`, as the office sees them rather than the caller.

@@ -10,7 +10,7 @@ use fasti_calendar::Zone;
 use fasti_calendar::ical::components_of;
 use fasti_core::command::{
     CollectionError, Condition, DeleteObject, MoveObject, PutObject, SchedulingContext,
-    WithEffects, Written,
+    WriteOptions, Written,
 };
 use fasti_core::query::{Item, Reader};
 use fasti_events::collection::{CalendarObject, ObjectError, Place, is_name};
@@ -194,7 +194,7 @@ pub(crate) async fn put(
         scheduling: scheduling_context(context, zone.as_ref()),
     };
     let Written { created, pending, warnings, .. } =
-        context.handle.ask(WithEffects(request)).await.map_err(refused)?.answer;
+        context.handle.write(request, WriteOptions::default()).await.map_err(refused)?.answer;
 
     if prefers(headers, "return=representation")
         && let Some(response) = representation(context, place.clone(), created).await?

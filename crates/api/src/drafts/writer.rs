@@ -4,7 +4,7 @@ use fasti_base::error::CommandError;
 use fasti_base::ids::EntryHash;
 use fasti_core::command::{
     DraftEdit, DraftEntries, DraftSearch, DraftVersion, EditTerms, FindDraftEntries, KeptValue,
-    Outcome, Reason, WithEffects, Written,
+    Outcome, Reason, Written,
 };
 use fasti_document::draft::{CheckedDraft, PolicyEdit, Secret, Status};
 use fasti_policy::documents::Document;
@@ -130,7 +130,7 @@ impl Writer<'_> {
         let documents = named_files(&request);
         named_documents::check(self.client, documents.clone()).await?;
 
-        let outcome = self.client.ask(WithEffects(self.reason.clone().attach(request))).await?;
+        let outcome = self.client.write(request, self.reason.clone().into()).await?;
         named_documents::finish(self.client, documents).await;
         Ok(outcome)
     }

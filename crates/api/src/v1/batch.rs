@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::http::StatusCode;
 use fasti_base::error::CommandError;
-use fasti_core::command::{ClaimKey, IdempotencyKey, Once, Outcome, Request, Written};
+use fasti_core::command::{ClaimKey, IdempotencyKey, Outcome, Request, Written};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -12,7 +12,7 @@ use crate::http::operation::Operation;
 use crate::http::problem::{Problem, ProblemDocument};
 use crate::http::response::{Created, MultiStatus, responses};
 use crate::state::AppState;
-use crate::v1::effects::{DRY_RUN_MAX, Mode, WriteOutcome};
+use crate::v1::effects::{DRY_RUN_MAX, Mode, Write, WriteOutcome};
 
 /// The result that the item would have had in a request of its own.
 #[derive(Serialize, JsonSchema)]
@@ -68,7 +68,7 @@ pub(crate) async fn write<R: Request<Answer = Written>>(
     app: &AppState,
     mode: Mode,
     key: Option<IdempotencyKey>,
-    items: Vec<Result<R, Problem>>,
+    items: Vec<Result<Write<R>, Problem>>,
     refused: fn(CommandError) -> Problem,
 ) -> Result<BatchResponse, Problem> {
     if mode.dry_run && items.len() > DRY_RUN_MAX {
@@ -111,22 +111,23 @@ async fn write_items<R: Request<Answer = Written>>(
     app: &AppState,
     mode: Mode,
     key: Option<IdempotencyKey>,
-    items: Vec<Result<R, Problem>>,
+    items: Vec<Result<Write<R>, Problem>>,
     refused: fn(CommandError) -> Problem,
 ) -> Vec<Result<Outcome<Written>, Problem>> {
-    let mut requests = Vec::with_capacity(items.len());
+    let mut writes = Vec::with_capacity(items.len());
     let mut parse_errors = Vec::with_capacity(items.len());
     for (index, item) in items.into_iter().enumerate() {
         match item {
-            Ok(request) => {
-                requests.push(Once { key: key.map(|key| key.item(index)), request });
+            Ok(mut write) => {
+                write.options.key = key.map(|key| key.item(index));
+                writes.push(write);
                 parse_errors.push(None);
             }
             Err(problem) => parse_errors.push(Some(problem)),
         }
     }
 
-    let mut answers = mode.write_all(app, requests).await.into_iter();
+    let mut answers = mode.write_all(app, writes).await.into_iter();
     let result = |parse_error: Option<Problem>| match parse_error {
         Some(problem) => Err(problem),
         None => answers.next().ok_or_else(Problem::unexpected)?.map_err(refused),

@@ -7,8 +7,8 @@ use axum::Json;
 use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_core::command::{
     BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking, EditResource, EventText,
-    Free, FreeView, NewResource, Object, Once, Outcome, OwnKeys, ResourceEdit, ResourceView,
-    ResourceZones, WithEffects,
+    Free, FreeView, NewResource, Object, Outcome, OwnKeys, ResourceEdit, ResourceView,
+    ResourceZones, WriteOptions,
 };
 use fasti_core::query::{ListBookings, Page};
 use fasti_replication::bodies::resource::{
@@ -272,7 +272,7 @@ pub(crate) async fn add(
         description: Description { name: wanted.name, kind, terms },
         owner: owner(wanted.owner)?,
     };
-    let resource = app.handle.ask(Once { key, request: new }).await?;
+    let resource = app.handle.ask_once(new, key).await?;
     Ok(Created(Json(described(&app, resource).await?)))
 }
 
@@ -296,8 +296,9 @@ pub(crate) async fn edit(
         after: wanted.after_s,
         owner: owner(wanted.owner)?,
     };
-    let request = WithEffects(EditResource { resource, edit });
-    let Outcome { answer: resource, warnings, .. } = app.handle.ask(request).await?;
+    let request = EditResource { resource, edit };
+    let Outcome { answer: resource, warnings, .. } =
+        app.handle.write(request, WriteOptions::default()).await?;
     Ok(Json(Resource { warnings, ..described(&app, resource).await? }))
 }
 
@@ -379,9 +380,9 @@ pub(crate) async fn book(
         None => return Err(invalid("event", "missing: the event to book for, or its uid")),
     };
 
-    let request =
-        Once { key, request: BookRequest { resource, uid, event, slots: Vec::new(), zone } };
-    let Outcome { answer: bookings, warnings, .. } = mode.write(&app, request).await?;
+    let request = BookRequest { resource, uid, event, slots: Vec::new(), zone };
+    let options = WriteOptions { key, ..WriteOptions::default() };
+    let Outcome { answer: bookings, warnings, .. } = mode.write(&app, request, options).await?;
     Ok(Created(Json(BookingList { bookings, warnings, dry_run: mode.dry_run })))
 }
 
@@ -407,7 +408,8 @@ pub(crate) async fn cancel(
     Id(uid): Id,
     Query(CancelQuery { resource }): Query<CancelQuery>,
 ) -> Result<Json<BookingList>, Problem> {
-    let request = WithEffects(CancelBooking { uid, resource });
-    let Outcome { answer: bookings, warnings, .. } = app.handle.ask(request).await?;
+    let request = CancelBooking { uid, resource };
+    let Outcome { answer: bookings, warnings, .. } =
+        app.handle.write(request, WriteOptions::default()).await?;
     Ok(Json(BookingList { bookings, warnings, dry_run: false }))
 }

@@ -118,7 +118,8 @@ pub(crate) async fn resolve(
 ) -> Result<(Extension<Did>, WriteResult), Problem> {
     let choice = for_audit(&keep).to_owned();
     let resolve = Resolve { conflict: conflict.clone(), keep };
-    let outcome = mode.write(&app, effects::reason(reason.as_deref())?.attach(resolve)).await?;
+    let reason = effects::reason(reason.as_deref())?;
+    let outcome = mode.write(&app, resolve, reason.into()).await?;
 
     let about = match &*outcome.answer.uid {
         "" => String::new(),
@@ -176,9 +177,9 @@ pub(crate) async fn approve(
     };
 
     let request = ApproveSide { conflict: conflict.clone(), keep, condition, with_others };
-    let request = effects::reason(reason.as_deref())?.attach(request);
+    let reason = effects::reason(reason.as_deref())?;
     let Outcome { answer: side, effects, mut warnings, reason, .. } =
-        mode.write(&app, request).await?;
+        mode.write(&app, request, reason.into()).await?;
     warnings.extend(reason.and_then(ReasonOutcome::warning));
 
     let done =

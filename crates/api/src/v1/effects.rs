@@ -4,7 +4,9 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::{Extension, Json};
 use fasti_base::error::CommandError;
-use fasti_core::command::{DryRun, Outcome, Reason, Request, WithEffects, Written};
+use fasti_core::command::{
+    Answer, Call, Outcome, Reason, Reply, Request, Task, WriteOptions, Written,
+};
 use fasti_policy::{Effects, FieldOutcome};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -28,6 +30,12 @@ pub(crate) struct Mode {
     /// Return the effects and warnings that the request would have, and change nothing.
     #[serde(default)]
     pub(crate) dry_run: bool,
+}
+
+/// One write of a batch.
+pub(crate) struct Write<R> {
+    pub(crate) request: R,
+    pub(crate) options: WriteOptions,
 }
 
 /// The query of a write whose body is an event or is absent, and so has no member for a reason.
@@ -63,11 +71,12 @@ impl Mode {
         self,
         app: &AppState,
         request: R,
+        options: WriteOptions,
     ) -> Result<Outcome<R::Answer>, CommandError> {
         if !self.dry_run {
-            return app.handle.ask(WithEffects(request)).await;
+            return app.handle.write(request, options).await;
         }
-        let answer = self.write_all(app, vec![request]).await.pop();
+        let answer = self.write_all(app, vec![Write { request, options }]).await.pop();
         answer.unwrap_or_else(|| Err(CommandError::Unavailable("the dry run had no result".into())))
     }
 
@@ -75,22 +84,17 @@ impl Mode {
     pub(crate) async fn write_all<R: Request>(
         self,
         app: &AppState,
-        requests: Vec<R>,
+        writes: Vec<Write<R>>,
     ) -> Vec<Result<Outcome<R::Answer>, CommandError>> {
-        let mut requests = Vec::from_iter(requests.into_iter().map(WithEffects));
-        if !self.dry_run {
-            return app.handle.ask_all(requests).await;
-        }
-
-        let mut answers = Vec::new();
-        while !requests.is_empty() {
-            let count = requests.len().min(DRY_RUN_MAX);
-            match app.handle.ask(DryRun(requests.drain(..count).collect())).await {
-                Ok(more) => answers.extend(more),
-                Err(error) => answers.extend((0..count).map(|_| Err(error.clone()))),
-            }
-        }
-        answers
+        let writes = writes.into_iter();
+        let replies = if self.dry_run {
+            let tasks = writes.map(|write| Task::new(write.request, write.options)).collect();
+            predict(app, tasks).await
+        } else {
+            let calls = writes.map(|write| Call::write(write.request, write.options)).collect();
+            app.handle.call_all(calls).await
+        };
+        replies.into_iter().map(Outcome::from_reply::<R>).collect()
     }
 
     /// The response's body for a write.
@@ -153,4 +157,18 @@ impl Input for Explained {
 /// Validates a request's optional reason.
 pub(crate) fn reason(text: Option<&str>) -> Result<Reason, Problem> {
     Ok(Reason::new(text.unwrap_or_default())?)
+}
+
+/// Makes dry runs of at most [`DRY_RUN_MAX`] writes each, and returns a reply for every write.
+async fn predict(app: &AppState, mut tasks: Vec<Task>) -> Vec<Reply> {
+    let mut replies = Vec::new();
+    while !tasks.is_empty() {
+        let count = tasks.len().min(DRY_RUN_MAX);
+        let call = Call { reports_effects: true, ..Call::dry_run(tasks.drain(..count).collect()) };
+        match app.handle.call(call).await.and_then(Answer::into_predictions) {
+            Ok(more) => replies.extend(more),
+            Err(error) => replies.extend((0..count).map(|_| Err(error.clone()))),
+        }
+    }
+    replies
 }

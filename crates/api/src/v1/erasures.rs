@@ -8,8 +8,9 @@ use std::collections::BTreeSet;
 use axum::{Extension, Json};
 use fasti_base::ids::EntryHash;
 use fasti_core::command::{
-    DescribeErasures, Erase, ErasurePlan, ErasureView, HistoryErasureWarnings, Once, Outcome,
+    DescribeErasures, Erase, ErasurePlan, ErasureView, HistoryErasureWarnings, Outcome,
     PersonErasureView, PersonErasures, PlanErasure, StatusWithoutConflicts, Subscriptions,
+    WriteOptions,
 };
 use fasti_core::outbox::{Target, TargetKind};
 use fasti_core::query::ListErasures;
@@ -170,7 +171,7 @@ async fn preview(
     warnings: Vec<String>,
 ) -> Result<EraseResponse, Problem> {
     let plan = app.handle.ask(PlanErasure { uids: request.uids.clone() }).await?;
-    let mut outcome = Mode { dry_run: true }.write(app, request).await?;
+    let mut outcome = Mode { dry_run: true }.write(app, request, WriteOptions::default()).await?;
     Ok(EraseResponse::Plan(WithWarnings::new(plan, &mut outcome, warnings)))
 }
 
@@ -181,7 +182,8 @@ async fn start(
     warnings: Vec<String>,
 ) -> Result<EraseResponse, Problem> {
     let key = header.key(&json!([request.uids, request.keep]));
-    let mut outcome = Mode { dry_run: false }.write(app, Once { key, request }).await?;
+    let options = WriteOptions { key, ..WriteOptions::default() };
+    let mut outcome = Mode { dry_run: false }.write(app, request, options).await?;
     let erasure = outcome.answer.clone();
     Ok(EraseResponse::Started(Accepted(WithWarnings::new(erasure, &mut outcome, warnings))))
 }

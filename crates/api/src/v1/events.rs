@@ -11,7 +11,7 @@ use fasti_base::error::CommandError;
 use fasti_base::person::PersonRole;
 use fasti_core::command::{
     AgendaQuery, AgendaView, Cancel, Collision, Condition, EventText, EventView, EventsQuery,
-    HistoryEntry, Once, Patch, Put, ReadScope, Restore, Version,
+    HistoryEntry, Patch, Put, ReadScope, Restore, Version, WriteOptions,
 };
 use fasti_core::query::{self, Page, Reader};
 use jiff::Timestamp;
@@ -37,7 +37,7 @@ use crate::http::response::{
 };
 use crate::state::AppState;
 use crate::v1::batch::{self, BatchResponse};
-use crate::v1::effects::{self, Explained, Mode, WriteResult};
+use crate::v1::effects::{self, Explained, Mode, Write, WriteResult};
 use crate::v1::idempotency::KeyHeader;
 use crate::v1::{me, report};
 
@@ -325,13 +325,15 @@ pub(crate) async fn create(
 ) -> Result<CreateResponse, Problem> {
     let key = header.key(&value);
     if let Value::Array(events) = value {
-        let items = events.into_iter().map(|event| Ok(reason.attach(creation(event)?))).collect();
+        let write = |event| Ok(Write { request: creation(event)?, options: reason.clone().into() });
+        let items = events.into_iter().map(write).collect();
         let results = batch::write(&app, mode, key, items, not_created).await?;
         return Ok(CreateResponse::Batch(results));
     }
 
-    let request = reason.attach(creation(value)?);
-    let outcome = mode.write(&app, Once { key, request }).await.map_err(not_created)?;
+    let request = creation(value)?;
+    let options = WriteOptions { key, reason, ..WriteOptions::default() };
+    let outcome = mode.write(&app, request, options).await.map_err(not_created)?;
     let location = format!("/v1/events/{}", path_segment(&outcome.answer.uid));
     let location = HeaderValue::try_from(location).ok().map(Location);
     Ok(CreateResponse::One(Created((location, mode.result(outcome)?))))
@@ -472,7 +474,8 @@ pub(crate) async fn restore(
     JsonBody(RestoreEventBody { as_of, fields, reason }): JsonBody<RestoreEventBody>,
 ) -> Result<WriteResult, Problem> {
     let restore = Restore { uid, as_of: report::as_of(&as_of)?, fields, condition };
-    mode.result(mode.write(&app, effects::reason(reason.as_deref())?.attach(restore)).await?)
+    let reason = effects::reason(reason.as_deref())?;
+    mode.result(mode.write(&app, restore, reason.into()).await?)
 }
 
 responses! {
@@ -492,7 +495,7 @@ pub(crate) async fn put(
     Precondition(condition): Precondition,
     Event(event): Event,
 ) -> Result<PutResponse, Problem> {
-    let outcome = mode.write(&app, reason.attach(Put { uid, event, condition })).await?;
+    let outcome = mode.write(&app, Put { uid, event, condition }, reason.into()).await?;
     Ok(match outcome.answer.created {
         true => PutResponse::New(Created(mode.result(outcome)?)),
         false => PutResponse::Replaced(mode.result(outcome)?),
@@ -508,7 +511,7 @@ pub(crate) async fn patch(
     Precondition(condition): Precondition,
     EventPatch(patch): EventPatch,
 ) -> Result<WriteResult, Problem> {
-    mode.result(mode.write(&app, reason.attach(Patch { uid, patch, condition })).await?)
+    mode.result(mode.write(&app, Patch { uid, patch, condition }, reason.into()).await?)
 }
 
 responses! {
@@ -529,7 +532,7 @@ pub(crate) async fn cancel(
     Id(uid): Id,
     Precondition(condition): Precondition,
 ) -> Result<CancelResponse, Problem> {
-    let outcome = mode.write(&app, reason.attach(Cancel { uid: uid.clone(), condition })).await?;
+    let outcome = mode.write(&app, Cancel { uid: uid.clone(), condition }, reason.into()).await?;
     if mode.dry_run {
         return Ok(CancelResponse::DryRun(Accepted(mode.result(outcome)?)));
     }

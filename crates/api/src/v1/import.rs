@@ -38,7 +38,7 @@ use crate::http::operation::Doc;
 use crate::http::problem::{Problem, ProblemDocument};
 use crate::http::response::{MultiStatus, responses};
 use crate::state::AppState;
-use crate::v1::effects::Mode;
+use crate::v1::effects::{Mode, Write};
 
 /// The items that the core is given at a time. Other requests wait behind them.
 const BATCH: usize = 200;
@@ -83,8 +83,9 @@ impl ImportResult {
         requests: Vec<ItemImport>,
     ) -> Result<Vec<Result<Outcome<ItemImported>, CommandError>>, Problem> {
         let reason = query.reason()?;
-        let requests = requests.into_iter().map(|request| reason.attach(request)).collect();
-        let answers = Mode { dry_run: query.dry_run }.write_all(app, requests).await;
+        let write = |request| Write { request, options: reason.clone().into() };
+        let writes = requests.into_iter().map(write).collect();
+        let answers = Mode { dry_run: query.dry_run }.write_all(app, writes).await;
 
         for answer in answers.iter().flatten() {
             self.reason = self.reason.max(answer.reason);

@@ -20,8 +20,8 @@ use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_base::ids::EntryHash;
 use fasti_core::command::{
-    Account, ClaimKey, ErasePerson, EraseUser, ErasureView, IdempotencyKey, KeepReason, Once,
-    PERSON_EVENTS_AT_ONCE, PersonErasureView, RequestPersonErasure, UserErasurePlan, WithEffects,
+    Account, ClaimKey, ErasePerson, EraseUser, ErasureView, IdempotencyKey, KeepReason,
+    PERSON_EVENTS_AT_ONCE, PersonErasureView, RequestPersonErasure, UserErasurePlan, WriteOptions,
 };
 use fasti_core::query::{ListErasures, PageRange, PersonMatches};
 use fasti_policy::Effects;
@@ -182,9 +182,9 @@ async fn erase(
     let coverage = coverage_warnings(&selector, &outcome);
     outcome.warnings.extend(coverage);
 
-    // `Once` records the key with the request, so that a replay sends no second one.
+    // The key is recorded with the request, so that a replay sends no second one.
     if !dry_run {
-        outcome.request = Some(app.handle.ask(Once { key: done_key, request }).await?);
+        outcome.request = Some(app.handle.ask_once(request, done_key).await?);
     }
 
     let done = audit::did(audit_action(&outcome, &subject::for_audit(user.as_ref()), dry_run));
@@ -229,7 +229,7 @@ async fn erase_from_events(
     for batch in Vec::from_iter(uids).chunks(PERSON_EVENTS_AT_ONCE) {
         let mut request = empty_batch.clone();
         request.erasure.uids = batch.iter().cloned().collect();
-        let mut outcome = app.handle.ask(WithEffects(request.clone())).await?;
+        let mut outcome = app.handle.write(request.clone(), WriteOptions::default()).await?;
         result.plan.merge(std::mem::take(&mut outcome.answer));
 
         if dry_run {
@@ -237,7 +237,8 @@ async fn erase_from_events(
             // report. `Mode` runs the real erasure on a copy of the state, which yields them. If that erasure would be
             // refused, the plan is still returned.
             request.erasure.dry_run = false;
-            outcome = Mode { dry_run }.write(app, request).await.unwrap_or(outcome);
+            let predicted = Mode { dry_run }.write(app, request, WriteOptions::default()).await;
+            outcome = predicted.unwrap_or(outcome);
         }
         result.effects.append(outcome.effects);
         result.warnings.extend(outcome.warnings);

@@ -16,8 +16,8 @@ mod in_range;
 use axum::{Extension, Json};
 use fasti_core::command::{
     Approve, ApproveChanges, DatedPolicy, FourEyes, Outcome, PendingCollisions, PolicyRange,
-    PolicyState, PolicyView, Propose, ReadPlan, ReadScope, ReasonOutcome, Reinstate, Reject,
-    RejectChanges, Request, RetractProposal, Revoke,
+    PolicyState, PolicyView, Propose, ReadPlan, ReadScope, Reason, ReasonOutcome, Reinstate,
+    Reject, RejectChanges, Request, RetractProposal, Revoke,
 };
 use fasti_core::internal::{ListedPolicy, Rendering};
 use fasti_core::query::Page;
@@ -157,9 +157,10 @@ async fn decide(
     app: &AppState,
     mode: Mode,
     request: impl Request<Answer = PolicyView>,
+    reason: Reason,
 ) -> Result<Json<DecidedPolicy>, Problem> {
     let Outcome { answer: view, effects, mut warnings, reason, .. } =
-        mode.write(app, request).await?;
+        mode.write(app, request, reason.into()).await?;
     warnings.extend(reason.and_then(ReasonOutcome::warning));
 
     let mut policy = dated(app, view.policy.clone()).await?;
@@ -195,7 +196,7 @@ pub(crate) async fn propose(
     Id(policy): Id,
     Precondition(condition): Precondition,
 ) -> Result<Json<DecidedPolicy>, Problem> {
-    decide(&app, mode, reason.attach(Propose { policy, condition })).await
+    decide(&app, mode, Propose { policy, condition }, reason).await
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -228,8 +229,8 @@ pub(crate) async fn approve(
     let done = mode.did(format!("approved policy {policy:?}"));
     let approve = Approve { policy, supersedes, condition };
     let decided = match request.only {
-        Some(only) => decide(&app, mode, reason.attach(ApproveChanges { approve, only })).await?,
-        None => decide(&app, mode, reason.attach(approve)).await?,
+        Some(only) => decide(&app, mode, ApproveChanges { approve, only }, reason).await?,
+        None => decide(&app, mode, approve, reason).await?,
     };
     Ok((done, decided))
 }
@@ -258,8 +259,8 @@ pub(crate) async fn reject(
     let done = mode.did(format!("rejected policy {policy:?}"));
     let reject = Reject { policy, reason, condition };
     let policy = match only {
-        Some(only) => decide(&app, mode, RejectChanges { reject, only }).await?,
-        None => decide(&app, mode, reject).await?,
+        Some(only) => decide(&app, mode, RejectChanges { reject, only }, Reason::default()).await?,
+        None => decide(&app, mode, reject, Reason::default()).await?,
     };
     Ok((done, policy))
 }
@@ -288,7 +289,7 @@ pub(crate) async fn retract(
     Id(policy): Id,
 ) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
     let done = mode.did(format!("retracted the proposal of policy {policy:?}"));
-    Ok((done, decide(&app, mode, reason.attach(RetractProposal { policy })).await?))
+    Ok((done, decide(&app, mode, RetractProposal { policy }, reason).await?))
 }
 
 pub(crate) const REINSTATE: Doc =
@@ -303,7 +304,7 @@ pub(crate) async fn reinstate(
     Id(policy): Id,
 ) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
     let done = mode.did(format!("reinstated the ended work on policy {policy:?}"));
-    Ok((done, decide(&app, mode, reason.attach(Reinstate { policy })).await?))
+    Ok((done, decide(&app, mode, Reinstate { policy }, reason).await?))
 }
 
 pub(crate) const REVOKE: Doc = Doc::new("revokePolicy", "Revoke a policy from today on")
@@ -317,5 +318,5 @@ pub(crate) async fn revoke(
     Id(policy): Id,
 ) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
     let done = mode.did(format!("revoked policy {policy:?}"));
-    Ok((done, decide(&app, mode, reason.attach(Revoke { policy })).await?))
+    Ok((done, decide(&app, mode, Revoke { policy }, reason).await?))
 }

@@ -4,8 +4,8 @@
 //! the whole event in the body, *batched* has an array of those, and *binary* has the attributes in `ce-` headers and only the payload
 //! in the body.
 //!
-//! A publication can name uploaded documents, which `named_documents` checks before the write. It can have two idempotency keys,
-//! each a [`Once`]: the request's `Idempotency-Key` header, and the CloudEvent's own source and ID.
+//! A publication can name uploaded documents, which `named_documents` checks before the write. It can have two idempotency keys:
+//! the request's `Idempotency-Key` header, and the CloudEvent's own source and ID.
 
 mod cloud_event;
 mod handshake;
@@ -14,7 +14,7 @@ use axum::Extension;
 use axum::body::Body;
 use axum::extract::{FromRequest, Request};
 use axum::http::HeaderMap;
-use fasti_core::command::{Condition, IdempotencyKey, Once, WithReason};
+use fasti_core::command::{Condition, IdempotencyKey, WriteOptions};
 use fasti_policy::PolicyEvent;
 use fasti_policy::documents::Document;
 use serde_json::Value;
@@ -30,7 +30,7 @@ use crate::http::response::{Created, responses};
 use crate::named_documents;
 use crate::state::AppState;
 use crate::v1::batch::{self, BatchResponse};
-use crate::v1::effects::{self, Mode, WriteResult};
+use crate::v1::effects::{self, Mode, Write, WriteResult};
 use crate::v1::idempotency::KeyHeader;
 
 const ONE: &str = "application/cloudevents+json";
@@ -117,11 +117,11 @@ async fn publish_one(
     value: Value,
     condition: Condition,
 ) -> Result<(Vec<String>, PublishResponse), Problem> {
-    let request = publication(value, condition, &mut ParseBudget::new())?;
-    let documents = Document::in_publication(&request.request.request);
+    let Write { request, options } = publication(value, condition, &mut ParseBudget::new())?;
+    let documents = Document::in_publication(&request);
 
     named_documents::check(&app.handle, documents.clone()).await?;
-    let outcome = mode.write(app, Once { key, request }).await?;
+    let outcome = mode.write(app, request, WriteOptions { key, ..options }).await?;
     named_documents::finish(&app.handle, documents).await;
 
     let uids = vec![outcome.answer.uid.clone()];
@@ -144,7 +144,7 @@ async fn publish_batch(
     let mut documents = Vec::new();
     for item in &mut items {
         let named = match item {
-            Ok(item) => Document::in_publication(&item.request.request),
+            Ok(item) => Document::in_publication(&item.request),
             Err(_) => Vec::new(),
         };
         match named_documents::check(&app.handle, named.clone()).await {
@@ -153,7 +153,7 @@ async fn publish_batch(
         }
     }
 
-    let uids = items.iter().flatten().map(|item| item.request.request.uid()).collect();
+    let uids = items.iter().flatten().map(|item| item.request.uid()).collect();
     let results = batch::write(app, mode, key, items, Problem::from).await?;
     named_documents::finish(&app.handle, documents).await;
     Ok((uids, PublishResponse::Batch(results)))
@@ -190,18 +190,18 @@ fn publication(
     mut value: Value,
     condition: Condition,
     budget: &mut ParseBudget,
-) -> Result<Once<WithReason<PolicyEvent>>, Problem> {
+) -> Result<Write<PolicyEvent>, Problem> {
     cloud_event::normalize(&mut value, budget)?;
 
     // A delivery that is posted back keeps its ID through any number of edits. Its base makes retries harmless.
     let is_delivery = value["base"].is_string()
         && value["source"].as_str().is_some_and(|source| source.starts_with("/fasti/"));
-    let key = if is_delivery { None } else { IdempotencyKey::of_cloud_event(&value) };
+    let event_key = if is_delivery { None } else { IdempotencyKey::of_cloud_event(&value) };
 
     // A `reason` that is not a string stays an ignored member, as in earlier releases.
     let text = value.get_mut("reason").filter(|text| text.is_string()).map(Value::take);
     let reason = effects::reason(text.as_ref().and_then(Value::as_str))?;
 
-    let publication = PolicyEvent { condition, ..PolicyEvent::from_json(value)? };
-    Ok(Once { key, request: reason.attach(publication) })
+    let request = PolicyEvent { condition, ..PolicyEvent::from_json(value)? };
+    Ok(Write { request, options: WriteOptions { event_key, reason, ..WriteOptions::default() } })
 }

@@ -1,6 +1,6 @@
 //! Responding to an invitation.
 
-use fasti_core::command::Respond;
+use fasti_core::command::{Respond, WriteOptions};
 use fasti_events::participant::Response;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -58,5 +58,5 @@ pub(crate) async fn respond(
     };
     let mode = Mode { dry_run: false };
     let request = Respond { uid, attendee, recurrence_id, response, condition };
-    mode.result(mode.write(&app, request).await?)
+    mode.result(mode.write(&app, request, WriteOptions::default()).await?)
 }

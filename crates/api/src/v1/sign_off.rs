@@ -5,7 +5,7 @@
 use axum::{Extension, Json};
 use fasti_base::ids::EntryHash;
 use fasti_core::command::{
-    AnswerRequests, AnsweredRequests, Outcome, RetractSignOff, SignOff, SignOffView,
+    AnswerRequests, AnsweredRequests, Outcome, RetractSignOff, SignOff, SignOffView, WriteOptions,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -65,7 +65,8 @@ pub(crate) async fn sign_off(
 ) -> Result<(Extension<Did>, Json<SignOffResult>), Problem> {
     let sign_off = SignOff { policy, version, note: note.unwrap_or_default() };
     let request = AnswerRequests { sign_off, requests: requests.unwrap_or_default() };
-    let Outcome { answer: mut answered, mut warnings, .. } = mode.write(&app, request).await?;
+    let Outcome { answer: mut answered, mut warnings, .. } =
+        mode.write(&app, request, WriteOptions::default()).await?;
     if mode.dry_run && !answered.sign_off.repeated {
         answered.sign_off.by.entry = EntryHash([0; 32]);
     }

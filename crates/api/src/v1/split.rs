@@ -2,7 +2,7 @@
 
 use axum::Json;
 use fasti_base::error::CommandError;
-use fasti_core::command::{EventView, Object, Once, Outcome, Split};
+use fasti_core::command::{EventView, Object, Outcome, Split, WriteOptions};
 use fasti_policy::Effects;
 use jiff::civil::DateTime;
 use schemars::JsonSchema;
@@ -71,8 +71,10 @@ pub(crate) async fn split(
     let new_uid = new_uid.map_or_else(random_uid, Ok)?;
 
     let request = Split { uid, recurrence_id, new_uid, patch, condition, dry_run: false };
-    let write = Once { key: if dry_run { None } else { key }, request: request.clone() };
-    let Outcome { mut answer, effects, warnings, .. } = Mode { dry_run }.write(&app, write).await?;
+    let key = if dry_run { None } else { key };
+    let options = WriteOptions { key, ..WriteOptions::default() };
+    let Outcome { mut answer, effects, warnings, .. } =
+        Mode { dry_run }.write(&app, request.clone(), options).await?;
     if dry_run {
         // A dry run writes to a copy that it discards. This preview omits the entity tags, times and bookings of that copy.
         answer = app.handle.ask(Split { dry_run, ..request }).await?;

@@ -24,9 +24,7 @@ use std::time::Duration;
 use axum::{Extension, Json};
 use fasti_base::error::CommandError;
 use fasti_base::ids::{OfficeId, ResourceId};
-use fasti_core::command::{
-    self, EditSubscription, Once, SubscriptionView, Subscriptions, Unsubscribe,
-};
+use fasti_core::command::{self, EditSubscription, SubscriptionView, Subscriptions, Unsubscribe};
 use fasti_core::outbox::{
     self, Direction, Filter, Format, NewSubscription, Secret, Start, SubscriptionEdit, SystemState,
     Target,
@@ -215,7 +213,7 @@ pub(crate) async fn add(
     let done = audit::did(format!("added system {:?} ({})", new.name, destination(&new.target)));
     let warnings = FilterNames::load(&app).await?.warnings(&new.filter, &new.target, &new.name);
 
-    let view = app.handle.ask(Once { key, request: new }).await?;
+    let view = app.handle.ask_once(new, key).await?;
     // On a retry, the stored secret is not the one that was just generated.
     let stored = app.handle.ask(command::Target { system: view.id.to_string() }).await?;
     ownership::check(&app, &stored.target)?;

@@ -118,7 +118,7 @@ async fn undo_in_batches(
     let mut reason_outcome = None;
     loop {
         let outcome =
-            mode.write(app, reason.attach(UndoWithEffects { undo: undo.clone() })).await?;
+            mode.write(app, UndoWithEffects { undo: undo.clone() }, reason.clone().into()).await?;
         let (events, has_more) = outcome.answer;
         undo.after = events.last().map(|last| last.event.uid.clone()).unwrap_or_default();
 

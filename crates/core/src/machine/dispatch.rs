@@ -1,14 +1,15 @@
-//! Runs commands. This file has the steps that all of them share, and each submodule has the handlers of one subject.
+//! Runs requests. `call` applies a request's user and options, this file has the checks and warnings that all commands share, and
+//! each other submodule has the handlers of one subject.
 //!
-//! A *command* is a request of any type, and a `Handler` carries out one type: see `model::command`. For a command that contains
-//! another, such as a dry run, `wrappers` calls [`Dispatcher::execute`] again for the inner one.
+//! A *command* is a request of any type, and a `Handler` carries out one type: see `model::command`.
 //!
 //! A handler only connects its request to a function in `write`, `query` or `outbox`.
 //!
 //! Besides its reply, a handler reports through [`Notes`]. Its transactions record the events that they write in `written`. A
-//! `WithEffects` wrapper collects its inner command's effects on policies and warnings in `watch`.
+//! call that reports its effects on policies collects them, and warnings, in `watch`.
 
 mod bookings;
+mod call;
 mod conflicts;
 mod copies;
 mod erasure;
@@ -21,7 +22,6 @@ mod reports;
 mod systems;
 mod users;
 mod whole_lists;
-mod wrappers;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -72,12 +72,11 @@ pub(crate) struct Dispatcher<'a> {
 
 impl Dispatcher<'_> {
     /// Runs a command, and adds warnings about the guests that it removed and the collisions of the events that it wrote.
-    pub(super) fn execute(&mut self, actor: &Actor, command: Command) -> Reply {
+    fn run_command(&mut self, actor: &Actor, command: Command) -> Reply {
         // While this is set, transactions record in it the events that they write.
         self.notes.written = command.reports_collisions().then(BTreeMap::new);
         let is_from_app = matches!(command, Command::PutObject(_) | Command::Save(_));
         let reply = self.dispatch(actor, command);
-        // A wrapper finds none, because its inner command has taken them.
         let written = self.notes.written.take().unwrap_or_default();
         let removals = std::mem::take(&mut self.notes.removed_guests);
 
@@ -87,7 +86,7 @@ impl Dispatcher<'_> {
         let mut answer = reply?;
         let about_guests = self.report_removed_guests(actor, removals, is_from_app);
 
-        // Other responses have no list of warnings. They get one only inside `WithEffects`, which sets `watch`.
+        // Other responses have no list of warnings. They get one only in a call that reports its effects.
         let warnings = match &mut answer {
             Answer::Written(answer) => Some(&mut answer.warnings),
             _ => self.notes.watch.as_mut().map(|watch| &mut watch.warnings),
@@ -106,11 +105,7 @@ impl Dispatcher<'_> {
     /// A command that fails has changed nothing. An entry cannot be taken back, so a handler checks before it writes, or else
     /// its command is tried on a copy first.
     fn dispatch(&mut self, actor: &Actor, command: Command) -> Reply {
-        if command.writes() {
-            self.check_writable()?;
-        } else {
-            self.refresh_bookings();
-        }
+        // The keys were looked up earlier, so a retry of a write that has succeeded still gets its result.
         if command.is_edit() {
             self.check_floor()?;
         }

@@ -3,28 +3,19 @@
 //! Each request is a struct that implements [`Request`], which names its response type. For example, [`Put`] writes an event,
 //! [`Event`] reads one, and [`Approve`] approves a policy. A request's [`Right`] is the minimum role that the office needs.
 //!
-//! Any request travels to the core as a [`Command`], and any response travels back as an [`Answer`]. `Put` takes this path:
+//! Any request travels to the core as a [`Command`] in a [`Call`], and any response travels back as an [`Answer`]. `Put` takes this
+//! path:
 //!
-//! 1. `Command::from` wraps it as `Command::Put(put)`.
+//! 1. `Command::from` turns it into `Command::Put(put)`. The `Call` adds its user and its [`WriteOptions`].
 //! 2. The core passes it to its handler, which returns a [`Written`].
-//! 3. That comes back as `Ok(Answer::Written(written))`, and [`Request::from_reply`] unwraps it.
-//!
-//! A *wrapper* is a request that contains others, and changes how they run:
-//!
-//! | Wrapper | Effect |
-//! |---|---|
-//! | [`Once`] | Makes a request safe to retry |
-//! | [`WithReason`] | Records a reason |
-//! | [`WithEffects`] | Reports the effects on policies |
-//! | [`DryRun`] | Predicts the response without writing |
-//! | [`Command::By`] | Names the user for whom a request runs |
+//! 3. That comes back as `Ok(Answer::Written(written))`, and [`Request::from_reply`] extracts it.
 
 #[macro_use]
 mod table;
+mod call;
 mod effects;
-mod once;
+mod keys;
 mod reason;
-mod wrapping;
 
 use std::sync::Arc;
 
@@ -38,9 +29,10 @@ use fasti_policy::PolicyEvent;
 pub use fasti_replication::bodies::approval::FourEyes;
 use fasti_replication::statement::{Admit, Invite, Remove, Succeed};
 
-pub use self::effects::{DryRun, Outcome, WithEffects};
-pub use self::once::{ClaimKey, IdempotencyKey, Once, ReleaseKey};
-pub use self::reason::{Reason, ReasonOutcome, WithReason};
+pub use self::call::{Call, Task, Work, WriteOptions};
+pub use self::effects::Outcome;
+pub use self::keys::{ClaimKey, IdempotencyKey, ReleaseKey};
+pub use self::reason::{Reason, ReasonOutcome};
 pub use crate::model::access::{AccessId, AccessStatus, CheckAccess, SetAccess, Suspension};
 pub use crate::model::approver_duties::{IsDeadlocked, MayApprove, RetractedBy};
 use crate::model::evidence::Evidence;
@@ -88,15 +80,6 @@ pub(crate) trait Handler<R: Request> {
 
 /// The response to a request of type `R`, or its error.
 pub(crate) type Handled<R> = Result<<R as Request>::Answer, CommandError>;
-
-/// Carries out the wrappers, with one method for each.
-pub(crate) trait WrapperHandler {
-    fn by_user(&mut self, user: Person, command: Command) -> Reply;
-    fn once(&mut self, actor: &Actor, key: IdempotencyKey, command: Command) -> Reply;
-    fn with_effects(&mut self, actor: &Actor, command: Command) -> Reply;
-    fn with_reason(&mut self, actor: &Actor, reason: Reason, command: Command) -> Reply;
-    fn dry_run(&mut self, actor: &Actor, commands: Vec<Command>) -> Reply;
-}
 
 /// The response to any request, or its error.
 pub type Reply = Result<Answer, CommandError>;
@@ -332,11 +315,22 @@ commands! {
 }
 
 impl Answer {
-    /// The result of an event's write, also from inside [`WithEffects`].
+    /// The responses of a [dry run](Work::DryRun), one for each of its requests.
+    ///
+    /// # Errors
+    /// If this is not the response to a dry run.
+    pub fn into_predictions(self) -> Result<Vec<Reply>, CommandError> {
+        match self {
+            Self::Predictions(replies) => Ok(replies),
+            _ => Err(unexpected_response()),
+        }
+    }
+
+    /// The result of an event's write, also from inside an [`Outcome`].
     pub(crate) fn written_mut(&mut self) -> Option<&mut Written> {
         match self {
             Self::Written(written) => Some(written),
-            Self::WithEffects(outcome) => outcome.answer.written_mut(),
+            Self::Outcome(outcome) => outcome.answer.written_mut(),
             _ => None,
         }
     }
@@ -351,12 +345,6 @@ impl Command {
     /// Whether it is a write that a network below [`Level::FLOOR`](fasti_base::level::Level::FLOOR) refuses.
     pub(crate) fn is_edit(&self) -> bool {
         match self {
-            // The inner command is checked when it runs. A retry of a write that has succeeded thus still gets its result.
-            Self::By { .. }
-            | Self::Once { .. }
-            | Self::WithEffects(_)
-            | Self::WithReason(..)
-            | Self::DryRun(_) => false,
             // An admin needs these to reach the floor, and to shut out a stolen key or ticket meanwhile.
             Self::ActivateLevel(_)
             | Self::Invite(_)
@@ -402,11 +390,6 @@ impl Command {
     /// The lowest role of a user who may ask for it. This is separate from the [`Right`], the role that the office needs.
     pub(crate) fn user_role(&self) -> PersonRole {
         match self {
-            Self::By { command, .. } | Self::Once { command, .. } => command.user_role(),
-            Self::WithEffects(command) | Self::WithReason(_, command) => command.user_role(),
-            Self::DryRun(commands) => {
-                commands.iter().map(Self::user_role).max().unwrap_or(PersonRole::Reader)
-            }
             // Readers may respond to invitations and keep personal data, also through a calendar app.
             Self::Respond(_)
             | Self::PutObject(_)

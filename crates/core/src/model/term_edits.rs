@@ -19,7 +19,7 @@ requests! {
 /// Writes one policy's part of an Automerge draft. It works like a write-back from an external system, but its base is the
 /// values that the author saw.
 ///
-/// With [`WithEffects`](super::command::WithEffects), every changed field has an outcome. Items that it adds at the end
+/// In its [`Outcome`](super::command::Outcome), every changed field has a result. Items that it adds at the end
 /// of a list go to the end of the current one.
 #[derive(Clone, Debug, Default)]
 pub struct EditTerms {

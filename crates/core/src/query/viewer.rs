@@ -8,7 +8,6 @@ use fasti_base::person::{PUBLIC, Person, PersonRole};
 use fasti_replication::replica::Replica;
 
 use crate::model::PrivateVisibility;
-use crate::model::command::Command;
 use crate::state::CalendarState;
 use crate::state::present::Access;
 use crate::state::rules::{meetings, policies};
@@ -42,13 +41,9 @@ impl Viewer {
         }
     }
 
-    /// Makes a command run on behalf of this viewer.
-    pub fn command(&self, command: Command) -> Command {
-        if *self == Self::Office {
-            return command;
-        }
-        let person = Person { name: self.name().into(), role: self.role() };
-        Command::By { person, command: Box::new(command) }
+    /// The user in whose name this viewer's requests run. `None` for the node itself.
+    pub fn user(&self) -> Option<Person> {
+        (*self != Self::Office).then(|| Person { name: self.name().into(), role: self.role() })
     }
 }
 

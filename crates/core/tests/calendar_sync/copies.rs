@@ -9,7 +9,7 @@ use fasti_base::ids::OfficeId;
 use fasti_calendar::ical;
 use fasti_core::Command;
 use fasti_core::command::{
-    Condition, CopyOwner, FirstDeliveries, ImportEdit, Object, Patch, Person, PersonRole, Put,
+    Call, Condition, CopyOwner, FirstDeliveries, ImportEdit, Object, Patch, Person, PersonRole, Put,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, SubscriptionId, Target, agreed};
 use fasti_events::origin::is_external_meeting;
@@ -344,10 +344,7 @@ fn an_invitation_imported_before_roles_were_known_keeps_following_its_copy() {
 /// A user's request at Denver.
 fn ask_as(offices: &mut Offices, name: &str, command: impl Into<Command>) {
     let person = Person { name: name.into(), role: PersonRole::Editor };
-    offices
-        .world
-        .ask(offices.denver, Command::By { person, command: Box::new(command.into()) })
-        .unwrap();
+    offices.world.call(offices.denver, Call::by(person, command)).unwrap();
 }
 
 /// The title that the calendar named "ann" would get.

@@ -19,12 +19,12 @@ use fasti_base::ids::{NetworkId, OfficeId, TicketId};
 use fasti_base::level::Level;
 use fasti_base::time::{Instant, Now};
 use fasti_core::command::{
-    ConflictView, ConflictsQuery, Event, EventView, EventsQuery, Patch, Put, Request, Status,
-    StatusView, Written,
+    ConflictView, ConflictsQuery, Event, EventView, EventsQuery, Outcome, Patch, Put, Request,
+    Status, StatusView, Task, WriteOptions, Written,
 };
 use fasti_core::outbox::Attempt;
 use fasti_core::query::present;
-use fasti_core::{Command, Config, Core, Effect, Input, Reply, backup};
+use fasti_core::{Call, Command, Config, Core, Effect, Input, Reply, backup};
 use fasti_policy::PolicyEvent;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{Ed25519, RULES, Signer, Verifier};
@@ -552,8 +552,33 @@ impl World {
     }
 
     pub fn ask<R: Request>(&mut self, id: OfficeId, request: R) -> Result<R::Answer, CommandError> {
-        let [reply] = self.ask_at_once(id, [request.into()]);
-        R::from_reply(reply)
+        R::from_reply(self.call(id, Call::new(request)))
+    }
+
+    /// A write that reports its effects.
+    pub fn write<R: Request>(
+        &mut self,
+        id: OfficeId,
+        request: R,
+    ) -> Result<Outcome<R::Answer>, CommandError> {
+        Outcome::from_reply::<R>(self.call(id, Call::write(request, WriteOptions::default())))
+    }
+
+    /// A dry run of a write that reports its effects.
+    pub fn predict<R: Request>(
+        &mut self,
+        id: OfficeId,
+        request: R,
+        options: WriteOptions,
+    ) -> Result<Outcome<R::Answer>, CommandError> {
+        let call =
+            Call { reports_effects: true, ..Call::dry_run(vec![Task::new(request, options)]) };
+        Outcome::from_reply::<R>(self.call(id, call)?.into_predictions()?.remove(0))
+    }
+
+    pub fn call(&mut self, id: OfficeId, call: Call) -> Reply {
+        let [reply] = self.call_at_once(id, [call]);
+        reply
     }
 
     /// Several commands that share a step.
@@ -562,11 +587,16 @@ impl World {
         id: OfficeId,
         commands: [Command; N],
     ) -> [Reply; N] {
+        self.call_at_once(id, commands.map(Call::new))
+    }
+
+    /// Several calls that share a step.
+    pub fn call_at_once<const N: usize>(&mut self, id: OfficeId, calls: [Call; N]) -> [Reply; N] {
         let now = self.now_at(id);
         let office = self.offices.get_mut(&id).unwrap();
-        let requests = commands.map(|command| {
+        let requests = calls.map(|call| {
             self.requests += 1;
-            office.core.handle(now, Input::Command(self.requests, command));
+            office.core.handle(now, Input::Call(self.requests, call));
             self.requests
         });
         self.step(id);
@@ -577,7 +607,7 @@ impl World {
     pub fn ask_before_mail(&mut self, id: OfficeId, command: Command) -> Reply {
         self.requests += 1;
         let core = &mut self.offices.get_mut(&id).unwrap().core;
-        core.handle(self.now, Input::Command(self.requests, command));
+        core.handle(self.now, Input::Call(self.requests, Call::new(command)));
         for (from, _, frame) in self.mail.iter().filter(|(_, to, _)| *to == id) {
             core.handle(self.now, Input::Received(*from, frame.clone()));
         }

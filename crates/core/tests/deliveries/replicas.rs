@@ -20,12 +20,12 @@ mod write_backs;
 
 use fasti_base::disk::{Table, Write};
 use fasti_base::ids::OfficeId;
-use fasti_core::Command;
 use fasti_core::command::{Approve, Condition, Propose, Reject, Revoke};
 use fasti_core::outbox::{
     Delivery, DeliveryState, Filter, NewSubscription, Secret, Start, Target, confirmed_after,
     subscriptions,
 };
+use fasti_core::{Call, Command};
 use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
 
@@ -71,7 +71,11 @@ impl Network {
     }
 
     fn write<const N: usize>(&mut self, commands: [Command; N]) {
-        for reply in self.world.ask_at_once(self.core, commands) {
+        self.write_calls(commands.map(Call::new));
+    }
+
+    fn write_calls<const N: usize>(&mut self, calls: [Call; N]) {
+        for reply in self.world.call_at_once(self.core, calls) {
             reply.unwrap();
         }
         self.world.settle();
@@ -79,14 +83,25 @@ impl Network {
 
     /// Runs commands at the core, and returns what the branch's systems then accept.
     fn run<const N: usize>(&mut self, commands: [Command; N]) -> Vec<Delivery> {
-        self.write(commands);
+        self.deliveries_after(commands.map(Call::new))
+    }
+
+    /// Like [`Self::run`], for requests with a user.
+    fn deliveries_after<const N: usize>(&mut self, calls: [Call; N]) -> Vec<Delivery> {
+        self.write_calls(calls);
         let attempts = confirm_all(&mut self.world, self.branch);
         attempts.into_iter().map(|attempt| attempt.delivery).collect()
     }
 
     /// The type and payload of each delivery of policy A.
     fn calls<const N: usize>(&mut self, commands: [Command; N]) -> Value {
-        let all = self.run(commands).into_iter().filter(|delivery| delivery.uid == "policy-A");
+        self.payloads_after(commands.map(Call::new))
+    }
+
+    /// Like [`Self::calls`], for requests with a user.
+    fn payloads_after<const N: usize>(&mut self, calls: [Call; N]) -> Value {
+        let all =
+            self.deliveries_after(calls).into_iter().filter(|delivery| delivery.uid == "policy-A");
         all.map(|delivery| json!([delivery.kind, delivery.payload])).collect()
     }
 }

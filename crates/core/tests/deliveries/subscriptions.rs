@@ -4,7 +4,7 @@
 use fasti_base::ids::OfficeId;
 use fasti_core::Command;
 use fasti_core::command::{
-    Approve, Cancel, Condition, DeliveriesQuery, DeliveryStatus, Discard, Erase, Person,
+    Approve, Call, Cancel, Condition, DeliveriesQuery, DeliveryStatus, Discard, Erase, Person,
     PersonRole, Propose, Put, Reach, Replay, Replayed, Resolve, Revoke,
 };
 use fasti_core::outbox::{
@@ -56,7 +56,11 @@ fn replay(what: Replayed) -> Command {
 
 /// Runs the commands in one step, and returns the deliveries that follow at that office.
 fn run<const N: usize>(world: &mut World, at: OfficeId, commands: [Command; N]) -> Vec<Delivery> {
-    for reply in world.ask_at_once(at, commands) {
+    run_calls(world, at, commands.map(Call::new))
+}
+
+fn run_calls<const N: usize>(world: &mut World, at: OfficeId, calls: [Call; N]) -> Vec<Delivery> {
+    for reply in world.call_at_once(at, calls) {
         reply.unwrap();
     }
     world.settle();
@@ -382,12 +386,12 @@ fn a_subscription_from_a_date_gets_later_approvals_of_earlier_publications() {
     assert_eq!(kinds(&run(&mut world, denver, [])), ["policy_start"]);
 }
 
-fn by_kim(request: impl Into<Command>) -> Command {
+fn by_kim(request: impl Into<Command>) -> Call {
     let person = Person { name: "kim".into(), role: PersonRole::Editor };
-    Command::By { person, command: Box::new(request.into()) }
+    Call::by(person, request)
 }
 
-fn put_event(uid: &str, mut event: Value) -> Command {
+fn put_event(uid: &str, mut event: Value) -> Call {
     event["start"] = json!("2030-04-01T09:00:00");
     by_kim(Put {
         uid: uid.into(),
@@ -445,7 +449,7 @@ fn a_confidential_event_follows_the_filter_and_the_private_option() {
                 None,
             ),
         ] {
-            let got = run(&mut world, denver, [command]);
+            let got = run_calls(&mut world, denver, [command]);
             assert_eq!(kinds(&got), Vec::from_iter(is_sent.then_some(kind)), "{case}");
             if let Some(title) = title.filter(|_| is_sent) {
                 assert_eq!(got[0].event["title"], title, "{case}");
@@ -458,19 +462,27 @@ fn a_confidential_event_follows_the_filter_and_the_private_option() {
 fn the_default_calendar_has_the_events_that_name_none() {
     let (mut world, denver) = World::new();
     subscribe(&mut world, denver, CLOUD_EVENTS, in_calendar("default"), Start::Now);
-    let others = [put_event("other", json!({"fasti:calendar": "team"})), start("2030-04-01")];
-    assert_eq!(run(&mut world, denver, others), []);
-    assert_eq!(kinds(&run(&mut world, denver, [put_event("a", json!({}))])), ["event_update"]);
+    let others =
+        [put_event("other", json!({"fasti:calendar": "team"})), Call::new(start("2030-04-01"))];
+    assert_eq!(run_calls(&mut world, denver, others), []);
+    assert_eq!(
+        kinds(&run_calls(&mut world, denver, [put_event("a", json!({}))])),
+        ["event_update"]
+    );
     let discard = |uid: &str| by_kim(Discard { uid: uid.into(), condition: Condition::Always });
-    assert_eq!(run(&mut world, denver, [discard("other")]), []);
-    assert_eq!(kinds(&run(&mut world, denver, [discard("a")])), ["event_cancel"]);
+    assert_eq!(run_calls(&mut world, denver, [discard("other")]), []);
+    assert_eq!(kinds(&run_calls(&mut world, denver, [discard("a")])), ["event_cancel"]);
 }
 
 #[test]
 fn a_private_events_erasure_is_delivered_while_another_office_is_offline() {
     let (mut world, denver, boston) = two_offices();
     subscribe(&mut world, denver, CLOUD_EVENTS, in_calendar("default"), Start::Now);
-    run(&mut world, denver, [put_event("a", json!({"title": "Interview", "privacy": "private"}))]);
+    run_calls(
+        &mut world,
+        denver,
+        [put_event("a", json!({"title": "Interview", "privacy": "private"}))],
+    );
     world.cut(denver, boston);
     let erase = Erase { uids: ["a".to_owned()].into(), keep: false };
     assert_eq!(kinds(&run(&mut world, denver, [erase.into()])), ["event_cancel"]);

@@ -11,7 +11,7 @@ use fasti_base::ids::OfficeId;
 use fasti_calendar::ical;
 use fasti_core::Command;
 use fasti_core::command::{
-    AgendaQuery, Cancel, Condition, Discard, EditCalendar, History, Object, Patch, Person,
+    AgendaQuery, Call, Cancel, Condition, Discard, EditCalendar, History, Object, Patch, Person,
     PersonRole, Put, Resolve, Save, Written,
 };
 use fasti_core::query::{ItemHead, News, Reader};
@@ -471,16 +471,18 @@ fn who_asked_is_named_in_what_is_written() {
     apps.save(denver, TALK);
     apps.world.settle();
     apps.world.cut(denver, boston);
-    let by = |person: &str, title: &str| Command::By {
-        person: Person { name: person.into(), role: PersonRole::Editor },
-        command: Box::new(Command::Patch(Patch {
-            uid: "talk@app".into(),
-            patch: json!({ "title": title }).as_object().unwrap().clone(),
-            condition: Condition::Always,
-        })),
+    let by = |person: &str, title: &str| {
+        Call::by(
+            Person { name: person.into(), role: PersonRole::Editor },
+            Command::Patch(Patch {
+                uid: "talk@app".into(),
+                patch: json!({ "title": title }).as_object().unwrap().clone(),
+                condition: Condition::Always,
+            }),
+        )
     };
-    apps.world.ask(denver, by("Ann", "Ann's")).unwrap();
-    apps.world.ask(boston, by("Bob", "Bob's")).unwrap();
+    apps.world.call(denver, by("Ann", "Ann's")).unwrap();
+    apps.world.call(boston, by("Bob", "Bob's")).unwrap();
     // What nobody asked for is nobody's.
     apps.world.patch(denver, "talk@app", json!({ "description": "D" }));
     apps.world.link(denver, boston);
@@ -492,7 +494,7 @@ fn who_asked_is_named_in_what_is_written() {
     apps.world.restart(denver);
     assert_eq!(apps.world.conflicts(denver), conflicts);
     let long = "x".repeat(65);
-    assert!(matches!(apps.world.ask(denver, by(&long, "T")), Err(CommandError::Invalid { .. })));
+    assert!(matches!(apps.world.call(denver, by(&long, "T")), Err(CommandError::Invalid { .. })));
 }
 
 #[test]

@@ -8,7 +8,8 @@ use common::World;
 use fasti_base::ids::OfficeId;
 use fasti_core::Command;
 use fasti_core::command::{
-    AgendaQuery, Condition, ConflictKind, Discard, Patch, Person, PersonRole, Resolve, Save, Undo,
+    AgendaQuery, Call, Condition, ConflictKind, Discard, Patch, Person, PersonRole, Resolve, Save,
+    Undo,
 };
 use fasti_events::collection::Place;
 use serde_json::{Value, json};
@@ -55,13 +56,12 @@ fn lost() -> (World, Vec<OfficeId>) {
 #[test]
 fn taking_back_something_else_decides_nothing() {
     let (mut world, ids) = lost();
-    let by = |command: Command| Command::By {
-        person: Person { name: "Ann".into(), role: PersonRole::Operator },
-        command: Box::new(command),
+    let by = |command: Command| {
+        Call::by(Person { name: "Ann".into(), role: PersonRole::Operator }, command)
     };
     let patch = json!({"title": "Typo"}).as_object().unwrap().clone();
     let patch = Patch { uid: UID.into(), patch, condition: Condition::Always };
-    world.ask(ids[0], by(patch.into())).unwrap();
+    world.call(ids[0], by(patch.into())).unwrap();
     let undo = Undo {
         person: "Ann".into(),
         since: 0,
@@ -69,7 +69,7 @@ fn taking_back_something_else_decides_nothing() {
         after: String::new(),
         preview: false,
     };
-    world.ask(ids[0], by(undo.into())).unwrap();
+    world.call(ids[0], by(undo.into())).unwrap();
     world.settle();
     assert_eq!(world.event(ids[0], UID).unwrap().event["title"], "Budget round");
     assert_eq!(world.conflicts(ids[0]).len(), 1);

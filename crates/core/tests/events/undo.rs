@@ -7,15 +7,15 @@ use common::World;
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_core::command::{
-    self, Approve, AsOf, Cancel, Condition, Event, FourEyes, Patch, Person, PersonRole,
+    self, Approve, AsOf, Call, Cancel, Condition, Event, FourEyes, Patch, Person, PersonRole,
     PolicyState, Put, Restore, Undo, UndoneView,
 };
 use fasti_core::{Answer, Command};
 use serde_json::{Value, json};
 
-fn by(name: &str, role: PersonRole, command: impl Into<Command>) -> Command {
+fn by(name: &str, role: PersonRole, command: impl Into<Command>) -> Call {
     let person = Person { name: name.into(), role };
-    Command::By { person, command: Box::new(command.into()) }
+    Call::by(person, command)
 }
 
 fn put(uid: &str, title: &str) -> Put {
@@ -32,8 +32,8 @@ fn anns(preview: bool) -> Undo {
     Undo { person: "Ann".into(), since: 0, until: i64::MAX, after: String::new(), preview }
 }
 
-fn undone(world: &mut World, at: OfficeId, command: Command) -> Vec<UndoneView> {
-    let Ok(Answer::Undone((events, false))) = world.ask(at, command) else { panic!() };
+fn undone(world: &mut World, at: OfficeId, call: Call) -> Vec<UndoneView> {
+    let Ok(Answer::Undone((events, false))) = world.call(at, call) else { panic!() };
     events
 }
 
@@ -58,7 +58,7 @@ fn what_somebody_did_is_taken_back_and_what_others_did_since_stays() {
         patch("moved", &json!({ "start": "2030-04-02T09:00:00" })).into(),
         Cancel { uid: "cancelled".into(), condition: Condition::Always }.into(),
     ] {
-        world.ask(denver, ann(command)).unwrap();
+        world.call(denver, ann(command)).unwrap();
     }
     world.settle();
     world.patch(boston, "edited", json!({ "title": "Boston's" }));
@@ -73,7 +73,7 @@ fn what_somebody_did_is_taken_back_and_what_others_did_since_stays() {
 
     // Others' edits are not for everybody to take back.
     let bob = by("Bob", PersonRole::Approver, anns(false));
-    assert!(matches!(world.ask(denver, bob), Err(CommandError::Only { .. })));
+    assert!(matches!(world.call(denver, bob), Err(CommandError::Only { .. })));
     let operator = by("Bob", PersonRole::Operator, anns(false));
     assert_eq!(undone(&mut world, denver, operator), told);
     world.settle();
@@ -106,7 +106,7 @@ fn more_than_are_looked_at_at_once_are_taken_back_one_after_the_other() {
     let (mut world, ids) = World::of(1);
     for number in 0..150 {
         let made = by("Ann", PersonRole::Editor, put(&format!("e{number:03}"), "A"));
-        world.ask(ids[0], made).unwrap();
+        world.call(ids[0], made).unwrap();
     }
     let (mut asked, mut count) = (anns(false), 0);
     loop {
@@ -166,7 +166,7 @@ fn what_somebody_approved_is_withdrawn_again() {
     world.publish(at, "YSP", "2030-04-01");
     let approve =
         Approve { policy: "YSP".into(), supersedes: vec![], condition: Condition::Always };
-    world.ask(at, by("Ann", PersonRole::Approver, approve)).unwrap();
+    world.call(at, by("Ann", PersonRole::Approver, approve)).unwrap();
     let told = undone(&mut world, at, by("Ann", PersonRole::Approver, anns(false)));
     assert_eq!((told.len(), told[0].withdrawn, told[0].made), (1, true, false), "{told:?}");
     let state = world.ask(at, command::Policy { policy: "YSP".into() }).unwrap().state;
@@ -193,14 +193,14 @@ fn an_undo_that_would_end_a_policy_before_its_start_is_refused() {
         let mut publish = |name: &str, kind: &str, field: &str, day: &str| {
             let body = json!({ "type": kind, "payload": { "policy_id": "A", field: day } });
             let publication = fasti_policy::PolicyEvent::from_json(body).unwrap();
-            world.ask(ids[0], by(name, PersonRole::Editor, publication)).unwrap();
+            world.call(ids[0], by(name, PersonRole::Editor, publication)).unwrap();
         };
         publish("Bob", "policy_start", "start_date", "2030-04-01");
         for (name, field, day) in edits {
             publish(name, "policy_update", field, day);
         }
         let before = world.event(ids[0], "policy-A").unwrap().event;
-        let result = undone(&mut world, ids[0], anns(false).into());
+        let result = undone(&mut world, ids[0], Call::new(anns(false)));
         let after = world.event(ids[0], "policy-A").unwrap().event;
         assert_eq!(after, before, "{result:?}");
         assert_eq!(result[0].problem.as_deref(), Some("the policy would end before it starts"));

@@ -9,7 +9,7 @@ use fasti_base::ids::NetworkId;
 use fasti_base::mutation::{self, Mutation};
 use fasti_base::time::Now;
 use fasti_core::command::{Event, Patch, Put, Request};
-use fasti_core::{Config, Core, Effect, Input};
+use fasti_core::{Call, Config, Core, Effect, Input};
 use fasti_replication::log::entry::Signer;
 use serde_json::{Value, json};
 
@@ -39,7 +39,7 @@ impl Node {
     }
 
     fn ask<R: Request>(&mut self, request: R) -> Result<R::Answer, CommandError> {
-        self.core.handle(Now::default(), Input::Command(1, request.into()));
+        self.core.handle(Now::default(), Input::Call(1, Call::new(request)));
         let effects = self.core.step(Now::default()).persist(|writes| {
             self.disk.commit(writes);
             Ok::<_, DiskError>(())

@@ -22,8 +22,8 @@ use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
 use fasti_core::command::{
-    ActivateLevel, Approve, ApproveChanges, Command, Condition, ConflictKind, ConflictView,
-    Outcome, Person, PersonRole, Reject, RejectChanges, Request, Resolve, WithEffects, Written,
+    ActivateLevel, Approve, ApproveChanges, Call, Condition, ConflictKind, ConflictView, Outcome,
+    Person, PersonRole, Reject, RejectChanges, Reply, Request, Resolve, WriteOptions, Written,
 };
 use fasti_core::outbox::{Delivery, Filter, NewSubscription, Secret, Start, Target};
 use fasti_policy::{PolicyEvent, published_amendments, published_fields};
@@ -90,7 +90,7 @@ impl Network {
 
     fn send(&mut self, at: OfficeId, envelope: Value) -> Outcome<Written> {
         self.world.pass(1000);
-        self.world.ask(at, WithEffects(publication(envelope))).unwrap()
+        self.world.write(at, publication(envelope)).unwrap()
     }
 
     fn update(&mut self, at: OfficeId, payload: Value) -> Outcome<Written> {
@@ -108,17 +108,31 @@ impl Network {
         user: &str,
         request: R,
     ) -> Result<R::Answer, CommandError> {
+        R::from_reply(self.call_as(at, user, Call::new(request)))
+    }
+
+    fn write_as<R: Request>(
+        &mut self,
+        at: OfficeId,
+        user: &str,
+        request: R,
+    ) -> Result<Outcome<R::Answer>, CommandError> {
+        let call = Call::write(request, WriteOptions::default());
+        Outcome::from_reply::<R>(self.call_as(at, user, call))
+    }
+
+    fn call_as(&mut self, at: OfficeId, user: &str, call: Call) -> Reply {
         self.world.settle_for(2);
-        let person = Person { name: user.into(), role: PersonRole::Operator };
-        let reply = self.world.ask(at, Command::By { person, command: Box::new(request.into()) });
+        let user = Some(Person { name: user.into(), role: PersonRole::Operator });
+        let reply = self.world.call(at, Call { user, ..call });
         self.world.settle_for(2);
-        R::from_reply(reply)
+        reply
     }
 
     fn propose(&mut self, at: OfficeId, user: &str, mut payload: Value) -> Outcome<Written> {
         payload["fasti:review"] = json!("proposal");
         let request = publication(json!({"type": "policy_update", "payload": payload}));
-        self.ask_as(at, user, WithEffects(request)).unwrap()
+        self.write_as(at, user, request).unwrap()
     }
 
     fn approve(&mut self, only: &[&str]) -> Result<(), CommandError> {
@@ -135,8 +149,8 @@ impl Network {
     fn reject(&mut self, only: &str) -> Vec<String> {
         let reject =
             Reject { policy: "A".into(), reason: "No".into(), condition: Condition::Always };
-        let request = WithEffects(RejectChanges { reject, only: vec![only.into()] });
-        self.ask_as(self.core, "pat", request).unwrap().warnings
+        let request = RejectChanges { reject, only: vec![only.into()] };
+        self.write_as(self.core, "pat", request).unwrap().warnings
     }
 
     /// The working copy's original terms, with its amendments under their days.

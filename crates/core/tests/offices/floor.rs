@@ -5,8 +5,8 @@ use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
 use fasti_core::command::{
-    ActivateLevel, BookRequest, BookingState, BookingsQuery, EvidenceQuery, IdempotencyKey,
-    ImportEdit, NewResource, Once, Put, SkipCatchUp,
+    ActivateLevel, BookRequest, BookingState, BookingsQuery, Call, EvidenceQuery, IdempotencyKey,
+    ImportEdit, NewResource, Put, Request as _, SkipCatchUp, WriteOptions,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, SubscriptionId, Target};
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
@@ -95,10 +95,11 @@ fn a_bundle_needs_level_2() {
 fn a_retry_of_a_write_from_before_the_upgrade_gets_its_result() {
     let (mut world, office) = World::at_level(Level(4));
     let key = IdempotencyKey::new("key", "put", &json!({}));
-    let request = || Once { key: Some(key), request: talk() };
-    let first = world.ask(office, request()).unwrap();
+    let options = WriteOptions { key: Some(key), ..WriteOptions::default() };
+    let call = || Call::with_options(talk(), options.clone());
+    let first = Put::from_reply(world.call(office, call())).unwrap();
     upgrade(&mut world);
-    assert_eq!(world.ask(office, request()).unwrap().entry, first.entry);
+    assert_eq!(Put::from_reply(world.call(office, call())).unwrap().entry, first.entry);
 }
 
 #[test]

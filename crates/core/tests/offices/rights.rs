@@ -11,11 +11,11 @@ use fasti_base::ids::{OfficeId, TicketId};
 use fasti_base::level::Level;
 use fasti_core::Command;
 use fasti_core::command::{
-    ActivateLevel, AnswerRequests, Approve, AsOf, BookRequest, Cancel, CancelBooking, Condition,
-    DeleteObject, Discard, EditCalendar, EditMember, EditPolicySettings, EditResource, Erase,
-    ErasePerson, FourEyes, ImportCopy, ImportEdit, ItemImport, KeepEdit, MoveObject, NewResource,
-    Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject, ReleaseHold,
-    ReplaceKey, Request as _, RequestPersonErasure, Resolve, ResourceEdit, Restore,
+    ActivateLevel, AnswerRequests, Approve, AsOf, BookRequest, Call, Cancel, CancelBooking,
+    Condition, DeleteObject, Discard, EditCalendar, EditMember, EditPolicySettings, EditResource,
+    Erase, ErasePerson, FourEyes, ImportCopy, ImportEdit, ItemImport, KeepEdit, MoveObject,
+    NewResource, Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject,
+    ReleaseHold, ReplaceKey, Request as _, RequestPersonErasure, Resolve, ResourceEdit, Restore,
     RetractProposal, RetractSignOff, Revoke, Right, Save, SchedulingContext, SignOff, SourceItem,
     Undo, UndoWithEffects,
 };
@@ -268,7 +268,6 @@ fn the_documentation_says_who_may_ask_for_what() {
     assert!(documented.contains(&table), "docs/security.md should say:\n{table}");
 }
 
-/// These requests have no variant in the public `Command`, and travel inside a query's.
 #[test]
 fn a_command_has_its_own_variant_rights_and_response() {
     let (mut world, office) = World::new();
@@ -280,20 +279,16 @@ fn a_command_has_its_own_variant_rights_and_response() {
         after: String::new(),
         preview: true,
     };
-    let by = |role| Command::By {
-        person: Person { name: "kim".into(), role },
-        command: Box::new(UndoWithEffects { undo: undo.clone() }.into()),
+    let by = |role| {
+        Call::by(Person { name: "kim".into(), role }, UndoWithEffects { undo: undo.clone() })
     };
     assert!(matches!(UndoWithEffects { undo: undo.clone() }.into(), Command::UndoWithEffects(_)));
-    let command = by(PersonRole::Operator);
-    assert_eq!(
-        (command.right(), command.writes(), command.is_query()),
-        (Right::Office, true, false)
-    );
+    let call = by(PersonRole::Operator);
+    assert_eq!((call.right(), call.writes(), call.is_query()), (Right::Office, true, false));
     assert!(Command::from(ListErasures::new(Default::default())).is_query());
-    assert!(world.ask(office, by(PersonRole::Reader)).is_err());
+    assert!(world.call(office, by(PersonRole::Reader)).is_err());
 
-    let reply = world.ask(office, command);
+    let reply = world.call(office, call);
     assert!(Undo::from_reply(reply.clone()).is_err());
     assert_eq!(UndoWithEffects::from_reply(reply).unwrap().0[0].event.uid, "policy-A");
 }

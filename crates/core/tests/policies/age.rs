@@ -9,7 +9,7 @@ use fasti_base::ids::OfficeId;
 use fasti_core::caching::set_caching;
 use fasti_core::command::{
     Approve, AsOf, Condition, Erase, PlanPolicyCalendar, PolicyRange, Propose, ReadScope, Reject,
-    ReportDetail, Request, SignOff, WithEffects,
+    ReportDetail, Request, SignOff,
 };
 use fasti_policy::PolicyEvent;
 use fasti_replication::statement::Remove;
@@ -92,7 +92,7 @@ impl Policy {
         let mut costs = BTreeMap::new();
         take(world);
 
-        world.ask(editor, WithEffects(revision)).unwrap();
+        world.write(editor, revision).unwrap();
         world.settle();
         costs.insert("a write and its arrival", take(world));
 
@@ -109,7 +109,7 @@ impl Policy {
             .unwrap();
         costs.insert("a page of history", take(world));
 
-        world.ask(approver, WithEffects(approval())).unwrap();
+        world.write(approver, approval()).unwrap();
         world.settle();
         costs.insert("an approval and its arrival", take(world));
 
@@ -220,7 +220,7 @@ fn respond<R: Request<Answer: std::fmt::Debug>>(
     at: OfficeId,
     request: R,
 ) -> String {
-    format!("{:?}", world.ask(at, WithEffects(request)))
+    format!("{:?}", world.write(at, request))
 }
 
 /// The keys and rows of an office's table, as text.

@@ -9,7 +9,7 @@ use common::{World, signer};
 use fasti_base::error::{CommandError, Who};
 use fasti_base::ids::{OfficeId, TicketId};
 use fasti_core::command::{
-    self, Act, Condition, ConflictsQuery, FourEyes, Person, PersonRole, Policy, PolicyState,
+    self, Act, Call, Condition, ConflictsQuery, FourEyes, Person, PersonRole, Policy, PolicyState,
     PolicyView, Resolve,
 };
 use fasti_core::{Answer, Command};
@@ -292,9 +292,9 @@ fn what_is_no_approvers_to_say_counts_for_nothing() {
     }
 }
 
-fn by(name: &str, role: PersonRole, command: impl Into<Command>) -> Command {
+fn by(name: &str, role: PersonRole, command: impl Into<Command>) -> Call {
     let person = Person { name: name.into(), role };
-    Command::By { person, command: Box::new(command.into()) }
+    Call::by(person, command)
 }
 
 fn approval(policy: &str) -> command::Approve {
@@ -312,7 +312,7 @@ fn only_people_who_are_approvers_approve_and_end_approvals() {
     let approver = |command: &Command| by("Ann", PersonRole::Approver, command.clone());
     let editor = |command: &Command| by("Bob", PersonRole::Editor, command.clone());
     let refused = |world: &mut World, command: &Command| {
-        let error = world.ask(founder, editor(command)).unwrap_err();
+        let error = world.call(founder, editor(command)).unwrap_err();
         let is_for_approvers =
             matches!(error, CommandError::Only { who: Who::People(PersonRole::Approver), .. });
         assert!(is_for_approvers, "{error}");
@@ -320,14 +320,14 @@ fn only_people_who_are_approvers_approve_and_end_approvals() {
     // Editors ask for it, and take that back.
     for command in [&propose, &retract, &propose] {
         let reader = by("Eve", PersonRole::Reader, command.clone());
-        assert!(matches!(world.ask(founder, reader), Err(CommandError::Only { .. })));
-        world.ask(founder, editor(command)).unwrap();
+        assert!(matches!(world.call(founder, reader), Err(CommandError::Only { .. })));
+        world.call(founder, editor(command)).unwrap();
     }
     let approve = approval("A").into();
     refused(&mut world, &approve);
     // A person can't have what the office hasn't.
-    assert!(world.ask(office, approver(&approve)).is_err());
-    let Ok(Answer::Policy(approved)) = world.ask(founder, approver(&approve)) else { panic!() };
+    assert!(world.call(office, approver(&approve)).is_err());
+    let Ok(Answer::Policy(approved)) = world.call(founder, approver(&approve)) else { panic!() };
     assert_eq!(approved.approved[0].by[0].person.as_deref(), Some("Ann"));
     refused(&mut world, &revoke);
 
@@ -335,7 +335,7 @@ fn only_people_who_are_approvers_approve_and_end_approvals() {
     world.patch(founder, "policy-A", json!({ "title": "Ann's own" }));
     let conflict = world.conflicts(founder)[0].id.clone();
     refused(&mut world, &Resolve { conflict, keep: json!("approve") }.into());
-    world.ask(founder, approver(&revoke)).unwrap();
+    world.call(founder, approver(&revoke)).unwrap();
 }
 
 #[test]
@@ -344,8 +344,8 @@ fn nobody_approves_what_they_wrote_or_proposed_unless_an_admin_lets_them() {
     let as_approver = |name: &str, command: Command| by(name, PersonRole::Approver, command);
     let may = |world: &mut World, name: &str| {
         let asked = as_approver(name, Policy { policy: "A".into() }.into());
-        let Ok(Answer::Policy(policy)) = world.ask(founder, asked) else { panic!() };
-        let approve = world.ask(founder, as_approver(name, approval("A").into()));
+        let Ok(Answer::Policy(policy)) = world.call(founder, asked) else { panic!() };
+        let approve = world.call(founder, as_approver(name, approval("A").into()));
         if let Err(error) = &approve {
             assert!(matches!(error, CommandError::Only { who: Who::Others, .. }), "{error}");
         }
@@ -359,14 +359,14 @@ fn nobody_approves_what_they_wrote_or_proposed_unless_an_admin_lets_them() {
     };
     // Another office published it: whoever approves here had no part in it.
     assert!(may(&mut world, "Ann"));
-    world.ask(founder, as_approver("Ann", write("Ann's").into())).unwrap();
+    world.call(founder, as_approver("Ann", write("Ann's").into())).unwrap();
     assert!(!may(&mut world, "Ann"));
     // Nor if others wrote after her; and nor does whoever has the token, if that was used to write.
-    world.ask(founder, as_approver("", write("Written with the token").into())).unwrap();
+    world.call(founder, as_approver("", write("Written with the token").into())).unwrap();
     assert!(!may(&mut world, "Ann") && !may(&mut world, ""));
     assert!(may(&mut world, "Bob"));
     // What was approved since is nobody's any more.
-    world.ask(founder, as_approver("Bob", write("Bob's").into())).unwrap();
+    world.call(founder, as_approver("Bob", write("Bob's").into())).unwrap();
     assert!(!may(&mut world, "Bob"));
     assert!(may(&mut world, "Ann"));
     // To propose is to have a part in it.
@@ -374,7 +374,7 @@ fn nobody_approves_what_they_wrote_or_proposed_unless_an_admin_lets_them() {
     world.patch(second, "policy-A", json!({ "title": "Theirs" }));
     world.settle();
     let propose = command::Propose { policy: "A".into(), condition: Condition::Always };
-    world.ask(founder, as_approver("Ann", propose.into())).unwrap();
+    world.call(founder, as_approver("Ann", propose.into())).unwrap();
     assert!(!may(&mut world, "Ann"));
 
     assert!(world.ask(second, FourEyes { on: false }).is_err(), "it is no admin");
@@ -401,7 +401,7 @@ fn a_conflict_says_who_may_decide_it() {
     ];
     for (role, expected) in all {
         let Ok(Answer::Conflicts(found)) =
-            world.ask(founder, by("Ann", role, ConflictsQuery::default()))
+            world.call(founder, by("Ann", role, ConflictsQuery::default()))
         else {
             panic!()
         };

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use fasti_base::ids::OfficeId;
 use fasti_core::command::{
-    Approve, AsOf, Condition, DryRun, Erase, Outcome, Propose, ReadScope, Reject, ReportDetail,
-    Request, Resolve, SignOff, WithEffects, Written,
+    Approve, AsOf, Condition, Erase, Outcome, Propose, ReadScope, Reject, ReportDetail, Request,
+    Resolve, SignOff, WriteOptions, Written,
 };
 use fasti_policy::{Effects, PolicyEvent};
 use jiff::ToSpan as _;
@@ -66,10 +66,9 @@ impl Network {
     #[track_caller]
     fn ask<R: Request + Clone>(&mut self, at: OfficeId, request: R) -> Outcome<R::Answer> {
         let rows = self.world.offices[&at].disk.rows().len();
-        let dry_run = DryRun(vec![WithEffects(request.clone())]);
-        let predicted = self.world.ask(at, dry_run).unwrap().remove(0).unwrap();
+        let predicted = self.world.predict(at, request.clone(), WriteOptions::default()).unwrap();
         assert_eq!(self.world.offices[&at].disk.rows().len(), rows);
-        let outcome = self.world.ask(at, WithEffects(request)).unwrap();
+        let outcome = self.world.write(at, request).unwrap();
         assert_eq!(
             (&predicted.effects, &predicted.warnings),
             (&outcome.effects, &outcome.warnings)
@@ -379,7 +378,7 @@ fn measure_time_of_effects_with_500_amendments_and_100_offices() {
             let (request, start) = (publication(payload(round)), Instant::now());
             match round % 2 {
                 0 => drop(world.ask(core, request).unwrap()),
-                _ => drop(world.ask(core, WithEffects(request)).unwrap()),
+                _ => drop(world.write(core, request).unwrap()),
             }
             times[round as usize % 2].push(start.elapsed());
         }

@@ -4,7 +4,7 @@
 use fasti_base::disk::{Disk as _, Table};
 use fasti_base::error::CommandError;
 use fasti_core::Command;
-use fasti_core::command::{IdempotencyKey, Once, Policies};
+use fasti_core::command::{Call, IdempotencyKey, Policies, Request as _, WriteOptions};
 use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
 
@@ -92,7 +92,9 @@ fn keys_last_seven_days_and_are_then_deleted() {
     let (mut world, denver) = World::new();
     let publish = |world: &mut World, number: u32| {
         let key = Some(IdempotencyKey::new(&number.to_string(), "publish", &json!({})));
-        world.ask(denver, Once { key, request: start(&json!({})).unwrap() }).unwrap().replayed
+        let options = WriteOptions { key, ..WriteOptions::default() };
+        let call = Call::with_options(start(&json!({})).unwrap(), options);
+        PolicyEvent::from_reply(world.call(denver, call)).unwrap().replayed
     };
     let rows = |world: &World| {
         let mut count = 0;

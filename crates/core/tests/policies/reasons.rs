@@ -2,8 +2,8 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_core::command::{
-    Command, Condition, DryRun, Outcome, Patch, Person, PersonRole, Propose, Put, ReadScope,
-    Reason, ReasonOutcome, Reject, Request, Undo, WithEffects, WithReason, Written,
+    Call, Condition, Outcome, Patch, Person, PersonRole, Propose, Put, ReadScope, Reason,
+    ReasonOutcome, Reject, Request, Undo, WriteOptions, Written,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
 use fasti_core::query::Subject;
@@ -21,21 +21,23 @@ use crate::common::systems::confirm_all;
 
 const UID: &str = "policy-A";
 
-fn because<R>(text: &str, request: R) -> WithReason<R> {
-    Reason::new(text).unwrap().attach(request)
+const NO_REASON: &str = "";
+
+fn because(text: &str) -> WriteOptions {
+    Reason::new(text).unwrap().into()
 }
 
 fn ask_as<R: Request>(
     world: &mut World,
     at: OfficeId,
     user: &str,
+    reason: &str,
     request: R,
 ) -> Outcome<R::Answer> {
-    let person = Person { name: user.into(), role: PersonRole::Operator };
-    let command = Box::new(WithEffects(request).into());
-    let reply = world.ask(at, Command::By { person, command });
+    let user = Some(Person { name: user.into(), role: PersonRole::Operator });
+    let reply = world.call(at, Call { user, ..Call::write(request, because(reason)) });
     world.settle_for(2);
-    WithEffects::<R>::from_reply(reply).unwrap()
+    Outcome::from_reply::<R>(reply).unwrap()
 }
 
 fn publication(kind: &str, mut payload: Value) -> PolicyEvent {
@@ -74,16 +76,16 @@ fn every_office_reads_a_reason_once() {
     world.publish(core, "A", "2020-01-01");
     world.settle();
     let change = publication("policy_update", json!({ "limit": 60, "fasti:review": "proposal" }));
-    let predicted = world.ask(boston, because("Tried", DryRun(vec![WithEffects(change.clone())])));
-    assert_eq!(predicted.unwrap()[0].as_ref().unwrap().reason, Some(ReasonOutcome::Recorded));
-    ask_as(&mut world, boston, "ann", because("Prices rose", change));
+    let predicted = world.predict(boston, change.clone(), because("Tried"));
+    assert_eq!(predicted.unwrap().reason, Some(ReasonOutcome::Recorded));
+    ask_as(&mut world, boston, "ann", "Prices rose", change);
     let reject = Reject { policy: "A".into(), reason: "No".into(), condition: Condition::Always };
-    assert!(world.ask(core, because("Twice", reject.clone())).is_err());
-    ask_as(&mut world, core, "pat", reject);
+    assert!(world.call(core, Call::with_options(reject.clone(), because("Twice"))).is_err());
+    ask_as(&mut world, core, "pat", NO_REASON, reject);
     // A refused command must not leave its reason to the next one.
     let unknown = Propose { policy: "B".into(), condition: Condition::Always };
-    assert!(world.ask(core, because("Stray", unknown)).is_err());
-    ask_as(&mut world, core, "pat", patch(UID, &json!({ "title": "Meals" })));
+    assert!(world.call(core, Call::with_options(unknown, because("Stray"))).is_err());
+    ask_as(&mut world, core, "pat", NO_REASON, patch(UID, &json!({ "title": "Meals" })));
     for office in [core, boston] {
         assert_eq!(history(&mut world, office), ["ann: Prices rose", "pat: No"]);
     }
@@ -97,9 +99,9 @@ fn no_office_stores_a_reason_for_an_ordinary_or_private_event() {
             json!({ "title": "Doctor", "start": "2030-01-01T09:00:00", "privacy": privacy });
         let event = event.as_object().unwrap().clone();
         let put = Put { uid: privacy.into(), event, condition: Condition::Always };
-        let created = ask_as(&mut world, boston, "ann", because("Biopsy", put));
+        let created = ask_as(&mut world, boston, "ann", "Biopsy", put);
         let moved = patch(privacy, &json!({ "start": "2030-01-02T09:00:00" }));
-        let moved = ask_as(&mut world, boston, "ann", because("Biopsy", moved));
+        let moved = ask_as(&mut world, boston, "ann", "Biopsy", moved);
         for Written { warnings, .. } in [created.answer, moved.answer] {
             assert!(warnings.concat().contains("only policies have reasons"), "{warnings:?}");
         }
@@ -111,7 +113,7 @@ fn no_office_stores_a_reason_for_an_ordinary_or_private_event() {
         after: String::new(),
         preview: false,
     };
-    let undone = ask_as(&mut world, boston, "ann", because("Biopsy", undo));
+    let undone = ask_as(&mut world, boston, "ann", "Biopsy", undo);
     assert_eq!(undone.reason, Some(ReasonOutcome::NotPolicy));
     assert!(!stores(&world, core, "Biopsy") && !stores(&world, boston, "Biopsy"));
 }
@@ -122,7 +124,7 @@ fn a_person_who_is_named_only_in_a_reason_is_found_and_erased() {
     world.publish(core, "A", "2020-01-01");
     world.settle();
     let change = publication("policy_update", json!({ "limit": 60 }));
-    ask_as(&mut world, boston, "ann", because("After a complaint by Kim Lee", change));
+    ask_as(&mut world, boston, "ann", "After a complaint by Kim Lee", change);
     assert!(mentions(&world, core, "Kim Lee") && stores(&world, core, "Kim Lee"));
     erase_person(&mut world, core, "Kim Lee", &[], false);
     world.settle();
@@ -153,12 +155,7 @@ fn a_person_who_is_named_only_in_a_passage_that_lost_a_merge_is_found_and_erased
     record.insert("description".into(), json!("Ask Kim Lee first. Apply by June."));
     let time = Timestamp::from_millisecond(world.wall() - 1_800_000).unwrap().to_string();
     let write_back = json!({ "type": "policy_update", "payload": record, "time": time });
-    ask_as(
-        &mut world,
-        boston,
-        "ann",
-        because("From the CRM", PolicyEvent::from_json(write_back).unwrap()),
-    );
+    ask_as(&mut world, boston, "ann", "From the CRM", PolicyEvent::from_json(write_back).unwrap());
     assert_eq!(
         world.event(core, UID).unwrap().event["description"],
         "Ask Legal first. Apply by June."

@@ -15,7 +15,7 @@ use fasti_base::ids::OfficeId;
 use fasti_core::command::{
     AgendaQuery, Approve, AsOf, Compliance, Condition, EditPolicySettings, Erase, EvidenceQuery,
     Patch, ReadScope, Reject, ReportDetail, Resolve, RetractSignOff, Revoke, SignOff, Version,
-    WithEffects, Written,
+    Written,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
 use fasti_core::proof::{Check, Record};
@@ -445,7 +445,7 @@ fn sign_offs_answer_requests_and_can_be_retracted() {
     assert_eq!(network.duties(), [DutyState::Signed]);
     let payload = json!({"policy_id": "A", "limit": 75, "fasti:implement_by": "2023-11-25"});
     let renewal = PolicyEvent::from_json(json!({"type": "policy_update", "payload": payload}));
-    let written = network.world.ask(network.core, WithEffects(renewal.unwrap())).unwrap().answer;
+    let written = network.world.write(network.core, renewal.unwrap()).unwrap().answer;
     assert!(written.warnings.concat().contains("stops a sign-off from counting"));
     network.update(
         json!({"fasti:from": "2024-07-01", "limit": 80, "fasti:implement_by": "2024-06-20"}),

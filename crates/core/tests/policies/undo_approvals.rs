@@ -3,9 +3,8 @@
 
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
-use fasti_core::Command;
 use fasti_core::command::{
-    Approve, Condition, Patch, Person, PersonRole, Policy, PolicyState, PolicyView, Propose,
+    Approve, Call, Condition, Patch, Person, PersonRole, Policy, PolicyState, PolicyView, Propose,
     Request, RetractProposal, Undo, UndoneView,
 };
 use serde_json::json;
@@ -30,9 +29,7 @@ impl Offices {
 
     fn ask<R: Request>(&mut self, user: &str, request: R) -> Result<R::Answer, CommandError> {
         let person = Person { name: user.into(), role: PersonRole::Operator };
-        R::from_reply(
-            self.world.ask(self.hq, Command::By { person, command: Box::new(request.into()) }),
-        )
+        R::from_reply(self.world.call(self.hq, Call::by(person, request)))
     }
 
     fn propose(&mut self, user: &str, title: &str) {

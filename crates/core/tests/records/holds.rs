@@ -5,7 +5,7 @@ use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_core::Command;
 use fasti_core::command::{
-    Discard, EditCalendar, ErasePerson, KeepEdit, Person, PersonRole, PreviewRetention,
+    Call, Discard, EditCalendar, ErasePerson, KeepEdit, Person, PersonRole, PreviewRetention,
     ReleaseHold, Request as _,
 };
 use fasti_policy::PolicyEvent;
@@ -114,20 +114,19 @@ fn releasing_a_misnamed_hold_keeps_the_ids_own_hold() {
 #[test]
 fn only_its_exact_title_reveals_another_users_private_calendar_to_an_operator() {
     let (mut world, [admin, _, boston]) = network();
-    let by = |name: &str, command: Command| Command::By {
-        person: Person { name: name.into(), role: PersonRole::Operator },
-        command: Box::new(command),
+    let by = |name: &str, command: Command| {
+        Call::by(Person { name: name.into(), role: PersonRole::Operator }, command)
     };
     let visibility = fasti_core::command::PrivateVisibility::User;
     world.ask(admin, fasti_core::command::SetPrivateVisibility { visibility }).unwrap();
-    world.ask(admin, by("dana", calendar("zebra", "Doctors", "private").into())).unwrap();
+    world.call(admin, by("dana", calendar("zebra", "Doctors", "private").into())).unwrap();
     let plan = |world: &mut World, user, title| {
         let request = PreviewRetention {
             edit: hold(title, Some("case 5")),
             only: None,
             after: String::new(),
         };
-        PreviewRetention::from_reply(world.ask(admin, by(user, request.into()))).unwrap().0
+        PreviewRetention::from_reply(world.call(admin, by(user, request.into()))).unwrap().0
     };
     for operator in ["dana", "omar"] {
         assert_eq!(plan(&mut world, operator, "Doctors").matched, ["zebra"]);
@@ -136,7 +135,7 @@ fn only_its_exact_title_reveals_another_users_private_calendar_to_an_operator() 
     assert!(mistyped.matched.is_empty() && !mistyped.warnings[0].contains("zebra"), "{mistyped:?}");
     world.ask(admin, calendar("clinic", "Doctors", "public")).unwrap();
     assert_eq!(plan(&mut world, "dana", "Doctors").matched, ["clinic"]);
-    world.ask(admin, by("omar", hold("Doctors", Some("case 5")).into())).unwrap();
+    world.call(admin, by("omar", hold("Doctors", Some("case 5")).into())).unwrap();
     pass_days(&mut world, 2);
     assert!(!stores(&world, boston, "zebra"));
 }

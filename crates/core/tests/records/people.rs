@@ -5,10 +5,9 @@ use std::collections::BTreeSet;
 
 use fasti_base::ids::OfficeId;
 use fasti_calendar::ical;
-use fasti_core::Command;
 use fasti_core::command::{
-    Account, Erase, FourEyes, KeepReason, Person, PersonErasures, PersonRole, Policy, PolicyState,
-    Put, RequestPersonErasure, SetAccounts,
+    Account, Call, Erase, FourEyes, KeepReason, Person, PersonErasures, PersonRole, Policy,
+    PolicyState, Put, RequestPersonErasure, SetAccounts,
 };
 use fasti_core::outbox::{Attempt, Filter, NewSubscription, Secret, Start, Target};
 use fasti_core::query::{Reader, RecordsIndex, Subject};
@@ -228,10 +227,9 @@ fn a_users_office_destroys_their_appointments_except_held_and_later_ones() {
     let (mut world, [admin, _, boston]) = network();
     let save = |world: &mut World, uid: &str, calendar: &str, privacy: &str| {
         let event = old(&format!("Topic {uid}"), calendar, privacy).as_object().unwrap().clone();
-        let command =
-            Box::new(Put { uid: uid.into(), event, condition: Default::default() }.into());
+        let command = Put { uid: uid.into(), event, condition: Default::default() };
         let person = Person { name: USER.into(), role: PersonRole::Editor };
-        world.ask(boston, Command::By { person, command }).unwrap();
+        world.call(boston, Call::by(person, command)).unwrap();
     };
     let stored = |world: &World| {
         ["private", "secret", "held", "later"]
@@ -281,10 +279,9 @@ fn a_user_without_an_account_is_erased_by_an_unambiguous_address_and_otherwise_r
         ("j_smith", "g", "default", "secret"),
     ] {
         let event = old(&format!("Topic {uid}"), calendar, privacy).as_object().unwrap().clone();
-        let command =
-            Box::new(Put { uid: uid.into(), event, condition: Default::default() }.into());
+        let command = Put { uid: uid.into(), event, condition: Default::default() };
         let person = Person { name: name.into(), role: PersonRole::Editor };
-        world.ask(boston, Command::By { person, command }).unwrap();
+        world.call(boston, Call::by(person, command)).unwrap();
     }
     set(&mut world, admin, hold("cases", Some("case 12")));
     for (person, left, remaining) in [

@@ -9,7 +9,7 @@ use fasti_base::disk::{DiskError, Memory};
 use fasti_base::ids::{Digest, EntryHash, NetworkId, OfficeId, ResourceId, TicketId};
 use fasti_base::level::{Activate, Level};
 use fasti_base::time::Now;
-use fasti_core::{Command, Config, Core, Input};
+use fasti_core::{Call, Config, Core, Input};
 use fasti_policy::PolicyEvent;
 use fasti_replication::bodies::resource::{
     Assign, Book, ClaimId, Define, Describe, Description, Grant, Reservation, ResourceKind, Slot,
@@ -83,7 +83,7 @@ fn computed() -> BTreeMap<String, String> {
         "payload": {"policy_id": "YSP-2024", "start_date": "2024-04-01"}
     });
     let policy = PolicyEvent::from_json(event).unwrap();
-    core.handle(now, Input::Command(1, Command::Publish(policy)));
+    core.handle(now, Input::Call(1, Call::new(policy)));
     let persisted = core.step(now).persist(|writes| {
         disk.commit(writes);
         Ok::<_, DiskError>(())

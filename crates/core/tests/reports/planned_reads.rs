@@ -8,8 +8,8 @@ use fasti_base::disk::{Disk, DiskError, Each, Table};
 use fasti_base::ids::OfficeId;
 use fasti_core::Command;
 use fasti_core::command::{
-    Act, Approve, AsOf, Condition, ConflictsQuery, Erase, Person, PersonRole, PlanRead, Policies,
-    PolicyRange, PolicyState, Propose, Put, ReadScope, Request, Resolve, Revoke, SignOff,
+    Act, Approve, AsOf, Call, Condition, ConflictsQuery, Erase, Person, PersonRole, PlanRead,
+    Policies, PolicyRange, PolicyState, Propose, Put, ReadScope, Request, Resolve, Revoke, SignOff,
 };
 use fasti_core::query::{Batch, ListConflicts, Reader};
 use fasti_replication::statement::Remove;
@@ -108,15 +108,12 @@ fn a_snapshot_lists_the_actions_of_the_user_who_asked() {
     let (mut world, admin) = World::new();
     world.publish(admin, "A", "2036-04-01");
     for (role, may_approve) in [(PersonRole::Editor, false), (PersonRole::Approver, true)] {
-        let by = |command: Command| Command::By {
-            person: Person { name: "kim".into(), role },
-            command: Box::new(command),
-        };
-        let plan = PlanRead::from_reply(world.ask(admin, by(PlanRead { scope: first(9) }.into())));
+        let by = |command: Command| Call::by(Person { name: "kim".into(), role }, command);
+        let plan = PlanRead::from_reply(world.call(admin, by(PlanRead { scope: first(9) }.into())));
         let (policies, _) = plan.unwrap().policies(&disk(&world, admin)).unwrap();
         assert_eq!(policies[0].may.as_ref().unwrap().contains(&Act::Approve), may_approve);
         let all = Policies { after: String::new(), proposed: false, approved: false };
-        assert_eq!(policies, Policies::from_reply(world.ask(admin, by(all.into()))).unwrap());
+        assert_eq!(policies, Policies::from_reply(world.call(admin, by(all.into()))).unwrap());
     }
 }
 

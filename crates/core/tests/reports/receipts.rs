@@ -12,7 +12,7 @@ use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
 use fasti_core::command::{
-    Act, Approve, AsOf, Condition, Erase, ErasePerson, EvidenceQuery, OfficeEvidence, Person,
+    Act, Approve, AsOf, Call, Condition, Erase, ErasePerson, EvidenceQuery, OfficeEvidence, Person,
     PersonRole, Policy, PolicyReport, Propose, ReceiptProofQuery, ReportQuery, ReportView,
     Reported, Revoke, SignOff, SignOffView, VersionReport,
 };
@@ -116,7 +116,7 @@ fn as_user(
     command: impl Into<Command>,
 ) -> Result<Answer, CommandError> {
     let person = Person { name: "ann".into(), role };
-    world.ask(at, Command::By { person, command: Box::new(command.into()) })
+    world.call(at, Call::by(person, command))
 }
 
 /// The number of receipts that an office stores, by author.

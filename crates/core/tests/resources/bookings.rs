@@ -8,7 +8,7 @@ use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_core::Command;
 use fasti_core::command::{
-    BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking, ConflictsQuery,
+    BookRequest, BookingState, BookingView, BookingsQuery, Call, CancelBooking, ConflictsQuery,
     EditResource, Free, NewResource, Person, PersonRole, ResourceEdit, ResourceView, Resources,
 };
 use fasti_replication::bodies::resource::{Description, ResourceKind, Slot, Terms};
@@ -390,7 +390,7 @@ fn the_people_of_an_admins_office_take_nobodys_room_over() {
     };
     for (office, command) in [(denver, give(denver)), (boston, give(denver))] {
         let person = Person { name: "Ann".into(), role: PersonRole::Approver };
-        let refused = world.ask(office, Command::By { person, command: Box::new(command) });
+        let refused = world.call(office, Call::by(person, command));
         assert!(refused.unwrap_err().to_string().contains("only operators"));
     }
     world.ask(denver, give(denver)).unwrap();

@@ -12,7 +12,7 @@ use fasti_core::command::{
     BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking, ConflictsQuery,
     EditResource, Free, NewResource, Request, ResourceEdit, Resources, Status,
 };
-use fasti_core::{Config, Core, Effect, Input};
+use fasti_core::{Call, Config, Core, Effect, Input};
 use fasti_replication::bodies::resource::{Description, ResourceKind, Slot, Terms};
 use fasti_replication::log::entry::RULES;
 use fasti_replication::statement::Remove;
@@ -145,7 +145,7 @@ impl Metered {
 
     /// The rows that a successful request reads.
     fn cost(&mut self, request: impl Request) -> [usize; 2] {
-        let effects = self.input(Input::Command(1, request.into())).unwrap();
+        let effects = self.input(Input::Call(1, Call::new(request))).unwrap();
         assert!(effects.iter().any(|effect| matches!(effect, Effect::Reply(1, Ok(_)))));
         self.disk.take()
     }
@@ -190,10 +190,10 @@ fn a_failed_read_of_bookings_fails_the_step() {
     add_room(&mut world, id);
     book(&mut world, id, "first", 9);
     let cancel = CancelBooking { uid: "first".into(), resource: None };
-    for command in [request("second", 9).into(), cancel.into(), free(0, 24).into()] {
+    for call in [Call::new(request("second", 9)), Call::new(cancel), Call::new(free(0, 24))] {
         let mut node = Metered::open(&world, id);
         node.disk.is_failing.store(true, Relaxed);
-        assert!(node.input(Input::Command(1, command)).is_err());
+        assert!(node.input(Input::Call(1, call)).is_err());
     }
 }
 

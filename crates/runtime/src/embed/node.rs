@@ -8,7 +8,7 @@ use fasti_api::services::Network as _;
 use fasti_api::{SavedDocument, SubmitError, Submitted};
 use fasti_base::error::CommandError;
 use fasti_base::ids::{NetworkId, OfficeId};
-use fasti_core::command::{EventView, Request, WithEffects, Written};
+use fasti_core::command::{Call, EventView, Outcome, Reply, Request, WriteOptions, Written};
 use fasti_core::query::Reader;
 use fasti_net::Multiaddr;
 use fasti_policy::PolicyEvent;
@@ -71,7 +71,7 @@ impl Node {
     /// # Errors
     /// If the publication is invalid or not permitted, or the node cannot write.
     pub async fn publish(&self, event: PolicyEvent) -> Result<Written, CommandError> {
-        Ok(self.request(WithEffects(event)).await?.answer)
+        Ok(self.write(event, WriteOptions::default()).await?.answer)
     }
 
     /// The current state of an event, or `None` if this node does not have it.
@@ -165,8 +165,31 @@ impl Node {
     /// # Errors
     /// The core's error for the request, or [`CommandError::Unavailable`] if the node has stopped.
     pub async fn request<R: Request>(&self, request: R) -> Result<R::Answer, CommandError> {
-        let span = tracing::debug_span!(parent: &self.0.span, "request", kind = std::any::type_name::<R>());
-        self.0.handle.ask(request).instrument(span).await
+        self.0.handle.ask(request).instrument(self.span_of::<R>()).await
+    }
+
+    /// Like [`Self::request`], with an idempotency key or a reason. The response also has the effects on policies.
+    ///
+    /// # Errors
+    /// As for [`Self::request`].
+    pub async fn write<R: Request>(
+        &self,
+        request: R,
+        options: WriteOptions,
+    ) -> Result<Outcome<R::Answer>, CommandError> {
+        self.0.handle.write(request, options).instrument(self.span_of::<R>()).await
+    }
+
+    /// Sends a [`Call`], which can also name a user or make a dry run.
+    ///
+    /// # Errors
+    /// As for [`Self::request`].
+    pub async fn call(&self, call: Call) -> Reply {
+        self.0.handle.call(call).instrument(self.span_of::<Call>()).await
+    }
+
+    fn span_of<R>(&self) -> tracing::Span {
+        tracing::debug_span!(parent: &self.0.span, "request", kind = std::any::type_name::<R>())
     }
 
     /// Creates a ticket with which one new office can [`join`](super::join). Keep it secret.

@@ -13,12 +13,12 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use fasti_api::internal::QueuedCommand;
+use fasti_api::internal::QueuedCall;
 use fasti_api::services::Health as _;
 use fasti_base::error::CommandError;
 use fasti_base::ids::{OfficeId, TicketId};
 use fasti_base::time::{Instant, Now};
-use fasti_core::{Command, Core, Input, Reply, RequestId};
+use fasti_core::{Call, Core, Input, Reply, RequestId};
 use fasti_delivery::Report;
 use fasti_net as net;
 use fasti_store::{CommitError, Store};
@@ -97,7 +97,7 @@ pub(crate) struct Engine {
     core: Core,
     callers: Callers,
     /// The queries in the current step, which can still be answered if its commit fails.
-    queries: Vec<(RequestId, Command)>,
+    queries: Vec<(RequestId, Call)>,
     last_request: RequestId,
     /// False once the network's events have ended.
     is_running: bool,
@@ -134,7 +134,7 @@ struct Outage<'a> {
 /// The reason that the engine stops waiting.
 #[allow(clippy::large_enum_variant, reason = "only one exists at a time, on the stack")]
 enum Wakeup {
-    Request(QueuedCommand),
+    Request(QueuedCall),
     Event(net::Event),
     Report(Report),
     /// A deadline of the core, or of the engine, has come.
@@ -257,10 +257,10 @@ impl Engine {
 
     fn take_queries(&mut self, limit: usize) {
         for _ in 0..limit {
-            let Some(QueuedCommand { command, reply }) = self.io.requests.pop_query() else {
+            let Some(QueuedCall { call, reply }) = self.io.requests.pop_query() else {
                 return;
             };
-            self.ask(command, reply);
+            self.ask(call, reply);
         }
     }
 
@@ -300,7 +300,7 @@ impl Engine {
     /// Passes an input to the core, or to the service that it is for.
     fn take(&mut self, wakeup: Wakeup) {
         match wakeup {
-            Wakeup::Request(QueuedCommand { command, reply }) => self.ask(command, reply),
+            Wakeup::Request(QueuedCall { call, reply }) => self.ask(call, reply),
             Wakeup::Event(net::Event::Frame { peer, bytes, .. }) if is_transfer(&bytes) => {
                 self.io.transfers.receive(peer, &bytes);
             }
@@ -320,18 +320,18 @@ impl Engine {
                 self.io.effects.entries.tried(&tried);
                 self.input(Input::Tried(tried));
             }
-            Wakeup::Report(Report::Read(edit, reply)) => self.ask(edit.into(), reply),
-            Wakeup::Report(Report::Observed(copy, reply)) => self.ask((*copy).into(), reply),
-            Wakeup::Report(Report::Synced(token, reply)) => self.ask(token.into(), reply),
-            Wakeup::Report(Report::Rotated(token, reply)) => self.ask(token.into(), reply),
-            Wakeup::Report(Report::Mailing(receipt, reply)) => self.ask(receipt.into(), reply),
+            Wakeup::Report(Report::Read(edit, reply)) => self.ask(Call::new(edit), reply),
+            Wakeup::Report(Report::Observed(copy, reply)) => self.ask(Call::new(*copy), reply),
+            Wakeup::Report(Report::Synced(token, reply)) => self.ask(Call::new(token), reply),
+            Wakeup::Report(Report::Rotated(token, reply)) => self.ask(Call::new(token), reply),
+            Wakeup::Report(Report::Mailing(receipt, reply)) => self.ask(Call::new(receipt), reply),
             Wakeup::Due => self.input(Input::Tick),
             Wakeup::Stop => self.is_running = false,
         }
     }
 
-    fn ask(&mut self, command: Command, caller: oneshot::Sender<Reply>) {
-        if !command.is_query() && self.io.services.monitor.background.is_deleted() {
+    fn ask(&mut self, call: Call, caller: oneshot::Sender<Reply>) {
+        if !call.is_query() && self.io.services.monitor.background.is_deleted() {
             let _ = caller.send(storage_error(&CommitError::Deleted.to_string()));
             return;
         }
@@ -339,10 +339,10 @@ impl Engine {
         self.last_request += 1;
         let request = self.last_request;
         self.callers.insert(request, caller);
-        if command.is_query() {
-            self.queries.push((request, command.clone()));
+        if call.is_query() {
+            self.queries.push((request, call.clone()));
         }
-        self.input(Input::Command(request, command));
+        self.input(Input::Call(request, call));
     }
 
     /// Gives the core an input, and logs the entries that it adds.
@@ -500,9 +500,9 @@ impl Engine {
             // One of them may have caused it.
             queries.clear();
         }
-        for (request, command) in queries {
+        for (request, call) in queries {
             if let Some(caller) = self.callers.remove(&request) {
-                let _ = caller.send(self.answer_read_only(outage, command));
+                let _ = caller.send(self.answer_read_only(outage, call));
             }
         }
         for (_, caller) in std::mem::take(&mut self.callers) {
@@ -518,8 +518,8 @@ impl Engine {
         let mut can_resume = outage.is_core_loaded && self.has_room(outage.failure);
         while !can_resume {
             match runtime.block_on(self.next(retry)) {
-                Wakeup::Request(QueuedCommand { command, reply }) => {
-                    let _ = reply.send(self.answer_read_only(outage, command));
+                Wakeup::Request(QueuedCall { call, reply }) => {
+                    let _ = reply.send(self.answer_read_only(outage, call));
                 }
                 Wakeup::Report(_) => {}
                 Wakeup::Event(event) => {
@@ -561,13 +561,13 @@ impl Engine {
     }
 
     /// Answers a query, and refuses any other command with the outage's error.
-    fn answer_read_only(&mut self, outage: &mut Outage<'_>, command: Command) -> Reply {
+    fn answer_read_only(&mut self, outage: &mut Outage<'_>, call: Call) -> Reply {
         let error = &outage.error;
         if !outage.is_core_loaded {
             return storage_error(error);
         }
 
-        let query = || self.core.query(self.io.clock.now(), command);
+        let query = || self.core.query(self.io.clock.now(), call);
         match catch_unwind(AssertUnwindSafe(query)) {
             Ok(response) => response.unwrap_or_else(|| storage_error(error)),
             Err(_panic) => {

@@ -4,24 +4,24 @@
 
 use std::collections::VecDeque;
 
-use fasti_api::internal::QueuedCommand;
+use fasti_api::internal::QueuedCall;
 use tokio::sync::mpsc;
 
 /// With this many queries set aside, further requests stay in the channel, which is bounded.
 const QUERIES_MAX: usize = 1024;
 
 pub(crate) struct Requests {
-    channel: mpsc::Receiver<QueuedCommand>,
-    queries: VecDeque<QueuedCommand>,
+    channel: mpsc::Receiver<QueuedCall>,
+    queries: VecDeque<QueuedCall>,
 }
 
 impl Requests {
-    pub(crate) fn new(channel: mpsc::Receiver<QueuedCommand>) -> Self {
+    pub(crate) fn new(channel: mpsc::Receiver<QueuedCall>) -> Self {
         Self { channel, queries: VecDeque::new() }
     }
 
     /// Waits for a request of any kind. Cancel safe.
-    pub(crate) async fn recv(&mut self) -> Option<QueuedCommand> {
+    pub(crate) async fn recv(&mut self) -> Option<QueuedCall> {
         match self.queries.pop_front() {
             Some(query) => Some(query),
             None => self.channel.recv().await,
@@ -29,10 +29,10 @@ impl Requests {
     }
 
     /// The next waiting request that is not a query. Sets aside the queries before it.
-    pub(crate) fn try_recv_write(&mut self) -> Option<QueuedCommand> {
+    pub(crate) fn try_recv_write(&mut self) -> Option<QueuedCall> {
         while self.queries.len() < QUERIES_MAX {
             let request = self.channel.try_recv().ok()?;
-            if !request.command.is_query() {
+            if !request.call.is_query() {
                 return Some(request);
             }
             self.queries.push_back(request);
@@ -45,7 +45,7 @@ impl Requests {
     }
 
     /// The oldest query that was set aside. Skips those whose caller is gone.
-    pub(crate) fn pop_query(&mut self) -> Option<QueuedCommand> {
+    pub(crate) fn pop_query(&mut self) -> Option<QueuedCall> {
         std::iter::from_fn(|| self.queries.pop_front()).find(|query| !query.reply.is_closed())
     }
 }
@@ -53,7 +53,7 @@ impl Requests {
 #[cfg(test)]
 mod tests {
     use fasti_core::command::{Cancel, Condition, Event};
-    use fasti_core::{Command, Reply};
+    use fasti_core::{Call, Command, Reply};
     use tokio::sync::oneshot;
 
     use super::*;
@@ -62,7 +62,7 @@ mod tests {
         let (sender, channel) = mpsc::channel(commands.len());
         let send = |command: Command| {
             let (reply, caller) = oneshot::channel();
-            sender.try_send(QueuedCommand { command, reply }).unwrap();
+            sender.try_send(QueuedCall { call: Call::new(command), reply }).unwrap();
             caller
         };
         let callers = commands.into_iter().map(send).collect();
@@ -77,9 +77,9 @@ mod tests {
         Cancel { uid: uid.into(), condition: Condition::Always }.into()
     }
 
-    fn uids(next: impl FnMut() -> Option<QueuedCommand>) -> Vec<String> {
-        let uid = |request: QueuedCommand| match request.command {
-            Command::Event(Event { uid }) | Command::Cancel(Cancel { uid, .. }) => uid,
+    fn uids(next: impl FnMut() -> Option<QueuedCall>) -> Vec<String> {
+        let uid = |request: QueuedCall| match request.call.commands().next().unwrap() {
+            Command::Event(Event { uid }) | Command::Cancel(Cancel { uid, .. }) => uid.clone(),
             other => panic!("{other:?}"),
         };
         std::iter::from_fn(next).map(uid).collect()
@@ -108,6 +108,6 @@ mod tests {
     async fn a_waiting_receiver_gets_the_queries_that_were_set_aside() {
         let (mut requests, _callers) = queue(vec![query("a")]);
         assert!(requests.try_recv_write().is_none());
-        assert!(requests.recv().await.is_some_and(|request| request.command.is_query()));
+        assert!(requests.recv().await.is_some_and(|request| request.call.is_query()));
     }
 }

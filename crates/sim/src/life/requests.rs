@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use fasti_base::ids::ResourceId;
 use fasti_core::outbox::{Start, SubscriptionId};
-use fasti_core::{Answer, Command, Input, Reply, RequestId};
+use fasti_core::{Answer, Call, Command, Input, Reply, RequestId};
 use fasti_replication::bodies::resource::Slot;
 
 use crate::entries::Entries;
@@ -129,7 +129,7 @@ impl Life {
         let Requests { latest, pending } = &mut self.requests;
         *latest += 1;
         pending.insert(*latest, (at, purpose));
-        office.inbox.push(Input::Command(*latest, command));
+        office.inbox.push(Input::Call(*latest, Call::new(command)));
         Some(*latest)
     }
 

@@ -3,7 +3,7 @@
 use fasti_base::disk::DiskError;
 use fasti_base::ids::TicketId;
 use fasti_base::time::Now;
-use fasti_core::{Command, Config, Core, Input, found_at_level};
+use fasti_core::{Call, Config, Core, Input, found_at_level};
 use fasti_replication::log::entry::Signer;
 use fasti_replication::statement::{Admit, Invite, Role};
 
@@ -78,8 +78,8 @@ impl Life {
                 expires: i64::MAX,
             };
             let admit = Admit::new(&network, signer.office(), &key);
-            core.handle(now, Input::Command(0, Command::Invite(invite)));
-            core.handle(now, Input::Command(0, Command::Admit(admit)));
+            core.handle(now, Input::Call(0, Call::new(invite)));
+            core.handle(now, Input::Call(0, Call::new(admit)));
         }
         let mut writes = Vec::new();
         let _ = core.step(now).persist(|step| {

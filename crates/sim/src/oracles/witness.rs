@@ -11,7 +11,7 @@ use std::sync::Arc;
 use fasti_base::disk::{DiskError, Memory};
 use fasti_base::ids::{EntryHash, NetworkId, OfficeId};
 use fasti_base::time::Now;
-use fasti_core::{Config, Core, Effect, Input};
+use fasti_core::{Call, Config, Core, Effect, Input};
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{Run, Signature, Signer, Verifier};
 use serde_json::json;
@@ -129,7 +129,7 @@ impl Witness {
 
         let mut view = View::default();
         for (part, command) in questions() {
-            core.handle(self.now, Input::Command(0, command));
+            core.handle(self.now, Input::Call(0, Call::new(command)));
             for effect in self.step(&mut core)? {
                 if let Effect::Reply(_, Ok(answer)) = effect {
                     view.take(part, answer);

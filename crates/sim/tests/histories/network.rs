@@ -16,7 +16,7 @@ use fasti_base::level::Level;
 use fasti_base::time::{Instant, Now};
 use fasti_core::command::{AsOf, EvidenceQuery, PlanRead, PolicyRange, ReadScope, Request};
 use fasti_core::query::{Viewer, present};
-use fasti_core::{Command, Effect, Input, Reply};
+use fasti_core::{Call, Effect, Input, Reply};
 use fasti_delivery::Report;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log;
@@ -176,7 +176,7 @@ impl Network {
             let node = self.nodes.get_mut(&office).unwrap();
             tokio::select! {
                 biased;
-                Some(request) = node.api.commands.recv() => self.command(office, request.command, request.reply),
+                Some(request) = node.api.commands.recv() => self.call(office, request.call, request.reply),
                 Some(report) = node.reports.recv() => self.report(office, report),
                 result = &mut work => return result,
             }
@@ -260,25 +260,25 @@ impl Network {
 
     fn ask<R: Request>(&mut self, request: R) {
         let (reply, mut answer) = oneshot::channel();
-        self.command(Office::Core, request.into(), reply);
+        self.call(Office::Core, Call::new(request), reply);
         answer.try_recv().unwrap().unwrap();
     }
 
     fn report(&mut self, office: Office, report: Report) {
         match report {
             Report::Tried(tried) => self.input(office, Input::Tried(tried)),
-            Report::Read(edit, reply) => self.command(office, Command::ImportEdit(edit), reply),
-            Report::Observed(copy, reply) => self.command(office, (*copy).into(), reply),
-            Report::Synced(token, reply) => self.command(office, token.into(), reply),
-            Report::Rotated(token, reply) => self.command(office, token.into(), reply),
-            Report::Mailing(receipt, reply) => self.command(office, receipt.into(), reply),
+            Report::Read(edit, reply) => self.call(office, Call::new(edit), reply),
+            Report::Observed(copy, reply) => self.call(office, Call::new(*copy), reply),
+            Report::Synced(token, reply) => self.call(office, Call::new(token), reply),
+            Report::Rotated(token, reply) => self.call(office, Call::new(token), reply),
+            Report::Mailing(receipt, reply) => self.call(office, Call::new(receipt), reply),
         }
     }
 
-    fn command(&mut self, office: Office, command: Command, reply: oneshot::Sender<Reply>) {
+    fn call(&mut self, office: Office, call: Call, reply: oneshot::Sender<Reply>) {
         self.requests += 1;
         self.nodes.get_mut(&office).unwrap().callers.insert(self.requests, reply);
-        self.input(office, Input::Command(self.requests, command));
+        self.input(office, Input::Call(self.requests, call));
     }
 
     /// Replaces a node without another step of its core, which may be ahead of its disk.

@@ -1,15 +1,12 @@
-//! Wrappers that make any write report its effects on policies, or predict them.
+//! The response to a write that reports its effects on policies.
 
+use fasti_base::error::CommandError;
 use fasti_policy::FieldOutcome;
 use fasti_policy::effects::Effects;
 
-use super::ReasonOutcome;
+use super::{Answer, ReasonOutcome, Reply, Request, unexpected_response};
 
-/// A write whose answer also has its effects on policies.
-#[derive(Clone, Debug)]
-pub struct WithEffects<R>(pub R);
-
-/// The answer to a [`WithEffects`].
+/// The response to a [`Call`](super::Call) that reports its effects.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Outcome<T> {
@@ -28,9 +25,15 @@ pub struct Outcome<T> {
     pub reason: Option<ReasonOutcome>,
 }
 
-/// Carries out requests in order on a copy of the node's state, and discards the copy.
-///
-/// Each request gets the same answer as in a real run, except that a [`Written`](super::Written) has no entry and the
-/// current ETag.
-#[derive(Clone, Debug)]
-pub struct DryRun<R>(pub Vec<R>);
+impl<T> Outcome<T> {
+    /// Extracts the outcome of a request of type `R` from the core's reply.
+    ///
+    /// # Errors
+    /// If the reply is an error, or a response of another type.
+    pub fn from_reply<R: Request<Answer = T>>(reply: Reply) -> Result<Self, CommandError> {
+        let Answer::Outcome(outcome) = reply? else { return Err(unexpected_response()) };
+        let Outcome { answer, effects, outcomes, warnings, reason } = *outcome;
+        let answer = R::from_reply(Ok(answer))?;
+        Ok(Self { answer, effects, outcomes, warnings, reason })
+    }
+}

@@ -1,4 +1,4 @@
-//! A wrapper that gives any write to a policy, and any decision, a reason.
+//! The reason that any write to a policy, and any decision, can have.
 
 use fasti_base::error::{CommandError, invalid};
 use fasti_replication::bodies::approval::REASON_BYTES_MAX;
@@ -6,24 +6,6 @@ use fasti_replication::bodies::approval::REASON_BYTES_MAX;
 /// An author's explanation, which all offices can read. The default is none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Reason(pub(crate) String);
-
-/// A write with a [`Reason`], which is stored in its first entry about each policy.
-///
-/// ```
-/// use fasti_core::command::{Reason, Revoke, WithEffects};
-///
-/// let reason = Reason::new("Repealed by Act 12")?;
-/// let request = WithEffects(reason.attach(Revoke { policy: "YSP-2024".into() }));
-/// # Ok::<(), fasti_base::error::CommandError>(())
-/// ```
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct WithReason<R> {
-    /// The reason.
-    pub reason: Reason,
-    /// The write. A rejection has its own reason, and is refused with a second one.
-    pub request: R,
-}
 
 /// Whether a [`Reason`] was stored. Among several writes with one reason, the greatest outcome is the one to report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -50,11 +32,6 @@ impl Reason {
             return Err(invalid("reason", problem));
         }
         Ok(Self(text.to_owned()))
-    }
-
-    /// Gives a request this reason.
-    pub fn attach<R>(&self, request: R) -> WithReason<R> {
-        WithReason { reason: self.clone(), request }
     }
 }
 

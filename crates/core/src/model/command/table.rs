@@ -11,8 +11,6 @@
 //!
 //! `$( .. )*` repeats for each row, and `$($( .. )*)*` for each request of each row. `type_of!` gives a request's type, which by
 //! default has the request's name. `RIGHT`, `IS_QUERY` and `DESCRIPTION` come from the request's own `requests!` block.
-//!
-//! The commands that contain other commands are not in the table. They are written out here and in `wrapping`.
 
 macro_rules! commands {
     ($(
@@ -24,26 +22,6 @@ macro_rules! commands {
         #[non_exhaustive]
         #[allow(clippy::large_enum_variant, reason = "a command is moved once, to its handler")]
         pub enum Command {
-            /// A command on behalf of a user, who is named in the entries that it writes.
-            By {
-                /// The user.
-                person: Person,
-                /// The command.
-                command: Box<Command>,
-            },
-            /// See [`Once`].
-            Once {
-                /// Identifies the command across retries.
-                key: IdempotencyKey,
-                /// The command.
-                command: Box<Command>,
-            },
-            /// See [`WithEffects`].
-            WithEffects(Box<Command>),
-            /// See [`WithReason`].
-            WithReason(Reason, Box<Command>),
-            /// See [`DryRun`].
-            DryRun(Vec<Command>),
             $($(
                 #[allow(missing_docs, reason = "the request's type has the documentation")]
                 $name(type_of!($name $($type)?)),
@@ -54,10 +32,10 @@ macro_rules! commands {
         #[derive(Clone, Debug)]
         #[non_exhaustive]
         pub enum Answer {
-            /// The inner command's response, and its effects.
-            WithEffects(Box<Outcome<Answer>>),
-            /// One for each command.
-            DryRun(Vec<Reply>),
+            /// The response with its effects, for a [`Call`] that reports them.
+            Outcome(Box<Outcome<Answer>>),
+            /// One for each request of a dry run.
+            Predictions(Vec<Reply>),
             $($(#[doc = $doc])* $answer($answer_type),)*
         }
 
@@ -85,14 +63,9 @@ macro_rules! commands {
             /// Passes the request to the handler for its type.
             pub(crate) fn route<H>(self, handler: &mut H, actor: &Actor) -> Reply
             where
-                H: WrapperHandler $($(+ Handler<type_of!($name $($type)?)>)*)*,
+                H: $($(Handler<type_of!($name $($type)?)> +)*)*,
             {
                 match self {
-                    Self::By { person, command } => handler.by_user(person, *command),
-                    Self::Once { key, command } => handler.once(actor, key, *command),
-                    Self::WithEffects(command) => handler.with_effects(actor, *command),
-                    Self::WithReason(reason, command) => handler.with_reason(actor, reason, *command),
-                    Self::DryRun(commands) => handler.dry_run(actor, commands),
                     $($(Self::$name(request) => handler.handle(actor, request).map(Answer::$answer),)*)*
                 }
             }
@@ -100,8 +73,6 @@ macro_rules! commands {
             /// Whether it is known to change nothing, neither in the log nor in the node's own data.
             pub fn is_query(&self) -> bool {
                 match self {
-                    Self::By { command, .. } => command.is_query(),
-                    Self::Once { .. } | Self::WithEffects(_) | Self::WithReason(..) | Self::DryRun(_) => false,
                     $($(Self::$name(_) => <type_of!($name $($type)?)>::IS_QUERY,)*)*
                 }
             }
@@ -109,9 +80,6 @@ macro_rules! commands {
             /// The office role that it requires.
             pub fn right(&self) -> Right {
                 match self {
-                    Self::By { command, .. } | Self::Once { command, .. } => command.right(),
-                    Self::WithEffects(command) | Self::WithReason(_, command) => command.right(),
-                    Self::DryRun(commands) => commands.iter().map(Self::right).max().unwrap_or(Right::Anyone),
                     $($(Self::$name(_) => <type_of!($name $($type)?)>::RIGHT,)*)*
                 }
             }

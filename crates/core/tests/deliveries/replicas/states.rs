@@ -1,7 +1,7 @@
 //! A policy's `state` says that it is adopted for as long as it is in force, in every view and delivery.
 
 use fasti_core::command::{
-    Act, AsOf, Person, PersonRole, Policy, ReportQuery, Reported, Request, Revoke,
+    Act, AsOf, Call, Person, PersonRole, Policy, ReportQuery, Reported, Request, Revoke,
 };
 
 use super::dated::DAY;
@@ -104,8 +104,8 @@ fn an_approver_can_still_undo_a_supersession_that_has_not_started() {
     network.run(supersede(&network.day_after_tomorrow()));
 
     let person = Person { name: "ann".into(), role: PersonRole::Approver };
-    let command = Box::new(Policy { policy: "A".into() }.into());
-    let reply = network.world.ask(network.core, Command::By { person, command });
+    let command = Policy { policy: "A".into() };
+    let reply = network.world.call(network.core, Call::by(person, command));
     let actions = Policy::from_reply(reply).unwrap().may.unwrap();
     assert!(actions.contains(&Act::Approve), "{actions:?}");
 }

@@ -41,8 +41,8 @@ impl Network {
     fn choose(&mut self, user: &str, keep: &str) -> bool {
         let conflict = self.conflicts_at(self.core).remove(0);
         let card = self.card(&conflict);
-        let request = WithEffects(Resolve { conflict: conflict.id, keep: keep.into() });
-        let written = self.ask_as(self.core, user, request).unwrap().answer;
+        let request = Resolve { conflict: conflict.id, keep: keep.into() };
+        let written = self.write_as(self.core, user, request).unwrap().answer;
         assert!(written.pending, "{written:?}");
         let warns = written.warnings.concat().contains("counts as writing");
         assert_eq!(

@@ -226,11 +226,7 @@ fn an_edit_warns_exactly_if_it_ends_a_conflict() {
                 patch: patch.as_object().unwrap().clone(),
                 condition: Condition::Always,
             };
-            assert_eq!(
-                warns(&network.world.ask(network.core, WithEffects(patch)).unwrap()),
-                ends,
-                "{case}"
-            );
+            assert_eq!(warns(&network.world.write(network.core, patch).unwrap()), ends, "{case}");
             assert_eq!(network.conflicts_at(network.core).is_empty(), ends, "{case}");
         }
     }

@@ -24,7 +24,7 @@ impl Network {
         payload: Value,
     ) -> Outcome<Written> {
         let envelope = json!({"type": "policy_update", "payload": payload, "time": rfc3339(time)});
-        self.ask_as(at, system, WithEffects(publication(envelope))).unwrap()
+        self.write_as(at, system, publication(envelope)).unwrap()
     }
 }
 

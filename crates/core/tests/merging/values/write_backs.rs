@@ -2,6 +2,7 @@
 
 use super::lasting::{TYPO, travel};
 use super::*;
+use fasti_core::Call;
 
 const BASE: &str = "Pay 5. Ask HR. Apply by May.";
 const JULY: &str = "2024-07-01";
@@ -260,7 +261,7 @@ fn a_publishers_write_back_adopts_no_pending_passage() {
     network.propose(network.waco, "dana", text("Pay 9. Ask HR. Apply by May."));
     let ours = "Pay 5. Ask Legal. Apply by May.";
     let person = Person::token("platform", PersonRole::Editor, true);
-    let command = Box::new(publication(write_back(&delivery, None, text(ours))).into());
-    network.world.ask(network.core, Command::By { person, command }).unwrap();
+    let command = publication(write_back(&delivery, None, text(ours)));
+    network.world.call(network.core, Call::by(person, command)).unwrap();
     assert_eq!(network.delivery(network.core).payload.unwrap()["description"], ours);
 }

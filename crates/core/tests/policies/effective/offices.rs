@@ -4,8 +4,8 @@ use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_calendar::ical;
 use fasti_core::command::{
-    Approve, Condition, Object, Person, PersonRole, Policy, PolicyView, Propose, PutObject, Reject,
-    RetractProposal, Revoke, SchedulingContext, Version, Written,
+    Approve, Call, Condition, Object, Person, PersonRole, Policy, PolicyView, Propose, PutObject,
+    Reject, RetractProposal, Revoke, SchedulingContext, Version, Written,
 };
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, SubscriptionId, Target};
 use fasti_core::query::{Reader, Snapshot, Viewer};
@@ -78,7 +78,7 @@ impl Offices {
         command: Command,
     ) -> Reply {
         let person = Person { name: name.into(), role };
-        let reply = self.world.ask(office, Command::By { person, command: Box::new(command) });
+        let reply = self.world.call(office, Call::by(person, command));
         self.world.settle();
         reply
     }

@@ -1,7 +1,7 @@
 //! Drafts, proposals and required approval.
 
 use fasti_core::command::{
-    Command, EditSubscription, Person, PersonRole, Propose, Reject, RetractProposal,
+    Call, Command, EditSubscription, Person, PersonRole, Propose, Reject, RetractProposal,
 };
 use fasti_core::outbox::SubscriptionEdit;
 
@@ -147,7 +147,7 @@ fn rejecting_a_change_does_not_make_the_approver_an_author() {
     for command in [Command::from(reject), approve.into()] {
         network.update_at_branch(json!({"limit": 75, "fasti:review": "proposal"})).unwrap();
         let person = Person { name: "ann".into(), role: PersonRole::Approver };
-        network.world.ask(network.core, Command::By { person, command: command.into() }).unwrap();
+        network.world.call(network.core, Call::by(person, command)).unwrap();
         network.world.settle_for(2);
     }
     assert_eq!(network.terms("").1["limit"], 75);

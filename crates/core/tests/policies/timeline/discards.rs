@@ -1,6 +1,6 @@
 //! Who counts as an author, and what is proposed, after a pending change was discarded.
 
-use fasti_core::command::{Act, Command, Person, PersonRole, Policy, Propose, Request, Undo};
+use fasti_core::command::{Act, Call, Person, PersonRole, Policy, Propose, Request, Undo};
 
 use super::*;
 
@@ -15,8 +15,7 @@ impl Network {
 
     fn ask_as<R: Request>(&mut self, user: &str, request: R) -> R::Answer {
         let person = Person { name: user.into(), role: PersonRole::Operator };
-        let command = Command::By { person, command: Box::new(request.into()) };
-        let reply = self.world.ask(self.core, command);
+        let reply = self.world.call(self.core, Call::by(person, request));
         self.world.settle_for(2);
         R::from_reply(reply).unwrap()
     }

@@ -1,7 +1,7 @@
 //! Decisions that name some of the pending changes.
 
 use fasti_core::command::{
-    ApproveChanges, Command, Person, PersonRole, Policy, PolicyView, RejectChanges, Request,
+    ApproveChanges, Call, Person, PersonRole, Policy, PolicyView, RejectChanges, Request,
 };
 use fasti_replication::statement::Role;
 
@@ -34,7 +34,7 @@ impl Network {
         request: R,
     ) -> Result<R::Answer, CommandError> {
         let person = Person { name: user.into(), role: PersonRole::Operator };
-        let reply = self.world.ask(at, Command::By { person, command: Box::new(request.into()) });
+        let reply = self.world.call(at, Call::by(person, request));
         self.world.settle_for(2);
         self.world.pass(1000);
         R::from_reply(reply)

@@ -1,6 +1,6 @@
 //! Canceling a booking ends only what the office names, and a refusal ends nothing.
 
-use fasti_core::command::{CancelBooking, WithEffects};
+use fasti_core::command::CancelBooking;
 
 use super::{Offices, offices};
 
@@ -27,7 +27,7 @@ fn is_canceled(offices: &mut Offices) -> bool {
 #[test]
 fn an_owner_takes_back_its_room_and_leaves_the_other_offices_meeting() {
     let mut offices = with_summit();
-    let outcome = offices.world.ask(offices.all[0], WithEffects(cancel())).unwrap();
+    let outcome = offices.world.write(offices.all[0], cancel()).unwrap();
     assert_eq!(offices.held("summit"), ["Annex 09T09:00-10:00"]);
     assert!(!is_canceled(&mut offices));
 

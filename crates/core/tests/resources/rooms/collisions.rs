@@ -1,7 +1,10 @@
 //! Writes and agendas name taken rooms and required meetings. January 1, 2024 is a Monday.
 
-use fasti_core::command::{AgendaQuery, Condition, DryRun, Put, ResourceEdit, Revoke, Version};
-use fasti_core::command::{CancelBooking, EditResource, PersonRole, WithEffects};
+use fasti_core::command::{
+    AgendaQuery, Call, Condition, Put, Request as _, ResourceEdit, Revoke, Task, Version,
+    WriteOptions,
+};
+use fasti_core::command::{CancelBooking, EditResource, PersonRole};
 use fasti_core::query::Reader;
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -28,7 +31,9 @@ impl Offices {
     fn warned(&mut self, office: usize, uid: &str, event: Value) -> Vec<String> {
         let event = event.as_object().cloned().unwrap();
         let put = Put { uid: uid.into(), event, condition: Condition::Always };
-        let dry = self.world.ask(self.all[office], DryRun(vec![put.clone()])).unwrap().remove(0);
+        let dry_run = Call::dry_run(vec![Task::new(put.clone(), WriteOptions::default())]);
+        let predicted = self.world.call(self.all[office], dry_run).unwrap();
+        let dry = Put::from_reply(predicted.into_predictions().unwrap().remove(0));
         let warnings = self.world.ask(self.all[office], put).unwrap().warnings;
         assert_eq!(dry.unwrap().warnings, warnings);
         self.world.settle();
@@ -165,8 +170,8 @@ fn a_lower_capacity_gets_a_warning_and_labels_the_later_booking() {
     let mut offices = offices();
     let set_capacity = |offices: &mut Offices, capacity| {
         let edit = ResourceEdit { capacity: Some(capacity), ..ResourceEdit::default() };
-        let request = WithEffects(EditResource { resource: "Hall".into(), edit });
-        let warnings = offices.world.ask(offices.all[0], request).unwrap().warnings;
+        let request = EditResource { resource: "Hall".into(), edit };
+        let warnings = offices.world.write(offices.all[0], request).unwrap().warnings;
         offices.world.settle();
         warnings
     };

@@ -2,7 +2,7 @@
 
 use fasti_base::error::CommandError;
 use fasti_core::Command;
-use fasti_core::command::{Person, PersonRole, Request as _, Written};
+use fasti_core::command::{Call, Person, PersonRole, Request as _, Written};
 use fasti_core::outbox::{Delivery, Filter};
 use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
@@ -11,9 +11,9 @@ use super::{Network, TWO_WAY, WEBHOOK, approve, publish, update};
 
 const DAY: &str = "2022-01-01";
 
-fn as_publisher(command: Command) -> Command {
+fn as_publisher(command: Command) -> Call {
     let person = Person::token("platform", PersonRole::Editor, true);
-    Command::By { person, command: Box::new(command) }
+    Call::by(person, command)
 }
 
 /// The core's system holds an adopted policy with these amendments, and a change by another office is pending.
@@ -22,7 +22,7 @@ fn pending(amendments: Value, change: Command) -> (Network, Delivery) {
     network.branch = network.core;
     network.subscribe("platform", WEBHOOK, TWO_WAY, Filter::default());
     let fields = json!({"limit": 50, "cap": 1, "fasti:amendments": amendments});
-    let base = network.run([as_publisher(publish("policy_start", fields))]).remove(0);
+    let base = network.deliveries_after([as_publisher(publish("policy_start", fields))]).remove(0);
     let [reply] = network.world.ask_at_once(network.other, [change]);
     reply.unwrap();
     network.run([]);
@@ -41,7 +41,7 @@ fn a_write_back_adopts_a_change_that_is_already_pending() {
                 pending(amendments.clone(), publish(kind, json!({ name: value })));
             let mut record = json!(base.payload);
             record[name] = value.clone();
-            let calls = network.calls([as_publisher(publish(kind, record))]);
+            let calls = network.payloads_after([as_publisher(publish(kind, record))]);
             assert_eq!(calls[0][1][name], value);
             assert_eq!(calls[0][0] == "policy_cancel", kind == "policy_cancel");
             assert_eq!(network.disputed(), json!([]));
@@ -53,7 +53,10 @@ fn a_write_back_adopts_a_change_that_is_already_pending() {
 fn a_correction_leaves_a_pending_amendment_alone() {
     let amend = update(json!({"fasti:amendments": {DAY: {"limit": 99}}}));
     let (mut network, _) = pending(json!({}), amend);
-    assert_eq!(network.calls([as_publisher(update(json!({"limit": 55})))])[0][1]["limit"], 55);
+    assert_eq!(
+        network.payloads_after([as_publisher(update(json!({"limit": 55})))])[0][1]["limit"],
+        55
+    );
     assert_eq!(network.calls([approve()])[0][1]["limit"], 99);
     assert_eq!(network.stored()["limit"], 55);
 }
@@ -62,17 +65,20 @@ fn a_correction_leaves_a_pending_amendment_alone() {
 fn a_correction_stays_in_an_amendment_whose_removal_is_pending() {
     let remove = update(json!({"fasti:amendments": {DAY: null}}));
     let (mut network, _) = pending(json!({DAY: {"limit": 75}}), remove);
-    network.run([as_publisher(update(json!({"limit": 75, "cap": 2})))]);
+    network.deliveries_after([as_publisher(update(json!({"limit": 75, "cap": 2})))]);
     let stored = network.stored();
     assert_eq!(json!([stored["limit"], stored["cap"], stored["amendments"]]), json!([50, 2, {}]));
 
-    assert_eq!(network.calls([as_publisher(update(json!({"limit": 80})))])[0][1]["limit"], 80);
+    assert_eq!(
+        network.payloads_after([as_publisher(update(json!({"limit": 80})))])[0][1]["limit"],
+        80
+    );
     let stored = network.stored();
     assert_eq!(json!([stored["limit"], stored["amendments"]]), json!([50, {DAY: {"limit": 80}}]));
 }
 
 fn send(network: &mut Network, fields: Value) -> Result<Written, CommandError> {
-    let [reply] = network.world.ask_at_once(network.core, [as_publisher(update(fields))]);
+    let reply = network.world.call(network.core, as_publisher(update(fields)));
     PolicyEvent::from_reply(reply)
 }
 

@@ -1,6 +1,6 @@
 //! Records that return to an earlier value, although nobody edited it.
 
-use fasti_core::command::{Command, Person, PersonRole};
+use fasti_core::command::{Call, Person, PersonRole};
 use fasti_policy::PolicyEvent;
 use serde_json::json;
 
@@ -58,10 +58,7 @@ fn a_correction_of_a_systems_own_pending_value_is_no_conflict() {
             let event = PolicyEvent::from_json(json!({"type": "policy_update", "payload": record}))
                 .unwrap();
             let person = Person { name: name.into(), role: PersonRole::Operator };
-            network
-                .world
-                .ask(network.branch, Command::By { person, command: Box::new(event.into()) })
-                .unwrap();
+            network.world.call(network.branch, Call::by(person, event)).unwrap();
             base = network.run([]).pop().unwrap();
         }
         assert_eq!(network.stored()["start_date"], "2020-06-07");

@@ -1,7 +1,7 @@
 //! The sender's time, and the outcome of each change.
 
 use fasti_base::disk::{Disk as _, Table};
-use fasti_core::command::{Erase, Outcome, WithEffects, Written};
+use fasti_core::command::{Erase, Outcome, Written};
 use fasti_core::outbox::Delivery;
 use fasti_policy::PolicyEvent;
 use jiff::Timestamp;
@@ -22,7 +22,7 @@ impl Network {
         payload["policy_id"] = json!("A");
         let time = Timestamp::from_millisecond(time).unwrap().to_string();
         let event = PolicyEvent::from_json(json!({"type": kind, "payload": payload, "time": time}));
-        self.world.ask(self.branch, WithEffects(event.unwrap())).unwrap()
+        self.world.write(self.branch, event.unwrap()).unwrap()
     }
 
     pub(super) fn write_back_at(

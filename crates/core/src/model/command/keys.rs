@@ -1,4 +1,4 @@
-//! Requests that are safe to retry.
+//! Idempotency keys, which make a request safe to retry.
 
 use fasti_events::event::canonical;
 use serde_json::Value;
@@ -54,15 +54,6 @@ impl IdempotencyKey {
     pub fn item(self, index: usize) -> Self {
         Self { name: hash(&[b"item", &self.name, &(index as u64).to_be_bytes()]), ..self }
     }
-}
-
-/// A request that is carried out at most once per key. Failed requests are not remembered.
-#[derive(Clone, Debug)]
-pub struct Once<R> {
-    /// Without a key, the request is always carried out.
-    pub key: Option<IdempotencyKey>,
-    /// A request that creates something.
-    pub request: R,
 }
 
 fn hash(parts: &[&[u8]]) -> [u8; 16] {
