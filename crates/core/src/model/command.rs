@@ -208,7 +208,7 @@ commands! {
     Invited(NetworkId) for Invite;
     /// The request succeeded.
     Done(()) for Admit, Remove, EditMember, Keep(KeepEdit), ReleaseHold, FourEyes, ActivateLevel, Succeed,
-        SkipCatchUp, SetUsers, SetAccounts, UnlinkUser, SetPrivateVisibility, SaveRefreshToken,
+        SkipCatchUp, SetAccounts, UnlinkUser, SetPrivateVisibility, SaveRefreshToken,
         SetAccess, SaveMailReceipt, SaveSyncToken, SaveTestResult, Unsubscribe, CheckCalendarHold, CheckAdmission,
         JoinEntries;
     /// By their keys.

@@ -63,11 +63,6 @@ requests! {
         /// For a response, the key that the connection authenticated and the address that was dialed.
         dialed: Option<(OfficeId, String)>,
     } for Anyone;
-    /// Provide the names of this office's users, whose addresses other offices then learn.
-    SetUsers {
-        /// The names of all users.
-        names: Vec<String>,
-    } for Anyone;
     /// The calendar addresses of other offices' users.
     RemoteUsers {} for Anyone, query = true;
 }

@@ -6,19 +6,9 @@ use fasti_base::error::CommandError;
 use super::Dispatcher;
 use crate::model::access::{CheckAccess, SetAccess};
 use crate::model::command::{
-    HandOver, Handled, Handler, RemoteUsers, SetAccounts, SetPrivateVisibility, SetUsers,
-    UserAddresses,
+    HandOver, Handled, Handler, RemoteUsers, SetAccounts, SetPrivateVisibility, UserAddresses,
 };
 use crate::write::handlers::meetings::hand_over;
-
-impl Handler<SetUsers> for Dispatcher<'_> {
-    fn handle(&mut self, _: &Actor, request: SetUsers) -> Handled<SetUsers> {
-        let people = self.calendars.people();
-        let accounts = request.names.iter().map(|name| people.account(name)).collect();
-        self.calendars.directory_mut().set_accounts(accounts);
-        Ok(())
-    }
-}
 
 impl Handler<SetAccounts> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, request: SetAccounts) -> Handled<SetAccounts> {
