@@ -17,7 +17,7 @@ use crate::model::systems::SubscriptionId;
 use crate::outbox::bases::{DeliveryToken, StoredBases};
 use crate::outbox::{Outbox, write_backs};
 use crate::state::rules::{history, meetings};
-use crate::write::handlers::publications::timed;
+use crate::write::handlers::publications;
 use crate::write::handlers::publications::write_back::{self, EditedDelivery, WriteBackResult};
 use crate::write::transaction::Transaction;
 
@@ -39,7 +39,7 @@ struct Applied {
 }
 
 impl Publisher<'_> {
-    pub(super) fn publish(
+    pub(super) fn receive(
         &mut self,
         tx: &mut Transaction<'_>,
         now: Now,
@@ -50,7 +50,7 @@ impl Publisher<'_> {
         }
 
         let first_new = tx.log().graph().len();
-        let mut written = timed::publish(tx, request)?;
+        let mut written = publications::publish(tx, request)?;
 
         // Only a change of an existing policy can be part of a loop.
         let is_change = !written.created

@@ -25,7 +25,7 @@ impl Handler<PolicyEvent> for Dispatcher<'_> {
         let Self { log, calendars, notes, outbox, loops, now, .. } = self;
         let mut tx =
             Transaction::new(log, calendars, notes, actor.clone(), now.wall, is_catching_up);
-        let mut written = Publisher { outbox, loops }.publish(&mut tx, *now, &request)?;
+        let mut written = Publisher { outbox, loops }.receive(&mut tx, *now, &request)?;
 
         written.warnings.extend(skipped::warning(self.step_context(), self.outbox, &written.uid));
         Ok(written)

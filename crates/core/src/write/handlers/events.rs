@@ -4,9 +4,8 @@
 //! event's bookings. An edit of a policy changes its working copy. If the policy has an adopted version, the edit can be held back
 //! until it is approved.
 //!
-//! Two inputs need more steps: a publisher's payload for a policy (`publishing`), and a calendar app's copy of an event (`uploads`).
+//! A calendar app's copy of an event needs more steps (`uploads`).
 
-mod publishing;
 mod uploads;
 
 use fasti_base::error::{CommandError, Condition, Object, Written, invalid};
@@ -18,8 +17,6 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::statement::annotation::Cause;
 use serde_json::Value;
 
-pub(crate) use self::publishing::publish;
-pub(super) use self::publishing::{publish_as, still_pending};
 pub(crate) use self::uploads::{save, warn_app};
 pub(super) use self::uploads::{show_note, upload};
 use super::adoption::{carry, submission};

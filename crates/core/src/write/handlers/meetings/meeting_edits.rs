@@ -144,7 +144,7 @@ pub(crate) fn split(
     if dry_run {
         return Ok(None);
     }
-    outcome.publish(tx)?;
+    outcome.write_terms(tx)?;
 
     let approval = effective::of(tx.log(), tx.calendars(), &tx.event(&outcome.policy)?).approval;
     let view = |series: Option<WorkingCopy>| {
@@ -174,7 +174,7 @@ pub(crate) fn edit(
     }
 
     let mut outcome = Outcome::new(tx, uid, edit);
-    outcome.publish(tx)?;
+    outcome.write_terms(tx)?;
     Ok(outcome)
 }
 

@@ -19,12 +19,11 @@ use fasti_policy::{self as policy, FieldOutcome, PolicyEvent, PolicyKind, paths}
 use fasti_replication::replica::Replica;
 
 use super::write_back::{self, StartingRecord};
-use super::{seen_values, sender};
+use super::{applying, seen_values, sender};
 use crate::model::EditTerms;
 use crate::state::CalendarState;
 use crate::state::rules::{history, meetings};
 use crate::write::authorship::AuthorTime;
-use crate::write::handlers::events;
 use crate::write::transaction::Transaction;
 
 /// A [`Base`] has salted digests of values. An edit's base is never stored, so its salt need not be secret.
@@ -115,7 +114,7 @@ fn create(tx: &mut Transaction<'_>, request: &EditTerms) -> Result<Saved, Comman
     let publication = PolicyEvent::new(PolicyKind::Start, record)?;
 
     tx.set_author_time(AuthorTime::Now);
-    let mut written = events::publish(tx, &publication)?;
+    let mut written = applying::apply(tx, &publication)?;
     written.warnings.extend(sender::warning(tx, &publication));
     written.pending |= !tx.policy(&written.uid).lifecycle.was_adopted();
 

@@ -1,4 +1,4 @@
-//! Applies a publication without a base. One with a time or an ETag gets an outcome for each field.
+//! Applies a publication that has a time or an ETag, but no base. It gets an outcome for each field.
 //!
 //! A base would name the delivery that the publication edits. Without one, its time decides: if a limit was changed at 10:00, a
 //! publication that was made at 9:00 and arrives later leaves that limit alone. A field's outcome tells the sender whether it was
@@ -20,7 +20,7 @@ use fasti_policy::{PolicyEvent, PolicyKind, STATUS, amendments, paths};
 use jiff::civil::Date;
 use serde_json::Value;
 
-use super::sender;
+use super::{applying, sender};
 use crate::state::rules::meetings;
 use crate::write::authorship::AuthorTime;
 use crate::write::handlers::adoption::repeats::Adopted;
@@ -35,19 +35,12 @@ struct Terms {
     working: Value,
 }
 
-/// Writes the fields that have no newer value.
-pub(crate) fn publish(
+/// Writes the fields that have no newer value. `sender` has the publication's time, and the times of the values that it may replace.
+pub(super) fn apply_newer(
     tx: &mut Transaction<'_>,
     request: &PolicyEvent,
+    mut sender: Sender,
 ) -> Result<Written, CommandError> {
-    // `sender` has the publication's time, and the times of the values that it may replace.
-    let has_etag = matches!(request.condition, Condition::Matches(_));
-    let mut sender = match sender::load(tx, request, None) {
-        Some(sender) => sender,
-        None if has_etag => Sender::default(),
-        None => return events::publish(tx, request),
-    };
-
     let uid = request.uid();
     let today = tx.calendars().today();
     meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid)?;
@@ -66,7 +59,7 @@ pub(crate) fn publish(
     };
 
     // A matching ETag shows that the sender has seen every value, so no field is dropped.
-    let has_seen_all = has_etag;
+    let has_seen_all = matches!(request.condition, Condition::Matches(_));
     let exists = !event.is_empty();
 
     // Drop the fields that a later publication of the same sender has set.
@@ -95,9 +88,9 @@ pub(crate) fn publish(
     tx.set_author_time(sender.time.map_or(AuthorTime::Now, author_time));
     let has_dropped_fields = !outcomes.is_empty();
     let mut written = if has_dropped_fields {
-        publish_rest(tx, request, kind, &fields)?
+        apply_rest(tx, request, kind, &fields)?
     } else {
-        events::publish(tx, request)?
+        applying::apply(tx, request)?
     };
 
     // Give each remaining field its outcome. One that only repeats the adopted value does not wait with the others.
@@ -125,7 +118,7 @@ pub(crate) fn publish(
 }
 
 /// Writes what is left of a publication after some fields were dropped. If nothing is, its condition is still checked.
-fn publish_rest(
+fn apply_rest(
     tx: &mut Transaction<'_>,
     request: &PolicyEvent,
     kind: PolicyKind,
@@ -139,7 +132,7 @@ fn publish_rest(
     }
 
     let rest = request.with_fields(kind, fields)?;
-    events::publish(tx, &PolicyEvent { warnings, ..rest })
+    applying::apply(tx, &PolicyEvent { warnings, ..rest })
 }
 
 /// `None` if the policy has no adopted version that is kept apart from its working copy.

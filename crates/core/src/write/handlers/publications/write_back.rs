@@ -23,7 +23,7 @@ use serde_json::Value;
 
 use super::earlier_values::Earlier;
 use super::own_pending::OwnPending;
-use super::sender;
+use super::{applying, sender};
 use crate::state::calendars::documents::edit_of;
 use crate::write::authorship::AuthorTime;
 use crate::write::handlers::adoption::publisher;
@@ -147,7 +147,7 @@ pub(super) fn apply(
     let is_retry = repeats_latest && !is_echo;
 
     let mut written = if let Some(changes) = &write {
-        let written = events::publish_as(tx, &changes.publication, Change::WriteBack(changes))?;
+        let written = applying::apply_as(tx, &changes.publication, Change::WriteBack(changes))?;
         mark_still_pending(tx, &changes.publication, &written, &mut outcomes);
         written
     } else {
@@ -202,7 +202,7 @@ fn mark_still_pending(
     written: &Written,
     outcomes: &mut [FieldOutcome],
 ) {
-    let pending = events::still_pending(tx, publication, written).unwrap_or_default();
+    let pending = applying::still_pending(tx, publication, written).unwrap_or_default();
     let pending = pending.iter().filter(|change| change.outcome == OutcomeKind::Pending);
     let pending = BTreeSet::from_iter(pending.map(|change| &change.field));
     for change in outcomes {

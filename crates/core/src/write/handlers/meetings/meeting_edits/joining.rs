@@ -123,7 +123,7 @@ fn paste(
     }
 
     let mut outcome = Outcome::new(tx, &series.uid, edit);
-    outcome.publish(tx)?;
+    outcome.write_terms(tx)?;
 
     for (day, new) in moved {
         halves::settle(tx, &series.uid, &Action::Cut(day.to_string()), new)?;
@@ -164,7 +164,7 @@ fn continue_with(
         return Ok(None);
     }
 
-    outcome.publish(tx)?;
+    outcome.write_terms(tx)?;
     tx.set_note(uid, None);
     halves::settle(tx, uid, &Action::Shortened(cut.to_string()), new)?;
     Ok(Some(Outcome { is_joined: true, ..outcome }))

@@ -15,6 +15,7 @@ use serde_json::json;
 
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::{effective, history};
+use crate::write::handlers::publications::applying;
 use crate::write::handlers::{ended_conflicts, events};
 use crate::write::transaction::Transaction;
 
@@ -113,14 +114,14 @@ impl Outcome {
     }
 
     /// Writes the change to the terms, if there is one.
-    pub(super) fn publish(&mut self, tx: &mut Transaction<'_>) -> Result<(), CommandError> {
+    pub(super) fn write_terms(&mut self, tx: &mut Transaction<'_>) -> Result<(), CommandError> {
         let mut payload = self.edit.payload();
         if !payload.is_empty() {
             payload.insert("policy_id".into(), json!(self.id()));
             let mut publication = PolicyEvent::new(PolicyKind::Update, payload)?;
             // The editor has seen the adopted meeting, so replacing it in an amendment is no surprise.
             publication.condition = Condition::Matches(vec![tx.event(&self.policy)?.etag]);
-            self.written = Some(events::publish(tx, &publication)?);
+            self.written = Some(applying::apply(tx, &publication)?);
         }
         Ok(())
     }

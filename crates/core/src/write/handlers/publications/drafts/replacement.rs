@@ -17,7 +17,7 @@ use super::entries::Entries;
 use crate::model::{DraftEdit, EditTerms};
 use crate::state::approvals::StatementKind;
 use crate::write::handlers::adoption::submission;
-use crate::write::handlers::events;
+use crate::write::handlers::publications::applying;
 use crate::write::handlers::publications::term_edits::{Saved, is_created_by_actor};
 use crate::write::interpret::Change;
 use crate::write::transaction::Transaction;
@@ -91,7 +91,7 @@ pub(super) fn write(
         cleared: dropped.iter().map(|field| format!("{}{field}", event::AMENDMENTS)).collect(),
         has_base: true,
     };
-    let mut written = events::publish_as(tx, &publication, change)?;
+    let mut written = applying::apply_as(tx, &publication, change)?;
     submission::submit(tx, &uid, false)?;
     written.pending = true;
 

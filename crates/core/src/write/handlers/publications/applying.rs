@@ -13,24 +13,25 @@ use fasti_policy::{
     outcomes, paths,
 };
 
-use super::{spelling_warning, write};
 use crate::state::rules::office_names;
 use crate::write::handlers::adoption::repeats::sent_value;
 use crate::write::handlers::adoption::{publisher, submission};
+use crate::write::handlers::events::{spelling_warning, write};
 use crate::write::interpret::Change;
 use crate::write::transaction::Transaction;
 
 const STILL_PENDING: &str = "a change to this field still awaits approval";
 
-pub(crate) fn publish(
+/// Writes all of a publication's fields, whatever its time.
+pub(in crate::write::handlers) fn apply(
     tx: &mut Transaction<'_>,
     publication: &PolicyEvent,
 ) -> Result<Written, CommandError> {
-    publish_as(tx, publication, Change::Publish(publication))
+    apply_as(tx, publication, Change::Publish(publication))
 }
 
 /// `change` says how to write the publication's fields.
-pub(in crate::write::handlers) fn publish_as(
+pub(super) fn apply_as(
     tx: &mut Transaction<'_>,
     publication: &PolicyEvent,
     change: Change<'_>,
@@ -130,7 +131,7 @@ fn advice_before(tx: &Transaction<'_>, publication: &PolicyEvent) -> Vec<String>
 ///
 /// Suppose that the adopted limit is $50, and a change to $60 is pending. A publication of $60 gets the outcome `Pending`. One of
 /// $50 gets `Applied`, with a note that the change still awaits approval.
-pub(in crate::write::handlers) fn still_pending(
+pub(super) fn still_pending(
     tx: &Transaction<'_>,
     publication: &PolicyEvent,
     written: &Written,
