@@ -55,7 +55,8 @@ pub mod internal {
     pub use crate::query::reader::plain;
     pub use crate::query::report::cached::{ListedPolicy, Rendering, ScheduleBatch};
     pub use crate::query::report::confirmers::Confirmers;
-    pub use crate::query::report::network::{AdoptedPolicy, EntryAuthor, Generation, NetworkLog};
+    pub use crate::query::report::network::{EntryAuthor, Generation, NetworkLog};
+    pub use crate::query::views::adopted::AdoptedPolicy;
 
     /// The facts about an event on which the outbox and the mail connector must agree.
     pub mod mailed {

@@ -99,7 +99,7 @@ impl Publisher<'_> {
             written.warnings.push(WRITE_BACK_LOOP.into());
         }
         let delay = if is_loop { WINDOW } else { 0 };
-        write_backs::resend(self.outbox, tx, sender, &uid, delay, now);
+        write_backs::resend(self.outbox, tx.log(), tx.calendars(), sender, &uid, delay, now);
         result
     }
 
@@ -148,8 +148,14 @@ impl Publisher<'_> {
         };
 
         let mut record_differs = false;
-        let expected =
-            write_backs::expected_record(self.outbox, tx, token.subscription, &uid, salt);
+        let expected = write_backs::expected_record(
+            self.outbox,
+            tx.log(),
+            tx.calendars(),
+            token.subscription,
+            &uid,
+            salt,
+        );
         if let (Some(new_record), Some(expected)) = (new_record, expected) {
             if !written.pending && new_record.failed_to_reinstate(&old_record, &expected) {
                 warnings.push(NOT_REINSTATED.into());

@@ -22,7 +22,7 @@ use super::{
 };
 use crate::model::{Replay, Replayed};
 use crate::state::rules::history;
-use crate::write::interpret::check_uid;
+use crate::state::rules::names::check_uid;
 
 impl Outbox {
     /// Sends events again. Returns the number of deliveries that are queued at once. Mail also goes to guests who are up

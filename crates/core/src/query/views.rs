@@ -3,6 +3,7 @@
 //!
 //! This file shows a single event. Each module has the responses about one other subject.
 
+pub(crate) mod adopted;
 pub(crate) mod bookings;
 pub(crate) mod cards;
 mod choices;

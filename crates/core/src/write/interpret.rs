@@ -61,7 +61,7 @@ pub(crate) use self::others::remove_responses;
 pub(crate) use self::ownership::STAYS_PRIVATE;
 pub(crate) use self::personal::is_only_rewritten;
 pub(crate) use self::privacy::PrivateUpdate;
-pub(crate) use self::target::{EditTarget, check_condition, check_not_part, check_uid};
+pub(crate) use self::target::{EditTarget, check_condition, check_not_part};
 pub(crate) use self::terms::stored_form;
 use crate::model::ImportEdit;
 use crate::state::CalendarState;

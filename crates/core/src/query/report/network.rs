@@ -6,7 +6,6 @@
 //! A [`NetworkPlan`] names the entries that another thread needs for this, on a snapshot of the disk. A planned policy is one that
 //! the plan was made for.
 
-mod content;
 mod generation;
 
 use std::sync::Arc;
@@ -21,10 +20,9 @@ use fasti_replication::replica::Replica;
 use fasti_replication::statement::annotation::Annotation;
 use fasti_replication::statement::{EDIT, RECEIPT, Statement};
 
-pub use self::content::AdoptedPolicy;
-pub(crate) use self::content::adopted;
 pub use self::generation::Generation;
 use crate::model::network_document::NetworkPlan;
+use crate::query::views::adopted::{AdoptedPolicy, adopted};
 use crate::state::CalendarState;
 use crate::state::approvals::Approval;
 use crate::state::rules::adoption::Scope;
@@ -153,7 +151,7 @@ impl NetworkLog<'_> {
         let clock = graph.clock(heads.iter().copied());
         let includes = |at| graph.is_in(at, &clock);
         let scope = Scope { includes: &includes, ..Scope::now(self.log, self.calendars) };
-        content::adopted(scope, &policy::uid(policy_id))
+        adopted(scope, &policy::uid(policy_id))
     }
 
     /// A command's reason is in its first entry, such as the edit before a publisher's approval.

@@ -8,7 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_base::actor::Actor;
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::ids::OfficeId;
-use fasti_events::place::{CALENDAR, CALENDAR_UIDS, DEFAULT_CALENDAR};
+use fasti_events::event;
+use fasti_events::place::{CALENDAR, CALENDAR_UIDS, DEFAULT_CALENDAR, is_calendar};
 use fasti_events::privacy::Privacy;
 pub use fasti_policy::display::with_office_names;
 use fasti_policy::{self as policy, POLICIES, PolicyKind};
@@ -139,6 +140,18 @@ impl CalendarNames {
 pub fn calendar_title<'a>(id: &'a str, about: &'a Object) -> &'a str {
     let title = about.get("title").and_then(Value::as_str).filter(|title| !title.is_empty());
     title.unwrap_or(if id == DEFAULT_CALENDAR { "Calendar" } else { id })
+}
+
+/// Refuses a malformed UID, and one that is reserved for a calendar's properties.
+pub(crate) fn check_uid(uid: &str) -> Result<(), CommandError> {
+    if event::is_uid(uid) && !is_calendar(uid) {
+        return Ok(());
+    }
+    let problem = format!(
+        "invalid uid {uid:?}: it must be 1 to {} bytes without control characters or surrounding spaces",
+        event::UID_BYTES_MAX
+    );
+    Err(invalid("uid", problem))
 }
 
 /// The type of change with this name, in any letter case and with hyphens or underscores.

@@ -23,8 +23,9 @@ use crate::model::BookRequest;
 use crate::state::rules::bookings::{self, Times, local_time};
 use crate::state::rules::collisions::office_of;
 use crate::state::rules::collisions::warnings::Written;
+use crate::state::rules::names::check_uid;
 use crate::state::rules::{self, meetings, room_zones, staff};
-use crate::write::interpret::{Change, check_not_part, check_uid};
+use crate::write::interpret::{Change, check_not_part};
 use crate::write::transaction::Transaction;
 
 /// What a cancellation has ended.

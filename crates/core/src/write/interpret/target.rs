@@ -17,6 +17,7 @@ use jiff::civil::Date;
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
 use crate::state::rules::effective;
+use crate::state::rules::names::check_uid;
 
 /// The event or calendar that a change is about. It need not exist.
 pub(crate) struct EditTarget<'a> {
@@ -229,18 +230,6 @@ impl<'a> EditTarget<'a> {
         event::check_size(&fields, &self.fields, self.capacity)?;
         Ok(object)
     }
-}
-
-/// Refuses a malformed UID, and one that is reserved for a calendar's properties.
-pub(crate) fn check_uid(uid: &str) -> Result<(), CommandError> {
-    if event::is_uid(uid) && !is_calendar(uid) {
-        return Ok(());
-    }
-    let problem = format!(
-        "invalid uid {uid:?}: it must be 1 to {} bytes without control characters or surrounding spaces",
-        event::UID_BYTES_MAX
-    );
-    Err(invalid("uid", problem))
 }
 
 /// Refuses a direct edit of a *part*: an event that is derived from a policy, such as its meeting or a deadline. Parts

@@ -26,11 +26,12 @@ use crate::state::calendars::working_copy::remove_derived;
 use crate::state::present::{Content, Outlet, Versions, present};
 use crate::state::retention::Kept;
 use crate::state::rules::conflicts::{self, Conflict, labels};
+use crate::state::rules::names::check_uid;
 use crate::state::rules::permissions::ClaimChange;
 use crate::state::rules::{holds, meetings, permissions, privacy, staff};
 use crate::write::handlers::events;
 use crate::write::handlers::rooms::claims;
-use crate::write::interpret::{Change, EditTarget, Interpretation, check_uid};
+use crate::write::interpret::{Change, EditTarget, Interpretation};
 use crate::write::transaction::Transaction;
 
 /// Room for the UID and for the fields that writing an event adds.

@@ -14,8 +14,9 @@ use serde_json::{Value, json};
 
 use crate::state::CalendarState;
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
+use crate::state::rules::names::check_uid;
 use crate::state::rules::record::PolicyRecord;
-use crate::write::interpret::target::{EditTarget, check_condition, check_uid};
+use crate::write::interpret::target::{EditTarget, check_condition};
 use crate::write::interpret::{review, seen, terms};
 
 /// A save's edits of the working copy.

@@ -11,7 +11,7 @@ use fasti_policy::{FieldOutcome, paths};
 use serde_json::Value;
 
 use crate::model::KeptValue;
-use crate::query::report::network::{AdoptedPolicy, adopted};
+use crate::query::views::adopted::{AdoptedPolicy, adopted};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{self, Conflict, outdated, schedules, sides};
 use crate::write::handlers::conflicts::decide;
