@@ -39,10 +39,11 @@ mod state;
 mod write;
 
 pub use machine::step::{Effect, RequestId, Step};
-pub use machine::{Config, Core, Input, OpenError, backup, repair, step};
+pub use machine::{Config, Core, Input, OpenError, repair, step};
 pub use model::command;
 pub use model::command::{Answer, Call, Command, Reply};
 pub use query::report::proof;
+pub use state::backup;
 #[cfg(feature = "mutations")]
 pub use state::caching;
 pub use state::calendars::cleanup::destroyed;

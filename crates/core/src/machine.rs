@@ -16,7 +16,6 @@ mod ack_keeper;
 mod activation;
 mod announcer;
 mod audit_queue;
-pub mod backup;
 mod config;
 mod deadlines;
 mod deliveries;

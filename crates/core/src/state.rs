@@ -1,6 +1,7 @@
 //! The state that accepted entries produce, and the rules that read it.
 
 pub(crate) mod approvals;
+pub mod backup;
 pub mod caching;
 pub(crate) mod calendars;
 pub(crate) mod derive;

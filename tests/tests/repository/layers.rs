@@ -99,7 +99,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "present",
             "calendars",
             "rules",
-            "derive snapshot",
+            "backup derive snapshot",
         ],
     ),
     (

@@ -11,7 +11,7 @@
 //!               "idempotency/time/" time (8) key hash (16) body hash (16)  -> empty
 //! ```
 
-use fasti_base::disk::{Disk, DiskError, Pages, Table};
+use fasti_base::disk::{Pages, Table};
 use fasti_base::error::{CommandError, Written};
 use fasti_base::ids::{EntryHash, ResourceId};
 use fasti_base::time::{Instant, Now, SECOND};
@@ -35,18 +35,7 @@ const EXPIRE_AT_ONCE: usize = 1024;
 /// The warning for a CloudEvent whose ID does not identify it.
 pub(crate) const REUSED_ID: &str = "this source and id were also used for a different event. Give each event its own id: an event that repeats an earlier id and body is ignored as a retry";
 
-const BY_KEY: &[u8] = b"idempotency/key/";
 const BY_TIME: &[u8] = b"idempotency/time/";
-
-impl IdempotencyKey {
-    /// Whether a request with this key and body has succeeded.
-    ///
-    /// # Errors
-    /// If the disk cannot be read.
-    pub fn is_recorded(&self, disk: &dyn Disk) -> Result<bool, DiskError> {
-        Ok(disk.get(Table::Meta, &by_key(self))?.is_some())
-    }
-}
 
 /// What a completed request created.
 #[derive(Debug, Serialize, Deserialize)]
@@ -139,7 +128,7 @@ pub(crate) struct CompletedRequest {
 /// Finds earlier uses of a key. Fails if a strict key was used with a different body.
 pub(crate) fn look_up(pages: &Pages, key: &IdempotencyKey) -> Result<Lookup, CommandError> {
     // Scan the rows of this key until one has another body.
-    let prefix = [BY_KEY, &key.name].concat();
+    let prefix = [IdempotencyKey::ROWS, &key.name].concat();
     let mut reused = false;
     pages.each(Table::Meta, &prefix, |row, _| {
         let Some(body) = row.strip_prefix(&*prefix) else { return false };
@@ -162,7 +151,7 @@ pub(crate) fn record(
     outcomes: Vec<FieldOutcome>,
 ) {
     let row = serde_json::to_vec(&CompletedRequest { time, created, outcomes }).unwrap_or_default();
-    pages.put(Table::Meta, &by_key(key), row);
+    pages.put(Table::Meta, &key.row_key(), row);
     pages.put(Table::Meta, &by_time(time, key), Vec::new());
 }
 
@@ -182,7 +171,7 @@ pub(crate) fn claim(
 /// Deletes a key's record, so that the key counts as unused for this body again.
 pub(crate) fn release(pages: &mut Pages, key: &IdempotencyKey) {
     if let Some(record) = read(pages, key) {
-        pages.remove(Table::Meta, &by_key(key));
+        pages.remove(Table::Meta, &key.row_key());
         pages.remove(Table::Meta, &by_time(record.time, key));
     }
 }
@@ -203,7 +192,7 @@ pub(crate) fn expire(pages: &mut Pages, now: Now) -> Instant {
         // Both of a record's rows end with the hashes of its key and body.
         let hashes = row.get(end.len()..).unwrap_or_default();
         pages.remove(Table::Meta, row);
-        pages.remove(Table::Meta, &[BY_KEY, hashes].concat());
+        pages.remove(Table::Meta, &[IdempotencyKey::ROWS, hashes].concat());
     }
 
     let may_have_more = expired.len() >= EXPIRE_AT_ONCE;
@@ -211,12 +200,8 @@ pub(crate) fn expire(pages: &mut Pages, now: Now) -> Instant {
 }
 
 fn read(pages: &Pages, key: &IdempotencyKey) -> Option<CompletedRequest> {
-    let row = pages.read(Table::Meta, &by_key(key))?;
+    let row = pages.read(Table::Meta, &key.row_key())?;
     pages.sound(Table::Meta, serde_json::from_slice(&row).ok())
-}
-
-fn by_key(key: &IdempotencyKey) -> Vec<u8> {
-    [BY_KEY, &key.name, &key.body].concat()
 }
 
 fn by_time(time: i64, key: &IdempotencyKey) -> Vec<u8> {

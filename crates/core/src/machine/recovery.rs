@@ -6,8 +6,8 @@ use fasti_replication::gossip::Gossip;
 use fasti_replication::gossip::catch_up::CatchUp;
 use fasti_replication::replica::Replica;
 
-use crate::machine::backup::{CATCHING_UP, REBUILDING};
 use crate::state::CalendarState;
+use crate::state::backup::{CATCHING_UP, REBUILDING};
 
 #[derive(Clone)]
 pub(super) enum Recovery {

@@ -21,7 +21,8 @@ use fasti_base::time::Now;
 use fasti_policy::parts;
 use fasti_replication::notice::SignedNotice;
 
-use super::{Config, Core, Input, OpenError, backup};
+use super::{Config, Core, Input, OpenError};
+use crate::state::backup;
 use crate::state::calendars::private::{Overlay, UNPROJECTED};
 use crate::state::calendars::rows::Stored;
 use crate::state::calendars::{imports, people};

@@ -1,5 +1,6 @@
 //! Idempotency keys, which make a request safe to retry.
 
+use fasti_base::disk::{Disk, DiskError, Table};
 use fasti_events::event::canonical;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
@@ -27,6 +28,9 @@ pub struct IdempotencyKey {
 }
 
 impl IdempotencyKey {
+    /// In [`Table::Meta`]: the prefix of the records of completed requests.
+    pub(crate) const ROWS: &[u8] = b"idempotency/key/";
+
     /// A client's key for one operation. Reuse with another operation or body is an error.
     /// Bodies are compared as JSON, so whitespace and member order do not matter.
     pub fn new(key: &str, operation: &str, body: &Value) -> Self {
@@ -53,6 +57,19 @@ impl IdempotencyKey {
     #[must_use]
     pub fn item(self, index: usize) -> Self {
         Self { name: hash(&[b"item", &self.name, &(index as u64).to_be_bytes()]), ..self }
+    }
+
+    /// Whether a request with this key and body has succeeded.
+    ///
+    /// # Errors
+    /// If the disk cannot be read.
+    pub fn is_recorded(&self, disk: &dyn Disk) -> Result<bool, DiskError> {
+        Ok(disk.get(Table::Meta, &self.row_key())?.is_some())
+    }
+
+    /// The key of the request's record in [`Table::Meta`].
+    pub(crate) fn row_key(&self) -> Vec<u8> {
+        [Self::ROWS, &self.name, &self.body].concat()
     }
 }
 
