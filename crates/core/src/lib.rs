@@ -56,6 +56,7 @@ pub mod internal {
     pub use crate::query::reader::plain;
     pub use crate::query::report::cached::{ListedPolicy, Rendering, ScheduleBatch};
     pub use crate::query::report::confirmers::Confirmers;
+    pub use crate::query::report::effects::VersionState;
     pub use crate::query::report::network::{EntryAuthor, Generation, NetworkLog};
     pub use crate::query::views::adopted::AdoptedPolicy;
 

@@ -3,8 +3,6 @@
 //! Every read is made for a [`Viewer`]. A [`Reader`] reads events from a snapshot on any thread. A [`List`] reads the engine's
 //! state in short steps, so that writes can run in between.
 
-mod head_start;
-pub(crate) mod read_plan;
 pub(crate) mod reader;
 pub(crate) mod report;
 pub(crate) mod viewer;

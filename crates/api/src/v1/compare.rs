@@ -2,7 +2,8 @@
 
 use axum::Json;
 use axum::http::StatusCode;
-use fasti_core::command::{ChangeName, InvalidVersionName, ReadScope, VersionState};
+use fasti_core::command::{ChangeName, InvalidVersionName, ReadScope};
+use fasti_core::internal::VersionState;
 use fasti_policy::Effects;
 use schemars::JsonSchema;
 use serde::Deserialize;

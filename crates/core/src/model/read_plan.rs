@@ -71,6 +71,21 @@ pub struct PolicyRange {
     pub approved: bool,
 }
 
+impl PolicyRange {
+    /// Whether the range has only policies with a proposal, or with an approval.
+    pub(crate) fn is_filtered(&self) -> bool {
+        self.proposed || self.approved
+    }
+
+    /// Whether a policy's statements pass the range's filters.
+    pub(crate) fn matches(&self, policy: &Policy) -> bool {
+        if self.proposed && policy.proposals.is_empty() {
+            return false;
+        }
+        !self.approved || policy.approvals().next().is_some()
+    }
+}
+
 /// The response to [`PlanRead`](crate::model::command::PlanRead). Execute it on a snapshot that was taken afterward.
 #[derive(Clone, Debug)]
 pub struct ReadPlan {
@@ -92,7 +107,7 @@ pub struct ReadPlan {
     pub(crate) uids: Vec<String>,
     /// The readers' caches of policies' texts. `None` if the plan must not use them.
     pub(crate) caches: Option<Caches>,
-    /// A `query::head_start::HeadStart`, if the engine has decoded a long history that the reader can reuse.
+    /// A `query::report::head_start::HeadStart`, if the engine has decoded a long history that the reader can reuse.
     pub(crate) head_start: Option<Opaque>,
 }
 

@@ -3,7 +3,7 @@
 use std::str::FromStr;
 
 use fasti_base::ids::EntryHash;
-use fasti_policy::effects::{Effects, Facts};
+use fasti_policy::effects::Effects;
 use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -143,12 +143,6 @@ pub enum ChangeName {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected adopted, working, a version number or an entry hash, found {0:?}")]
 pub struct InvalidVersionName(String);
-
-/// A version of a policy, with the standings and duties that it would give today.
-pub struct VersionState {
-    pub(crate) facts: Option<Facts>,
-    pub(crate) today: Date,
-}
 
 impl FromStr for VersionName {
     type Err = InvalidVersionName;

@@ -21,7 +21,7 @@ use jiff::civil::Date;
 
 use self::states::{Moment, Past, snapshot};
 use crate::model::read_plan::ReadPlan;
-use crate::model::{ChangeName, PolicyRefusal, VersionName, VersionState};
+use crate::model::{ChangeName, PolicyRefusal, VersionName};
 use crate::query::views::terms::stated;
 use crate::state::approvals::StatementKind;
 use crate::state::calendars::working_copy::WorkingCopy;
@@ -31,6 +31,12 @@ use crate::state::snapshot::Snapshot;
 
 /// The number of rejections whose effects a report lists.
 const REFUSALS_MAX: usize = 100;
+
+/// A version of a policy, with the standings and duties that it would give today.
+pub struct VersionState {
+    facts: Option<Facts>,
+    today: Date,
+}
 
 impl ReadPlan {
     /// A version of the policy in scope, for [`VersionState::effects_since`]. `None` if the viewer has no such version.

@@ -17,8 +17,8 @@ use fasti_replication::statement::Statement;
 
 use crate::model::read_cache::CacheSlots;
 use crate::model::read_plan::{Opaque, ReadPlan};
-use crate::query::head_start::HeadStart;
 use crate::query::report::Cut;
+use crate::query::report::head_start::HeadStart;
 use crate::state::CalendarState;
 use crate::state::rules::history;
 

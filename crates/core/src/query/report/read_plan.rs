@@ -12,28 +12,13 @@ use fasti_policy as policy;
 use fasti_replication::log::graph::Index;
 
 use super::head_start::HeadStart;
-use super::viewer::Context;
 use crate::model::network_document::{NetworkPlan, PlanNetworkDocument};
 use crate::model::read_plan::{
     Opaque, PLANNED_POLICIES_MAX, PolicyCalendarPlan, PolicyRange, ReadPlan, ReadScope, full_batch,
 };
+use crate::query::viewer::Context;
 use crate::state::approvals::{Approvals, Policy};
 use crate::state::caching::is_caching;
-
-impl PolicyRange {
-    /// Whether the range has only policies with a proposal, or with an approval.
-    pub(crate) fn is_filtered(&self) -> bool {
-        self.proposed || self.approved
-    }
-
-    /// Whether a policy's statements pass the range's filters.
-    pub(crate) fn matches(&self, policy: &Policy) -> bool {
-        if self.proposed && policy.proposals.is_empty() {
-            return false;
-        }
-        !self.approved || policy.approvals().next().is_some()
-    }
-}
 
 impl ReadPlan {
     /// Plans a read of one event, or of the next batch of a range of policies.
