@@ -1,6 +1,6 @@
 //! An act names what it ends or leaves undone, in its dry run too. A harmless one has no warning.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::user::User;

@@ -5,9 +5,9 @@
 use crate::common;
 
 use common::{json, send};
-use fasti_api::testing::TestNode;
 use fasti_base::error::CommandError;
 use fasti_replication::membership::ticket::Ticket;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 const START: &str =

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use fasti_api::testing::TestNode;
 use fasti_core::command::PLANNED_POLICIES_MAX;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::user::User;

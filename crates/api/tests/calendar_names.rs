@@ -1,6 +1,6 @@
 //! Every route that takes a calendar accepts its title, and none creates a twin.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::Got;

@@ -1,7 +1,7 @@
 //! Passwords that users choose for the web UI.
 
 use data_encoding::BASE64;
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::{Got, ask, json};

@@ -1,7 +1,7 @@
 //! Encoded CloudEvents and the webhook handshake. The end-to-end suite has the official SDK's forms.
 
 use data_encoding::BASE64;
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::{Got, ask, json, send};

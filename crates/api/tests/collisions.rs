@@ -1,7 +1,7 @@
 //! Collisions in writes, dry runs, reviews and agendas, and the booked room as a location. March 20, 2090 is a Monday.
 
-use fasti_api::testing::TestNode;
 use fasti_policy::part_family;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::user::User;

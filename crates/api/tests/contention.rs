@@ -2,7 +2,7 @@
 
 use std::thread;
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::user::User;

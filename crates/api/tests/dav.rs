@@ -11,7 +11,7 @@ mod scheduling;
 use std::collections::BTreeMap;
 
 use client::{Dav, DavAnswer};
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 
 struct Office {
     node: TestNode,

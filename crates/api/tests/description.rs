@@ -8,9 +8,9 @@ use std::collections::BTreeSet;
 
 use common::description::check;
 use common::{Got, ask, json};
-use fasti_api::testing::TestNode;
 use fasti_replication::log::entry::Signer;
 use fasti_replication::statement::{KeyRequest, Succeed};
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 /// Those that can't be answered here, and where they are.

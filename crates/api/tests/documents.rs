@@ -1,6 +1,6 @@
 //! A policy's documents: those stored by hash, and the inline attachments of release 0.2.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::{Got, json, send};

@@ -1,6 +1,6 @@
 //! A request that asks for a dry run never writes, wherever it has the flag.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::{agent, json, send};

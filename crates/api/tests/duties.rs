@@ -1,6 +1,6 @@
 //! Each duty goes to the users who can act on it, until it is done.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::user::User;

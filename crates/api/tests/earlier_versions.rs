@@ -1,6 +1,6 @@
 //! Reading an event as it was, as far as privacy and erasure allow.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::user::User;

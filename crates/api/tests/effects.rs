@@ -1,7 +1,7 @@
 //! Effects, warnings and dry runs on each route, and effects in history, reports and comparisons.
 
 use data_encoding::BASE64;
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common;

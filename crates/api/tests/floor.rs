@@ -1,7 +1,7 @@
 //! How each interface refuses an edit in a network below feature level 5.
 
-use fasti_api::testing::TestNode;
 use fasti_base::level::Level;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::user::User;

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use common::{Got, json, send};
 use data_encoding::BASE64;
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::json;
 use tokio_rustls::rustls::ServerConfig;
 use tokio_rustls::rustls::pki_types::PrivateKeyDer;

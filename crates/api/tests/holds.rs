@@ -1,6 +1,6 @@
 //! Legal holds, as operators, other users and calendar apps meet them.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::user::User;

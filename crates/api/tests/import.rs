@@ -9,7 +9,7 @@ mod registers;
 mod revisions;
 mod sources;
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::{Got, agent, description, json};

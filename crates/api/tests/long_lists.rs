@@ -2,7 +2,7 @@
 
 use std::io::Read as _;
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use flate2::read::GzDecoder;
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! The route that merges a form's values.
 #![allow(clippy::unwrap_used)]
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::{self, send};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

@@ -1,6 +1,6 @@
 //! No request gets plain success for a change that was dropped, and the sender's time decides among changes.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::{Got, agent, json, send};

@@ -1,6 +1,6 @@
 //! The paged overview of policies by office.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common;

@@ -1,6 +1,6 @@
 //! A write without a base warns if it overwrites another user's change.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::user::User;

@@ -1,7 +1,7 @@
 //! The directory, free/busy as JSON, and password resets.
 
 use data_encoding::BASE64;
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::{self, Got};

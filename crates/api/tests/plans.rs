@@ -1,7 +1,7 @@
 //! The complete plans of retention changes and erasures, and the people that they find.
 
-use fasti_api::testing::TestNode;
 use fasti_core::command::{Condition, Put};
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::user::User;

@@ -1,7 +1,7 @@
 //! Edits of a policy's meeting through the event routes.
 
-use fasti_api::testing::TestNode;
 use fasti_policy::part_family;
+use fasti_test_node::TestNode;
 use serde_json::json;
 
 use crate::common;

@@ -1,6 +1,6 @@
 //! Reasons and authors' times over HTTP: every write takes a reason, and history, reviews and reports show it.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::user::User;

@@ -1,7 +1,7 @@
 //! A request that takes several writes makes none of them if a later one is refused.
 
-use fasti_api::testing::TestNode;
 use fasti_core::command::Status;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::user::User;

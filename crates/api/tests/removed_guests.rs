@@ -1,7 +1,7 @@
 //! Whoever removes a guest from a meeting learns whether the guest is told.
 
-use fasti_api::testing::TestNode;
 use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::user::User;

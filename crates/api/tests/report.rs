@@ -1,6 +1,6 @@
 //! Sign-offs over HTTP, and the report's text, HTML and CSV.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::{self, Got};

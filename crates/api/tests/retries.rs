@@ -1,8 +1,8 @@
 //! `Idempotency-Key`, CloudEvent IDs and `If-Match` on creating requests.
 #![allow(clippy::unwrap_used)]
 
-use fasti_api::testing::TestNode;
 use fasti_base::error::CommandError;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::{Got, send};

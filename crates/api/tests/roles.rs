@@ -3,8 +3,8 @@
 //! The required roles come from the OpenAPI description and the manual. Unit tests compare both with the route table.
 
 use data_encoding::BASE64;
-use fasti_api::testing::TestNode;
 use fasti_base::person::PersonRole;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 const ROLES: [PersonRole; 5] = [

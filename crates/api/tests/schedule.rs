@@ -1,7 +1,7 @@
 //! A schedule that is longer than one batch of policies.
 
-use fasti_api::testing::TestNode;
 use fasti_core::command::PLANNED_POLICIES_MAX;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::timeline::{get, send};

@@ -1,6 +1,6 @@
 //! Search results, their order, and how they follow changes.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::{json, send};

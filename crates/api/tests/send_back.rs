@@ -1,6 +1,6 @@
 //! Two approvers at one office get a policy approved that both wrote, and neither can adopt their own text alone.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::user::User;

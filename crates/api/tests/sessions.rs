@@ -8,7 +8,7 @@ use std::io::{Read as _, Write as _};
 use std::sync::Arc;
 
 use common::{ask, json, send};
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::json;
 use tokio_rustls::rustls;
 use tokio_rustls::rustls::pki_types::PrivateKeyDer;

@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use common::{Got, ask, json, send};
 use data_encoding::BASE64;
-use fasti_api::testing::TestNode;
 use fasti_api::{Answered, Departure, Guard, Identity, Provider};
 use fasti_core::command::PersonRole;
+use fasti_test_node::TestNode;
 use serde_json::json;
 use ureq::http::Request;
 

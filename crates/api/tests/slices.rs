@@ -1,13 +1,13 @@
 //! The status, conflicts and bookings are complete, although the core computes them in slices.
 
 use data_encoding::BASE64;
-use fasti_api::testing::TestNode;
 use fasti_core::Call;
 use fasti_core::command::{
     Approve, BookingsQuery, Condition, ConflictCursor, ConflictsQuery, CountConflicts, Person,
     PersonRole, Status,
 };
 use fasti_core::query::{Batch, ListConflicts};
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::{json, send};

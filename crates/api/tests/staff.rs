@@ -1,6 +1,6 @@
 //! Staff read what readers do, book rooms and manage their own events. They change nothing else.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use crate::common::Got;

@@ -10,9 +10,9 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use common::{agent, json as send_json, send};
-use fasti_api::testing::TestNode;
 use fasti_core::command::Put;
 use fasti_policy::PolicyEvent;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 /// A client of the stream.

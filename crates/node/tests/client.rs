@@ -4,10 +4,10 @@
 use std::io::Write as _;
 use std::process::{Command, Stdio};
 
-use fasti_api::testing::TestNode;
 use fasti_base::error::CommandError;
 use fasti_node::NodeFile;
 use fasti_replication::membership::ticket::Ticket;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 

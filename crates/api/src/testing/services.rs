@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use fasti_base::disk::{Disk, Memory};
 use fasti_base::ids::OfficeId;
@@ -13,7 +13,6 @@ use fasti_core::query::Reader;
 use serde_json::Value;
 use tokio::sync::mpsc;
 
-use super::locked;
 use crate::services::{
     AccessStore, AuditSink, BackupSource, Backups, ByteStream, CheckStep, Faults, Health,
     InvalidTarget, Metric, Network, PeerAddressError, PeerAddresses, Pending, Record, Reports,
@@ -84,6 +83,10 @@ impl AccessStore for MemoryAccess {
         locked(&self.0).feeds = Some(feeds.to_vec());
         Ok(())
     }
+}
+
+fn locked(stored: &Mutex<Stored>) -> MutexGuard<'_, Stored> {
+    stored.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 struct MemoryNode {

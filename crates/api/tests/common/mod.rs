@@ -4,7 +4,7 @@ pub(crate) mod description;
 pub(crate) mod socket;
 pub(crate) mod user;
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::Value;
 use ureq::Agent;
 use ureq::http::{HeaderMap, Request};

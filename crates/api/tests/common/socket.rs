@@ -4,7 +4,7 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 use async_tungstenite::tungstenite::{self, Error, HandshakeError, Message, WebSocket};
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde::{Deserialize, Serialize};
 use serde_bytes::ByteBuf;
 use serde_json::Value;

@@ -1,7 +1,7 @@
 //! A signed-in user, or the node's token.
 
 use data_encoding::BASE64;
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use super::{Got, send};

@@ -1,6 +1,6 @@
 //! Amendments as rows of a spreadsheet.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use super::sources::missing;

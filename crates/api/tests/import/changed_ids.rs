@@ -1,7 +1,7 @@
 //! Editions of one list whose rows get other IDs.
 
 use fasti_api::path_segment;
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use super::revisions::assert_warns;

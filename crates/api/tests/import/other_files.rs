@@ -1,6 +1,6 @@
 //! Files that list events which another file created.
 
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use super::revisions::assert_warns;

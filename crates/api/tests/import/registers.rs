@@ -1,7 +1,7 @@
 //! Hand-kept registers that are revised, renamed and confused with each other. The expected results are their authors' intent.
 
 use fasti_api::path_segment;
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use super::revisions::assert_warns;

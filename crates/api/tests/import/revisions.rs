@@ -1,7 +1,7 @@
 //! Revised files whose sheets, columns and rows were renamed, moved or removed.
 
 use fasti_api::path_segment;
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use super::sources::{member, missing, user};

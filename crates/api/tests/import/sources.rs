@@ -2,7 +2,7 @@
 
 use data_encoding::BASE64;
 use fasti_api::path_segment;
-use fasti_api::testing::TestNode;
+use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use super::{agenda_in, case, events, import, messages, text, upload};
