@@ -21,7 +21,7 @@ impl History for Log {
         Level::NEWEST
     }
 
-    fn protected(&self) -> Option<&Object> {
+    fn version_to_restore(&self) -> Option<&Object> {
         None
     }
 

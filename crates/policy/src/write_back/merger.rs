@@ -167,7 +167,8 @@ impl Merger<'_> {
         if plan.collisions.is_empty() {
             return;
         }
-        let adopted = self.history.protected().map(|version| record_in(self.periods, version));
+        let adopted =
+            self.history.version_to_restore().map(|version| record_in(self.periods, version));
         let sides = values::Sides {
             salt: self.salt,
             held: self.held,

@@ -23,8 +23,9 @@ use crate::{amendments, carry, paths};
 pub trait History {
     /// The network's active feature level.
     fn level(&self) -> Level;
-    /// The adopted version, if the write-back takes effect at once. A merge must not put a pending passage in force.
-    fn protected(&self) -> Option<&Object>;
+    /// The version that discarding the pending change restores, if the write-back takes effect at once. A merge must not put a
+    /// pending passage in force.
+    fn version_to_restore(&self) -> Option<&Object>;
     /// The stored form of a value from a payload, for the field with this path within an amendment.
     fn stored_form(&self, name: &str, leaf: &Leaf) -> Option<Value>;
     /// The stored form of an earlier value of that field that passes a test.
@@ -46,7 +47,7 @@ pub(super) struct Sides<'a> {
     pub(super) held: &'a Base,
     /// The working copy's record.
     pub(super) stored: &'a Value,
-    /// That of [`History::protected`].
+    /// That of [`History::version_to_restore`].
     pub(super) adopted: Option<&'a Value>,
     pub(super) history: &'a dyn History,
 }
@@ -69,7 +70,7 @@ impl NewAmendment<'_> {
     /// `None` if the record lacks no change, or if the value has no parts.
     pub(super) fn merge(&self, name: &str, own: &Leaf) -> Option<AmendedValue> {
         let with_pending = self.merge_with(self.working_copy, name, own);
-        let Some(adopted) = self.history.protected() else { return with_pending };
+        let Some(adopted) = self.history.version_to_restore() else { return with_pending };
         let with_adopted = self.merge_with(adopted, name, own);
 
         // The amendment applies at once, so it must not take a pending passage along. Once that passage is approved, it

@@ -179,7 +179,7 @@ impl Current<'_> {
         if has_ended {
             return Vec::from_iter(&record.statements.decisions | &record.statements.rejections);
         }
-        if has_all_edits || record.protected().is_none() {
+        if has_all_edits || record.version_to_restore().is_none() {
             return documents.latest(graph, &self.source);
         }
 

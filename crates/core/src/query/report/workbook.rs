@@ -124,7 +124,7 @@ fn canceled_cell(record: &PolicyRecord<'_>) -> Option<&'static str> {
         return None;
     }
     let awaits_approval =
-        record.protected().is_some_and(|adopted| !Status::has_cancellation(adopted));
+        record.version_to_restore().is_some_and(|adopted| !Status::has_cancellation(adopted));
     Some(if awaits_approval { "Pending" } else { CANCELED })
 }
 

@@ -201,7 +201,8 @@ fn by_period(
 ) -> Option<Expiry> {
     let record = PolicyRecord::now(log, calendars, uid);
     let approved = record.reviewed().into_iter().flat_map(|view| &view.approved);
-    let approved = approved.map(|version| &version.content).chain(record.protected()).cloned();
+    let approved =
+        approved.map(|version| &version.content).chain(record.version_to_restore()).cloned();
     let calendar = event.calendar().to_owned();
 
     let mut periods_end = i64::MIN;

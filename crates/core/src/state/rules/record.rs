@@ -243,11 +243,11 @@ impl<'a> PolicyRecord<'a> {
         self.lifecycle.was_adopted().then_some(Adopted { record: self })
     }
 
-    /// The adopted version, if only an approval can replace it with the working copy.
+    /// The content that rejecting or discarding a pending change restores. Only an approval can replace it with the working copy.
     ///
-    /// Rejecting or discarding the pending change restores this content. `None` if the policy was never adopted or is revoked, or
-    /// if every edit took effect at once.
-    pub(crate) fn protected(&self) -> Option<&Object> {
+    /// `None` if the policy was never adopted. Unlike [`Self::adopted`], it is also `None` if the policy is revoked, or if every
+    /// edit took effect at once.
+    pub(crate) fn version_to_restore(&self) -> Option<&Object> {
         if self.stage().is_adopted() { self.lifecycle.separate_content() } else { None }
     }
 
@@ -361,7 +361,7 @@ impl PolicyRecord<'_> {
     pub(crate) fn awaits_approval(&self) -> bool {
         match self.stage() {
             PolicyStage::Published | PolicyStage::Approved => {
-                self.protected().is_some() && self.view().changed
+                self.version_to_restore().is_some() && self.view().changed
             }
             PolicyStage::Draft | PolicyStage::Proposed => !discards::is_all_canceled(self),
             PolicyStage::Rejected | PolicyStage::Revoked => {

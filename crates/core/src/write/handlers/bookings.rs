@@ -104,7 +104,7 @@ fn followed_version(
     uid: &str,
     replacement: Option<&Object>,
 ) -> Result<Object, CommandError> {
-    match tx.policy(uid).protected().or(replacement) {
+    match tx.policy(uid).version_to_restore().or(replacement) {
         Some(version) => Ok(version.clone()),
         None => Ok(tx.event(uid)?.event.into_object()),
     }

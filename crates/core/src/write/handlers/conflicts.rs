@@ -327,7 +327,7 @@ fn resolve_policy(tx: &mut Transaction<'_>, uid: &str, choice: &str) -> Result<(
             approvals::approve(tx, &request, None)
         }
         "restore" => {
-            let content = record.protected().cloned().unwrap_or_default();
+            let content = record.version_to_restore().cloned().unwrap_or_default();
             write(tx, uid, Change::Revert(content), &Condition::Always).map(drop)
         }
         _ => {

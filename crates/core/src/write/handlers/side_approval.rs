@@ -19,8 +19,6 @@
 //! 3. It builds a version from the adopted one and the pending changes that the choice needs. The four-eyes rule refuses an author
 //!    of those changes. An outdated amendment can block the version too.
 //! 4. It compares that version with the card, and signs it unless it has other terms that the request does not allow.
-//!
-//! `record.protected()` is the version that pending changes would replace.
 
 use std::collections::BTreeSet;
 
@@ -124,7 +122,7 @@ impl Choice {
             _ => return Ok(Vec::new()),
         };
         let record = tx.policy(&self.uid);
-        let Some(version) = record.protected() else { return Ok(Vec::new()) };
+        let Some(version) = record.version_to_restore() else { return Ok(Vec::new()) };
         let adopted = carry::value_at(&event::flatten(version)?, path);
 
         let card = views::conflicts::view(tx.context(), &self.conflict)
@@ -232,7 +230,7 @@ fn other_terms(
     shown: &ShownFields,
     version: &Object,
 ) -> Result<Vec<ChangedTerm>, CommandError> {
-    let Some(adopted) = record.protected() else {
+    let Some(adopted) = record.version_to_restore() else {
         return Ok(terms::changes(record.scope, &Object::new(), version));
     };
 

@@ -269,7 +269,7 @@ impl Comparison<'_> {
         let Self { log, calendars, target, current, import, .. } = *self;
         let Some((common_version, _)) = &import.before else { return FieldEdits::new() };
         let record = PolicyRecord::now(log, calendars, target.uid());
-        if record.protected().is_none() {
+        if record.version_to_restore().is_none() {
             return FieldEdits::new();
         }
 

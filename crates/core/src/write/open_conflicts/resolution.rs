@@ -48,7 +48,7 @@ impl Resolution {
         let Some(subject) = &self.offered else { return false };
 
         let record = PolicyRecord::now(scope.log, scope.calendars, uid);
-        let Some(adopted) = record.protected() else { return false };
+        let Some(adopted) = record.version_to_restore() else { return false };
         if !subject.has_proposed_side(&record) {
             return false;
         }

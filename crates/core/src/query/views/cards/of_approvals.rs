@@ -44,7 +44,7 @@ pub(super) fn conflict(cx: Context<'_>, conflict: &Conflict, card: &mut Conflict
         subject.as_ref().is_some_and(|subject| choosing::is_free(scope, conflict, subject));
     for choice in &mut card.choices {
         choice.makes_author = !is_free && choosing::edits_policy(scope, conflict, &choice.keep);
-        choice.adopted = match record.protected() {
+        choice.adopted = match record.version_to_restore() {
             Some(adopted) => has_result(adopted, conflict, choice),
             // Every edit took effect at once, or nothing is adopted.
             None => record.stage().is_adopted() && choice.shown,

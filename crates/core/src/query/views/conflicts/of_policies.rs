@@ -40,7 +40,7 @@ pub(super) fn contested(
     };
 
     // Each version is shown only in the fields that differ. A published version has no approval that would list it.
-    let published = if policy.approved.is_empty() { record.protected() } else { None };
+    let published = if policy.approved.is_empty() { record.version_to_restore() } else { None };
     let paths = differing_paths(policy, published);
     let excerpt = |content: &Object| {
         let fields = event::flatten(&comparable(content)).unwrap_or_default();

@@ -148,7 +148,7 @@ impl<'a> TextEdit<'a> {
     /// Whether the edit restores the policy's adopted text.
     fn is_discard(self) -> bool {
         let record = PolicyRecord::now(self.scope.log, self.scope.calendars, self.uid);
-        let adopted = record.protected().and_then(|adopted| event::flatten(adopted).ok());
+        let adopted = record.version_to_restore().and_then(|adopted| event::flatten(adopted).ok());
         adopted
             .is_some_and(|fields| fields.get(self.path).and_then(Leaf::as_str) == Some(self.text))
     }

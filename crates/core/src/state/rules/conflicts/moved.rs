@@ -149,7 +149,7 @@ fn last_moves(
     office: &OfficeId,
 ) -> Vec<Index> {
     // Bookings follow the approved version, whichever office wrote it.
-    if PolicyRecord::now(log, calendars, uid).protected().is_some() {
+    if PolicyRecord::now(log, calendars, uid).version_to_restore().is_some() {
         return Vec::new();
     }
 

@@ -71,7 +71,7 @@ pub(super) fn current_calendars(
     let private = overlay.map(|overlay| overlay.apply(surviving_fields(log, calendars, uid)));
 
     let record = PolicyRecord::now(log, calendars, uid);
-    let approved = record.protected().and_then(|event| event::flatten(event).ok());
+    let approved = record.version_to_restore().and_then(|event| event::flatten(event).ok());
 
     let shared = calendars.shared_fields(log.graph(), uid);
     let is_public = !shared.is_empty() && !is_private(&shared);

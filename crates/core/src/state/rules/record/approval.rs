@@ -103,7 +103,7 @@ fn compare_working_copy(record: &PolicyRecord<'_>, approved: &[ApprovalView]) ->
         return Comparison { content, version, changed };
     }
 
-    let changed = match record.protected() {
+    let changed = match record.version_to_restore() {
         // The working copy equals none of the approved versions.
         _ if !approved.is_empty() => true,
         // Up to release 0.2, only a policy with a current approval could have a pending change.

@@ -30,7 +30,7 @@ const CANDIDATES_MAX: usize = 16;
 pub(super) fn edits(record: &PolicyRecord<'_>, reviews: &[Index]) -> BTreeSet<Index> {
     let scope = record.scope;
     let uid = &record.uid;
-    let Some(adopted) = record.protected() else { return BTreeSet::new() };
+    let Some(adopted) = record.version_to_restore() else { return BTreeSet::new() };
 
     let published = BTreeSet::from_iter(record.published_edits());
     let is_reviewed = |at: Index| scope.log.graph().is_ancestor(at, reviews);
@@ -65,7 +65,7 @@ pub(super) fn edits(record: &PolicyRecord<'_>, reviews: &[Index]) -> BTreeSet<In
 /// If Ben discards Ana's limit of $60 and then undoes that, she is its author again, and may not approve it.
 pub(crate) fn returned(record: &PolicyRecord<'_>) -> Vec<(Index, String)> {
     let discarded = &record.pending().discarded;
-    let Some(adopted) = record.protected() else { return Vec::new() };
+    let Some(adopted) = record.version_to_restore() else { return Vec::new() };
     if discarded.is_empty() {
         return Vec::new();
     }
@@ -102,7 +102,7 @@ pub(super) fn proposals(
     record: &PolicyRecord<'_>,
     discarded: Option<&BTreeSet<Index>>,
 ) -> BTreeSet<Index> {
-    if record.protected().is_none() {
+    if record.version_to_restore().is_none() {
         return BTreeSet::new();
     }
 

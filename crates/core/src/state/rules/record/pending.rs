@@ -92,7 +92,7 @@ impl Pending {
 
     /// Fills in `changes` and `left_over`.
     fn find_changes(&mut self, record: &PolicyRecord<'_>) {
-        let Some(adopted) = record.protected() else { return };
+        let Some(adopted) = record.version_to_restore() else { return };
         let adopted = comparable_fields(adopted);
         let working = comparable_fields(record.working().event.object());
 

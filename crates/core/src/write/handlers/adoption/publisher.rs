@@ -160,7 +160,7 @@ fn warnings(
 /// Whether the adopted version already has a change.
 pub(crate) fn is_adopted(tx: &Transaction<'_>, uid: &str, change: Change<'_>) -> bool {
     let record = tx.policy(uid);
-    record.protected().is_some_and(|adopted| {
+    record.version_to_restore().is_some_and(|adopted| {
         let after = tx.predict(uid, change, adopted).and_then(|edit| content_after(uid, &edit));
         after.is_ok_and(|after| is_same(&content(adopted), &after))
     })

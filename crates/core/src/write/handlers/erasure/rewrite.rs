@@ -234,7 +234,7 @@ fn after_rewrite(record: &PolicyRecord<'_>, is_canceled: bool) -> Timeline {
 
 /// The adopted version, if a change to it is pending.
 fn adopted_fields(record: &PolicyRecord<'_>, working: &Flat) -> Option<Flat> {
-    let adopted = record.protected()?;
+    let adopted = record.version_to_restore()?;
     let old = content(adopted);
     let new = content(&event::unflatten(working));
 

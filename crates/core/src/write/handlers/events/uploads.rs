@@ -3,7 +3,7 @@
 //! An app differs from other inputs in two ways. It books rooms by inviting them, and it shows no warnings. So an invitation that
 //! cannot be carried out refuses the upload, and other news goes into an edit note in the user's copy of the event.
 //!
-//! A policy with an adopted (`protected`) version keeps showing that version, and an edit of it is held back until it is
+//! A policy whose edits need an approval keeps showing its adopted version, and an edit of it is held back until it is
 //! approved.
 
 use fasti_base::error::{CommandError, Written};
@@ -49,7 +49,7 @@ pub(in crate::write::handlers) fn upload(
         }
     };
 
-    let is_approved = tx.policy(&uid).protected().is_some();
+    let is_approved = tx.policy(&uid).version_to_restore().is_some();
     let is_unchanged = matches!(interpretation, Interpretation::Unchanged(_));
     if is_approved && is_unchanged {
         // The app may have repeated a pending change, and now shows it.

@@ -180,7 +180,7 @@ fn check_splittable(
     let fields = target.fields();
     let problem = if policy::is_policy(uid, fields) {
         "a policy cannot be split; publish a new policy that supersedes it"
-    } else if tx.policy(uid).protected().is_some() {
+    } else if tx.policy(uid).version_to_restore().is_some() {
         "an approved series cannot be split; create a new series and approve it as this one's successor"
     } else if !calendars.private().contains(uid)
         && privacy::effective(calendars, uid, fields) != Privacy::Public

@@ -2,8 +2,7 @@
 //!
 //! An approval contains the content that it approves, so it can be shown and proved after any edit.
 //!
-//! The code calls a policy's adopted version `protected`. A [`selection`] limits a decision to some of the pending changes, each
-//! of which has a key.
+//! A [`selection`] limits a decision to some of the pending changes, each of which has a key.
 
 use std::collections::BTreeSet;
 
@@ -107,7 +106,7 @@ pub(crate) fn version_with(
     selected: Option<&[&pending::Change]>,
 ) -> Result<Object, CommandError> {
     let working = record.working().event.object();
-    match (selected, record.protected()) {
+    match (selected, record.version_to_restore()) {
         (Some(changes), Some(adopted)) if changes.len() < record.pending().changes.len() => {
             combine(adopted, working, &keys(changes))
         }
@@ -255,8 +254,9 @@ impl Rejection {
     ) -> Result<Self, CommandError> {
         // Without a selection, with all changes selected or without an adopted version, the whole working copy is rejected.
         let partial = selected.map(keys).filter(|keys| keys.len() < record.pending().changes.len());
-        let Some((keys, adopted)) = partial.zip(record.protected()) else {
-            let restored = if record.view().changed { record.protected().cloned() } else { None };
+        let Some((keys, adopted)) = partial.zip(record.version_to_restore()) else {
+            let restored =
+                if record.view().changed { record.version_to_restore().cloned() } else { None };
             return Ok(Self { content: content(working), restored });
         };
 

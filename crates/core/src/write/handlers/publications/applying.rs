@@ -1,7 +1,7 @@
 //! Writes a publication, and collects the warnings about it.
 //!
 //! Most publications are ordinary edits of the policy's working copy. One that the publisher adopts also changes the adopted
-//! version, which the code calls `protected`.
+//! version.
 
 use fasti_base::error::{CommandError, Object, Written};
 use fasti_events::event::{Flat, Leaf};
@@ -146,7 +146,7 @@ pub(super) fn still_pending(
     let fields = paths::flatten(publication.fields()).ok()?;
     let day = paths::from_day(&fields).unwrap_or(record.today);
     let terms_on_day = |version: &Object| record_of(&amendments::on(version, day), version);
-    let adopted = terms_on_day(record.protected()?);
+    let adopted = terms_on_day(record.version_to_restore()?);
     let working = terms_on_day(record.working().event.object());
 
     let differs = |path: &String| adopted.get(path) != working.get(path);

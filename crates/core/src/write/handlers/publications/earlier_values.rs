@@ -35,17 +35,17 @@ pub(super) struct Earlier<'a, 't> {
     request: &'a PolicyEvent,
     /// The values of the base, if the request states them.
     stated: &'a Flat,
-    /// Caches [`History::protected`].
-    protected: OnceCell<Option<Object>>,
+    /// Caches [`History::version_to_restore`].
+    version_to_restore: OnceCell<Option<Object>>,
 }
 
 impl<'a, 't> Earlier<'a, 't> {
     pub(super) fn new(tx: &'a Transaction<'t>, request: &'a PolicyEvent, stated: &'a Flat) -> Self {
-        Self { tx, request, stated, protected: OnceCell::new() }
+        Self { tx, request, stated, version_to_restore: OnceCell::new() }
     }
 
-    /// The adopted version, if the request takes effect at once. The merge must then not put a pending passage in force.
-    fn load_protected(&self) -> Option<Object> {
+    /// The policy's version to restore, if the request takes effect at once. The merge must then not put a pending passage in force.
+    fn load_version_to_restore(&self) -> Option<Object> {
         let Self { tx, request, .. } = *self;
         let asks_for_review = request.data.get(REVIEW.name).is_some_and(|review| !review.is_null());
         if asks_for_review {
@@ -54,7 +54,7 @@ impl<'a, 't> Earlier<'a, 't> {
 
         let record = tx.policy(&request.uid());
         let applies_at_once = record.applies_edits_at_once() || publisher::adopts(tx, request);
-        if applies_at_once { record.protected().cloned() } else { None }
+        if applies_at_once { record.version_to_restore().cloned() } else { None }
     }
 
     /// Searches the merges of concurrent values, which no entry has. This node delivered such a merge after the later of the two edits
@@ -82,8 +82,8 @@ impl History for Earlier<'_, '_> {
         self.tx.log().levels().active()
     }
 
-    fn protected(&self) -> Option<&Object> {
-        self.protected.get_or_init(|| self.load_protected()).as_ref()
+    fn version_to_restore(&self) -> Option<&Object> {
+        self.version_to_restore.get_or_init(|| self.load_version_to_restore()).as_ref()
     }
 
     fn stored_form(&self, name: &str, leaf: &Leaf) -> Option<Value> {

@@ -33,7 +33,7 @@ impl OwnPending {
         selects: &dyn Fn(&str, Option<&Value>) -> bool,
     ) -> Self {
         let record = tx.policy(uid);
-        let adopted = match record.protected() {
+        let adopted = match record.version_to_restore() {
             Some(adopted) if record.view().changed => event::flatten(adopted).unwrap_or_default(),
             _ => return Self(Vec::new()),
         };

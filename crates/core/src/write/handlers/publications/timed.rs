@@ -138,7 +138,7 @@ fn apply_rest(
 /// `None` if the policy has no adopted version that is kept apart from its working copy.
 fn adopted_and_working_terms(tx: &Transaction<'_>, uid: &str, day: Date) -> Option<Terms> {
     let record = tx.policy(uid);
-    let adopted = terms_on(record.protected()?, day);
+    let adopted = terms_on(record.version_to_restore()?, day);
     let working = terms_on(record.working().event.object(), day);
     Some(Terms { adopted, working })
 }

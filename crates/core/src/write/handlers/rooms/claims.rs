@@ -2,7 +2,7 @@
 //!
 //! - Each resource has an owning office. Another office's booking is only a request until the owner *grants* it.
 //! - An event invites a resource by listing it among its participants.
-//! - A booking follows the event's effective version, which has no changes that await approval. An event has a `protected` version
+//! - A booking follows the event's effective version, which has no changes that await approval. An event has a version to restore
 //!   if its edits need an approval to take effect.
 //!
 //! Commands call [`follow_edit`] after they write an event. The node calls [`follow`] for the bookings that are still behind their
@@ -129,7 +129,7 @@ pub(crate) fn follow_edit(
     after: &Event,
 ) -> Result<(), CommandError> {
     // Bookings follow the approved version, which an edit does not change.
-    if tx.policy(uid).protected().is_some() {
+    if tx.policy(uid).version_to_restore().is_some() {
         return Ok(());
     }
     follow_change(tx, uid, before, after)
@@ -258,7 +258,7 @@ fn record_zone(tx: &mut Transaction<'_>, uid: &str, zone: &str) -> Result<bool, 
         return Ok(false);
     }
     // The edit would only become a pending change.
-    if tx.policy(uid).protected().is_some() {
+    if tx.policy(uid).version_to_restore().is_some() {
         return Ok(false);
     }
 
@@ -351,7 +351,7 @@ pub(crate) fn check_invitations(
     }
 
     // An edit of an approved event changes no booking yet.
-    if PolicyRecord::now(log, calendars, uid).protected().is_some() {
+    if PolicyRecord::now(log, calendars, uid).version_to_restore().is_some() {
         return Ok(());
     }
 

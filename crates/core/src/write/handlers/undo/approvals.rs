@@ -215,7 +215,7 @@ fn published_before(
     let before = PolicyRecord::at(Scope { includes: &includes, ..now.scope }, uid, now.today);
     let is_intact = before.lifecycle.was_only_published()
         && !before.published_edits().into_iter().any(is_selected);
-    if is_intact { before.protected().map(content) } else { None }
+    if is_intact { before.version_to_restore().map(content) } else { None }
 }
 
 /// The contents of the current approvals.

@@ -149,7 +149,7 @@ fn merge_with_pending(
     edits: &mut FieldEdits,
 ) -> Result<Option<Flat>, CommandError> {
     let record = PolicyRecord::now(log, calendars, target.uid());
-    let Some(adopted) = record.protected() else { return Ok(None) };
+    let Some(adopted) = record.version_to_restore() else { return Ok(None) };
     let mut adopted = event::flatten(adopted)?;
 
     let awaits_approval = edits.contains_key(marks::REVIEW_PATH) || !record.applies_edits_at_once();

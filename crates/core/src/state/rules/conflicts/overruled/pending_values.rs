@@ -18,7 +18,7 @@ pub(super) fn losers(comparison: &Comparison<'_>) -> Vec<Loser> {
 /// The pending values that the edit replaced entirely, without a conflict. A value does not lose if the edit keeps a
 /// part of its change. `record` is the policy before the edit.
 fn replaced_values(comparison: &Comparison<'_>, record: &PolicyRecord<'_>) -> Vec<Loser> {
-    let Some(adopted) = record.protected() else { return Vec::new() };
+    let Some(adopted) = record.version_to_restore() else { return Vec::new() };
     let adopted = event::flatten(adopted).unwrap_or_default();
 
     let mut losers = Vec::new();

@@ -40,7 +40,7 @@ pub(crate) fn refused(record: &PolicyRecord<'_>, rejection: Index) -> Refused {
     };
     let before =
         PolicyRecord::at(Scope { includes: &includes, ..scope }, &record.uid, record.today);
-    let Some(adopted) = before.protected() else { return Refused::default() };
+    let Some(adopted) = before.version_to_restore() else { return Refused::default() };
 
     let fields_of =
         |version: &Object| approvals::substance(version, scope.rules.ignoring).unwrap_or_default();

@@ -24,7 +24,7 @@ impl VersionEntries {
         let Some(view) = record.reviewed() else { return Self::default() };
 
         // A published or superseded policy has no current approval.
-        if view.approved.is_empty() && record.protected().is_some() {
+        if view.approved.is_empty() && record.version_to_restore().is_some() {
             let adopted = match last_approval(log, &record.statements) {
                 Some((approval, _)) => vec![approval],
                 None => heads(log.graph(), &record.published_edits()),

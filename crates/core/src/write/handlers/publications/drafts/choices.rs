@@ -89,7 +89,7 @@ fn refusal(
 
     // The choice writes the working copy's value, which must be the adopted one.
     let record = tx.policy(uid);
-    let adopted = event::flatten(record.protected()?).ok()?;
+    let adopted = event::flatten(record.version_to_restore()?).ok()?;
     let working = event::flatten(record.working().event.object()).ok()?;
     let mut pending = event::replace(&adopted, &working).into_keys();
     pending.any(|stored| is_within(&stored, &choice.path)).then_some(PENDING)

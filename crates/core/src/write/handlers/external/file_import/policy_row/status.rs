@@ -82,7 +82,8 @@ pub(super) fn cancellation_warning(
 
     // The cancellation awaits approval if the adopted version does not have it.
     let record = tx.policy(uid);
-    let is_pending = record.protected().is_some_and(|event| Status::of(event) != Status::Canceled);
+    let is_pending =
+        record.version_to_restore().is_some_and(|event| Status::of(event) != Status::Canceled);
     Some(if is_pending { CANCELING } else { CANCELED }.into())
 }
 
