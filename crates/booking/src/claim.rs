@@ -65,7 +65,7 @@ impl Span {
 
 /// The result of allocating a claim. [`BookingState`] is the form that users see.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum State {
+pub enum ClaimState {
     /// The claim holds its time.
     Held,
     /// Other claims hold the time. The claim is retried when one of them is released.
@@ -93,5 +93,5 @@ pub(crate) struct Claimed {
     /// The time that the claim occupies, with buffers.
     pub(crate) span: Span,
     pub(super) capacity: u32,
-    pub(crate) state: State,
+    pub(crate) state: ClaimState,
 }

@@ -11,7 +11,7 @@ use fasti_replication::bodies::resource::Terms;
 use fasti_replication::log::graph::Index;
 use serde::{Deserialize, Serialize};
 
-use super::claim::{Claimed, Key, Span, State, Why};
+use super::claim::{ClaimState, Claimed, Key, Span, Why};
 use super::rows::{Kind, Rows};
 use super::times::Times;
 
@@ -53,14 +53,14 @@ impl ClaimTotals {
         }
         let taken = self.with_buffers(span);
         let state = if self.open.get(&author).is_some_and(|open| *open >= OPEN_MAX) {
-            State::Out(Why::TooMany)
+            ClaimState::Out(Why::TooMany)
         } else if self.is_free(rows, taken, self.terms.capacity) {
-            State::Held
+            ClaimState::Held
         } else if self.waiting.overlapping(rows, taken, WAITING_MAX).len() < WAITING_MAX {
             self.note_waiting(rows, key);
-            State::Waits
+            ClaimState::Waits
         } else {
-            State::Out(Why::Crowded)
+            ClaimState::Out(Why::Crowded)
         };
         self.enter(rows, key, taken, state);
     }
@@ -79,7 +79,7 @@ impl ClaimTotals {
     }
 
     /// Records a claim's first state, and its position in the order of the fold.
-    fn enter(&mut self, rows: &mut Rows, key: Key, taken: Span, state: State) {
+    fn enter(&mut self, rows: &mut Rows, key: Key, taken: Span, state: ClaimState) {
         let claimed =
             Claimed { nth: self.count, span: taken, capacity: self.terms.capacity, state };
         self.count += 1;
@@ -172,11 +172,11 @@ impl ClaimTotals {
     /// Releases a claim, even before its turn. Returns the time that it held.
     pub(super) fn release(&mut self, rows: &mut Rows, key: Key, span: Span) -> Option<Span> {
         let Some(claimed) = self.claimed(rows, key) else {
-            self.enter(rows, key, self.with_buffers(span), State::Released);
+            self.enter(rows, key, self.with_buffers(span), ClaimState::Released);
             return None;
         };
-        self.set(rows, key, Claimed { state: State::Released, ..claimed });
-        (claimed.state == State::Held).then_some(claimed.span)
+        self.set(rows, key, Claimed { state: ClaimState::Released, ..claimed });
+        (claimed.state == ClaimState::Held).then_some(claimed.span)
     }
 
     /// Retries the claims that wait for a freed time, oldest first. They never displace a holder.
@@ -186,7 +186,7 @@ impl ClaimTotals {
                 self.push_out(rows, waiting.span);
             }
             if self.is_free(rows, waiting.span, waiting.capacity) {
-                self.set(rows, key, Claimed { state: State::Held, ..waiting });
+                self.set(rows, key, Claimed { state: ClaimState::Held, ..waiting });
             } else {
                 self.note_waiting(rows, key);
             }
@@ -202,7 +202,7 @@ impl ClaimTotals {
     /// Injects the fault [`Mutation::PushOut`].
     fn push_out(&mut self, rows: &mut Rows, span: Span) {
         for (key, held) in self.in_order(rows, &self.holding, span) {
-            self.set(rows, key, Claimed { state: State::Waits, ..held });
+            self.set(rows, key, Claimed { state: ClaimState::Waits, ..held });
         }
     }
 
@@ -225,11 +225,11 @@ impl ClaimTotals {
         }
     }
 
-    fn index_for(&mut self, state: State) -> Option<&mut Times> {
+    fn index_for(&mut self, state: ClaimState) -> Option<&mut Times> {
         match state {
-            State::Held => Some(&mut self.holding),
-            State::Waits => Some(&mut self.waiting),
-            State::Out(_) | State::Released => None,
+            ClaimState::Held => Some(&mut self.holding),
+            ClaimState::Waits => Some(&mut self.waiting),
+            ClaimState::Out(_) | ClaimState::Released => None,
         }
     }
 }

@@ -44,7 +44,7 @@
 //! use fasti_base::disk::{Memory, Pages};
 //! use fasti_base::ids::{EntryHash, Incarnation, LogId, OfficeId, ResourceId};
 //! use fasti_booking::BookingState::*;
-//! use fasti_booking::{Bookings, People, state};
+//! use fasti_booking::{Bookings, People, booking_state};
 //! use fasti_replication::bodies::resource::*;
 //! use fasti_replication::log::graph::{Graph, Index};
 //! use fasti_replication::log::row::{Header, Verdict};
@@ -72,7 +72,7 @@
 //!     bookings.take(&graph, at, &body, &Members);
 //!     bookings.refresh(&graph);
 //!     let room = bookings.register(&resource).expect("entry 1 defines the room");
-//!     ["training", "board"].map(|uid| room.live(uid, |_| true).next().map(|key| state(room, key)))
+//!     ["training", "board"].map(|uid| room.live(uid, |_| true).next().map(|key| booking_state(room, key)))
 //! };
 //! let book = |uid: &str, claims, releases| {
 //!     Reservation::Book(Book { resource, uid: uid.into(), claims, releases })
@@ -126,10 +126,10 @@ use fasti_replication::log::graph::{Graph, Index};
 use fasti_replication::log::row::Rejection;
 
 pub use self::claim::BookingState;
-pub use self::claim::{Key, Span, State, Why};
+pub use self::claim::{ClaimState, Key, Span, Why};
 pub use self::flag::Flag;
 pub use self::held::OPEN_MAX;
-pub use self::register::{ResourceBookings, state};
+pub use self::register::{ResourceBookings, booking_state};
 use self::rows::{Kind, Rows};
 use self::summary::Summary;
 

@@ -15,7 +15,7 @@ use fasti_replication::bodies::resource::{ClaimId, Description, GRANTS_MAX, Slot
 use fasti_replication::log::graph::{Graph, Index};
 
 use super::claim::BookingState;
-use super::claim::{Key, Span, State};
+use super::claim::{ClaimState, Key, Span};
 use super::flag::Flag;
 use super::fold::GRANTED_CLAIMS_MAX;
 use super::rows::{Kind, Rows, after, parse_timed, timed};
@@ -193,7 +193,7 @@ impl<'a> ResourceBookings<'a> {
     }
 
     /// A claim's allocation, or `None` if no operation has applied or released it.
-    pub fn state(self, key: Key) -> Option<State> {
+    pub fn state(self, key: Key) -> Option<ClaimState> {
         self.book(key.book).state(key)
     }
 
@@ -239,7 +239,7 @@ impl<'a> ResourceBookings<'a> {
 
     /// Whether a claim is held, although other holders fill the capacity since it was lowered.
     pub fn exceeds_capacity(self, key: Key) -> bool {
-        self.state(key) == Some(State::Held)
+        self.state(key) == Some(ClaimState::Held)
             && self.summary.fold.held.exceeds_capacity(self.rows, key)
     }
 
@@ -259,7 +259,7 @@ impl<'a> ResourceBookings<'a> {
             let keys = self.live(uid, |_| true).filter(|key| self.state(*key) == Some(state));
             keys.map(|key| self.slot(key).occurrence).collect()
         };
-        !with(State::Held).is_disjoint(&with(State::Waits))
+        !with(ClaimState::Held).is_disjoint(&with(ClaimState::Waits))
     }
 
     /// The occurrences whose bookings by these offices a user canceled, and that were not booked again.
@@ -332,14 +332,14 @@ impl<'a> ResourceBookings<'a> {
 }
 
 /// A claim's state, as users see it.
-pub fn state(register: ResourceBookings<'_>, key: Key) -> BookingState {
+pub fn booking_state(register: ResourceBookings<'_>, key: Key) -> BookingState {
     if register.is_given_up(key) {
         return BookingState::Cancelled;
     }
     match register.state(key) {
-        Some(State::Held) => BookingState::Settled,
-        Some(State::Waits | State::Out(_)) => BookingState::Displaced,
-        Some(State::Released) => BookingState::Cancelled,
+        Some(ClaimState::Held) => BookingState::Settled,
+        Some(ClaimState::Waits | ClaimState::Out(_)) => BookingState::Displaced,
+        Some(ClaimState::Released) => BookingState::Cancelled,
         None if register.is_lapsed(key.book) => BookingState::Displaced,
         None => BookingState::Tentative,
     }

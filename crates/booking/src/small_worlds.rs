@@ -16,7 +16,7 @@ use fasti_replication::bodies::resource::{
 use fasti_replication::log::graph::{Graph, Index};
 use fasti_replication::log::row::Header;
 
-use super::{BookingState, state};
+use super::{BookingState, booking_state};
 use super::{Bookings, People};
 
 /// A set of entries, with one bit for each position in the world.
@@ -255,7 +255,7 @@ impl Node {
         let (mut states, mut listed) = (BTreeMap::new(), BTreeSet::new());
         for register in self.bookings.registers() {
             let keys = register.all_books().flat_map(|booked| booked.keys());
-            states.extend(keys.map(|key| (register.id(key).entry, state(register, key))));
+            states.extend(keys.map(|key| (register.id(key).entry, booking_state(register, key))));
             listed.extend(register.displaced(i64::MIN).iter().map(|key| register.id(*key).entry));
         }
         Shown { states, listed, owners: self.bookings.registers().map(|it| it.owner()).collect() }

@@ -12,7 +12,7 @@ use fasti_replication::bodies::resource::{Description, Slot};
 use fasti_replication::log::graph::Index;
 use serde::{Deserialize, Serialize};
 
-use super::claim::{Claimed, Key, Span, State};
+use super::claim::{ClaimState, Claimed, Key, Span};
 use super::flag::Flag;
 
 /// A booking, or the request for one, with its result in the fold.
@@ -130,7 +130,7 @@ impl Booked {
         self.claim(key)?.claimed
     }
 
-    pub(super) fn state(&self, key: Key) -> Option<State> {
+    pub(super) fn state(&self, key: Key) -> Option<ClaimState> {
         Some(self.claimed(key)?.state)
     }
 
@@ -141,12 +141,12 @@ impl Booked {
 
     pub(super) fn is_given_up(&self, key: Key) -> bool {
         self.claim(key).is_some_and(|claim| claim.is_given_up)
-            || self.state(key) == Some(State::Released)
+            || self.state(key) == Some(ClaimState::Released)
     }
 
     /// Whether a claim is still wanted, but lost its time to another or lapsed.
     pub(super) fn is_displaced(&self, key: Key) -> bool {
-        let is_lost = |state| matches!(state, State::Waits | State::Out(_));
+        let is_lost = |state| matches!(state, ClaimState::Waits | ClaimState::Out(_));
         self.state(key).map_or(self.is_lapsed(), is_lost) && !self.is_given_up(key)
     }
 
@@ -166,7 +166,7 @@ impl Booked {
 pub(super) struct ClaimFacts {
     is_given_up: bool,
     is_lapsed: bool,
-    state: Option<State>,
+    state: Option<ClaimState>,
 }
 
 /// An entry's statement about an existing resource.

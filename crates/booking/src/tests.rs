@@ -10,7 +10,7 @@ use fasti_replication::bodies::resource::{
 use fasti_replication::log::graph::{Graph, Index};
 use fasti_replication::log::row::Header;
 
-use super::{Bookings, Flag, People, ResourceBookings, Span, State, Why};
+use super::{Bookings, ClaimState, Flag, People, ResourceBookings, Span, Why};
 
 const OWNER: OfficeId = OfficeId([1; 32]);
 /// The hash of the first entry.
@@ -24,7 +24,7 @@ fn buffers_count_on_both_claims() {
     let free = room.register().free(Span { start: 0, end: 300 });
     assert_eq!(free, [Span { start: 0, end: 85 }, Span { start: 215, end: 300 }]);
     let claims = [room.book(214, 300, &[]), room.book(215, 300, &[])];
-    assert_eq!(claims.map(|claim| room.state(claim)), [State::Waits, State::Held]);
+    assert_eq!(claims.map(|claim| room.state(claim)), [ClaimState::Waits, ClaimState::Held]);
 }
 
 #[test]
@@ -33,7 +33,7 @@ fn capacity_applies_to_each_moment() {
     let claims =
         [(0, 10), (10, 20), (0, 20), (5, 6)].map(|(start, end)| room.book(start, end, &[]));
     let states = claims.map(|claim| room.state(claim));
-    assert_eq!(states, [State::Held, State::Held, State::Held, State::Waits]);
+    assert_eq!(states, [ClaimState::Held, ClaimState::Held, ClaimState::Held, ClaimState::Waits]);
 }
 
 #[test]
@@ -42,15 +42,18 @@ fn at_most_64_claims_wait_and_the_oldest_goes_first() {
     let claims: Vec<_> = (0..66).map(|_| room.book(0, 10, &[])).collect();
     room.book(50, 60, &[claims[0]]);
     let states = [0, 1, 2, 64, 65].map(|index| room.state(claims[index]));
-    let crowded = State::Out(Why::Crowded);
-    assert_eq!(states, [State::Released, State::Held, State::Waits, State::Waits, crowded]);
+    let crowded = ClaimState::Out(Why::Crowded);
+    assert_eq!(
+        states,
+        [ClaimState::Released, ClaimState::Held, ClaimState::Waits, ClaimState::Waits, crowded]
+    );
 }
 
 #[test]
 fn a_move_precedes_the_waiting_list_only_in_an_exchange() {
     for (flags, expected) in [
-        (vec![], [State::Waits, State::Held]),
-        (vec![Flag::Exchange.id()], [State::Held, State::Waits]),
+        (vec![], [ClaimState::Waits, ClaimState::Held]),
+        (vec![Flag::Exchange.id()], [ClaimState::Held, ClaimState::Waits]),
     ] {
         let mut room = Room::new(SINGLE);
         let (first, waiting) = (room.book(0, 10, &[]), room.book(0, 10, &[]));
@@ -66,9 +69,9 @@ fn the_waiting_list_survives_a_restart() {
     let disk = Memory::default();
     disk.commit(&room.bookings.pages_mut().take().unwrap());
     room.bookings = Bookings::open(Pages::new(Arc::new(disk)));
-    assert_eq!(room.state(waiting), State::Waits);
+    assert_eq!(room.state(waiting), ClaimState::Waits);
     room.book(50, 60, &[first]);
-    assert_eq!(room.state(waiting), State::Held);
+    assert_eq!(room.state(waiting), ClaimState::Held);
 }
 
 #[derive(Default)]
@@ -106,7 +109,7 @@ impl Room {
         self.bookings.register(&ROOM).unwrap()
     }
 
-    fn state(&self, claim: ClaimId) -> State {
+    fn state(&self, claim: ClaimId) -> ClaimState {
         let register = self.register();
         let book = register.book_in(&self.graph, &claim.entry).unwrap();
         register.state(register.keys(book).next().unwrap()).unwrap()

@@ -55,11 +55,11 @@ impl Outbox {
                 continue;
             }
 
-            let state = match indirect_states.get(uid) {
-                Some(state) => *state,
+            let delivery_state = match indirect_states.get(uid) {
+                Some(delivery_state) => *delivery_state,
                 None => finality.of(log, calendars, uid),
             };
-            let current = cache.read(uid, state);
+            let current = cache.read(uid, delivery_state);
             self.check_copies(&current, now, |_| true);
             cache.keep(current);
         }
@@ -70,20 +70,20 @@ impl Outbox {
         let StepContext { log, calendars, now, .. } = cx;
         // A booking is unwatched, even if it is displaced, until a subscription wants it.
         let is_unwatched_booking = !self.watch.contains(uid) && finality.is_booked(uid);
-        let state = if is_unwatched_booking {
+        let delivery_state = if is_unwatched_booking {
             finality.of(log, calendars, uid)
         } else {
             self.watch.finality(uid)
         };
-        let current = Current::of(log, calendars, uid, state);
+        let current = Current::of(log, calendars, uid, delivery_state);
         self.check_copies(&current, now, |subscription| subscription.target.is_calendar());
     }
 
     /// Checks the watched events whose finality has changed, if their check is due.
     pub(super) fn check_watched<'a>(&mut self, cx: StepContext<'a>, cache: &mut StepCache<'a>) {
-        for (uid, state) in self.watch.check(&mut self.pages, cx) {
-            if state != self.watch.finality(&uid) {
-                let current = cache.read(&uid, state);
+        for (uid, delivery_state) in self.watch.check(&mut self.pages, cx) {
+            if delivery_state != self.watch.finality(&uid) {
+                let current = cache.read(&uid, delivery_state);
                 self.check_copies(&current, cx.now, |_| true);
                 cache.keep(current);
             }
@@ -103,7 +103,7 @@ impl Outbox {
             is_wanted |= self.compare(id, current, version, now);
         }
 
-        self.watch.update(&mut self.pages, &current.uid, current.state, is_wanted);
+        self.watch.update(&mut self.pages, &current.uid, current.delivery_state, is_wanted);
         if current.has_versions() {
             // The office may be able to sign a receipt even if no system needs a delivery.
             self.confirmations_to_check.insert(current.uid.clone());
@@ -123,8 +123,8 @@ impl Outbox {
     fn queue_missing_parts(&mut self, policy: &Current<'_>, now: Now) {
         let Current { log, calendars, uid, .. } = policy;
         for part in calendars.projection().parts_of(uid) {
-            let state = self.watch.finality(&part);
-            let current = LazyCell::new(|| Current::of(log, calendars, &part, state));
+            let delivery_state = self.watch.finality(&part);
+            let current = LazyCell::new(|| Current::of(log, calendars, &part, delivery_state));
             let lacking = self.ids(|queue| {
                 let sends_policy_alone =
                     queue.slots.contains_key(uid) && !queue.slots.contains_key(&part);

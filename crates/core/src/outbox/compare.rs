@@ -109,7 +109,7 @@ impl Outbox {
         self.enqueue(id, uid, Owed::new(self.next_version(now), kind, now.wall), now.monotonic);
 
         let was_watched = self.watch.contains(uid);
-        self.watch.update(&mut self.pages, uid, current.state, true);
+        self.watch.update(&mut self.pages, uid, current.delivery_state, true);
         if !was_watched && self.watch.contains(uid) {
             self.renew_for_others(id, uid, now);
         }

@@ -52,7 +52,7 @@ pub(super) struct Current<'a> {
     /// `None` unless the event is private to a user.
     restricted: Option<Restricted>,
     /// `Cancelled` for a canceled event, and otherwise its `finality`.
-    pub(super) state: DeliveryState,
+    pub(super) delivery_state: DeliveryState,
     /// Whether the event is tentative, settled or displaced, even if it is canceled.
     pub(super) finality: DeliveryState,
     /// Whether it is tentative, and one of its bookings is undecided.
@@ -157,9 +157,9 @@ impl<'a> Current<'a> {
         // A pending cancellation is not final: calendars still need to hear when the event settles.
         let is_over = is_canceled(&event)
             && record.as_ref().is_none_or(|record| record.entries().adopted.is_empty());
-        let state = if is_over { DeliveryState::Cancelled } else { finality };
+        let delivery_state = if is_over { DeliveryState::Cancelled } else { finality };
         let awaits_booking =
-            state == DeliveryState::Tentative && finality::awaits_booking(calendars, uid);
+            delivery_state == DeliveryState::Tentative && finality::awaits_booking(calendars, uid);
 
         Self {
             log,
@@ -171,7 +171,7 @@ impl<'a> Current<'a> {
             restricted,
             rooms: calendars.bookings().of_event(uid).collect(),
             working_copy: event,
-            state,
+            delivery_state,
             finality,
             awaits_booking,
             is_gone: last.is_none() && !is_private,

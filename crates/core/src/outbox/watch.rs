@@ -140,6 +140,8 @@ impl Watch {
                 states.insert(uid.clone(), *announced);
             }
         }
-        states.into_iter().map(move |(uid, state)| Current::of(cx.log, cx.calendars, &uid, state))
+        states
+            .into_iter()
+            .map(move |(uid, finality)| Current::of(cx.log, cx.calendars, &uid, finality))
     }
 }

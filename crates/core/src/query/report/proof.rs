@@ -86,11 +86,11 @@ impl Record {
 pub struct Check {
     scratch: Option<Arc<dyn Scratch>>,
     verifier: Arc<dyn Verifier>,
-    state: State,
+    phase: Phase,
 }
 
 /// Follows the order of a bundle's records.
-enum State {
+enum Phase {
     /// Awaits the question.
     Beginning,
     /// Loads entries, and then acknowledgments.
@@ -123,7 +123,7 @@ pub struct Verified {
 
 impl Default for Check {
     fn default() -> Self {
-        Self { scratch: None, verifier: Arc::new(Ed25519), state: State::Beginning }
+        Self { scratch: None, verifier: Arc::new(Ed25519), phase: Phase::Beginning }
     }
 }
 
@@ -138,27 +138,27 @@ impl Check {
     /// # Errors
     /// [`ProofError`]. Pass no more records after an error.
     pub fn take(&mut self, record: Record) -> Result<(), ProofError> {
-        match (&mut self.state, record) {
-            (State::Beginning, Record::Question(question, signature)) => {
+        match (&mut self.phase, record) {
+            (Phase::Beginning, Record::Question(question, signature)) => {
                 if !self.verifier.verify(&question.office, &question.digest(), &signature) {
                     return Err(ProofError::NotSigned { office: question.office });
                 }
                 let gathering = Gathering::new(question, &self.verifier, self.scratch.take());
-                self.state = State::Gathering(Box::new(gathering));
+                self.phase = Phase::Gathering(Box::new(gathering));
                 Ok(())
             }
-            (State::Beginning, _) => Err(ProofError::Order("it does not begin with a query")),
-            (State::Gathering(_) | State::Comparing(..), Record::Question(..)) => {
+            (Phase::Beginning, _) => Err(ProofError::Order("it does not begin with a query")),
+            (Phase::Gathering(_) | Phase::Comparing(..), Record::Question(..)) => {
                 Err(ProofError::Order("it has two queries"))
             }
-            (State::Gathering(gathering), Record::Entries(sealed)) if !gathering.has_notices() => {
+            (Phase::Gathering(gathering), Record::Entries(sealed)) if !gathering.has_notices() => {
                 gathering.entries(sealed, &*self.verifier)
             }
-            (State::Gathering(gathering), Record::Notice(notice)) => {
+            (Phase::Gathering(gathering), Record::Notice(notice)) => {
                 gathering.notice(notice, &*self.verifier)
             }
-            (State::Gathering(_), Record::Report(piece)) => self.judge()?.compare(&piece),
-            (State::Comparing(verified, _), Record::Report(piece)) => verified.compare(&piece),
+            (Phase::Gathering(_), Record::Report(piece)) => self.judge()?.compare(&piece),
+            (Phase::Comparing(verified, _), Record::Report(piece)) => verified.compare(&piece),
             (_, Record::Entries(_)) => Err(ProofError::Order("an entry is out of order")),
             (_, Record::Notice(_)) => Err(ProofError::Order("an acknowledgment is out of order")),
         }
@@ -169,15 +169,15 @@ impl Check {
     /// # Errors
     /// [`ProofError`]
     pub fn judge(&mut self) -> Result<&mut Verified, ProofError> {
-        if let State::Gathering(_) = &self.state
-            && let State::Gathering(gathering) =
-                std::mem::replace(&mut self.state, State::Beginning)
+        if let Phase::Gathering(_) = &self.phase
+            && let Phase::Gathering(gathering) =
+                std::mem::replace(&mut self.phase, Phase::Beginning)
         {
             let (verified, log) = gathering.judge()?;
-            self.state = State::Comparing(Box::new(verified), Box::new(log));
+            self.phase = Phase::Comparing(Box::new(verified), Box::new(log));
         }
-        match &mut self.state {
-            State::Comparing(verified, _) => Ok(verified),
+        match &mut self.phase {
+            Phase::Comparing(verified, _) => Ok(verified),
             _ => Err(ProofError::Order("it is empty")),
         }
     }
@@ -201,8 +201,8 @@ impl Check {
         if needs_report && verified.compared < verified.json.len() {
             return Err(verified.differs(&[]));
         }
-        match self.state {
-            State::Comparing(verified, log) => Ok((*verified, *log)),
+        match self.phase {
+            Phase::Comparing(verified, log) => Ok((*verified, *log)),
             _ => Err(ProofError::Order("it is empty")),
         }
     }

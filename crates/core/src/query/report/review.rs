@@ -85,11 +85,11 @@ fn open_sign_offs(record: &PolicyRecord<'_>) -> Vec<OwedSignOff> {
     let mut requested = Vec::new();
     for request in Request::all(adopted.content()) {
         for office in offices.counted().filter(|office| !office.is_auditor) {
-            let DutyView { request, due, state, .. } =
+            let DutyView { request, due, state: duty_state, .. } =
                 record.duty(office.origin, &request, record.today);
-            if matches!(state, DutyState::Open | DutyState::Overdue) {
+            if matches!(duty_state, DutyState::Open | DutyState::Overdue) {
                 let name = log.name_of(&office.newest_key);
-                let overdue = state == DutyState::Overdue;
+                let overdue = duty_state == DutyState::Overdue;
                 requested.push(OwedSignOff { name, request, due, overdue });
             }
         }

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_base::person::PersonRole;
-use fasti_booking::{Key, OPEN_MAX, ResourceBookings, Span, State, Why};
+use fasti_booking::{ClaimState, Key, OPEN_MAX, ResourceBookings, Span, Why};
 use fasti_replication::bodies::resource::Slot;
 use fasti_replication::replica::Replica;
 use jiff::Timestamp;
@@ -31,7 +31,7 @@ use crate::model::{
 };
 use crate::query::viewer::Context;
 use crate::state::CalendarState;
-use crate::state::rules::bookings::{self, state};
+use crate::state::rules::bookings::{self, booking_state};
 use crate::state::rules::collisions::warnings;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{meeting_rooms, meetings, permissions, staff};
@@ -83,7 +83,7 @@ pub(crate) fn of_event(cx: Context<'_>, uid: &str, resource: ResourceId) -> Vec<
     let uids = meeting_rooms::booked_uids(cx.log, cx.calendars, uid);
     let keys = uids.iter().flat_map(|uid| register.books(uid)).flat_map(|book| register.keys(book));
     let mut keys: Vec<Key> =
-        keys.filter(|key| state(register, *key) != BookingState::Cancelled).collect();
+        keys.filter(|key| booking_state(register, *key) != BookingState::Cancelled).collect();
     keys.sort_by_cached_key(|key| (register.slot(*key), register.id(*key)));
 
     let mut events = BookedEvents::new();
@@ -99,7 +99,7 @@ pub(crate) fn taken(
 ) -> Option<RoomTaken> {
     let register = calendars.bookings().register(resource)?;
     let is_lost = |key: &Key| {
-        register.slot(*key).end > after && state(register, *key) == BookingState::Displaced
+        register.slot(*key).end > after && booking_state(register, *key) == BookingState::Displaced
     };
     let lost: Vec<Key> = register.live(uid, |_| true).filter(is_lost).collect();
     let first = *lost.iter().min_by_key(|key| register.slot(**key))?;
@@ -117,7 +117,7 @@ pub(crate) fn states<'a>(
         let resources = calendars.bookings().of_event(uid);
         for register in resources.filter_map(|id| calendars.bookings().register(&id)) {
             let keys = register.books(uid).flat_map(|book| register.keys(book));
-            let of_event = keys.map(|key| state(register, key));
+            let of_event = keys.map(|key| booking_state(register, key));
             for state in of_event.filter(|state| *state != BookingState::Cancelled) {
                 states.entry(uid).or_default().insert(state);
             }
@@ -149,9 +149,9 @@ fn booking(
     });
 
     let slot = register.slot(key);
-    let state = state(register, key);
-    let is_live = state != BookingState::Cancelled;
-    let is_displaced = state == BookingState::Displaced;
+    let status = booking_state(register, key);
+    let is_live = status != BookingState::Cancelled;
+    let is_displaced = status == BookingState::Displaced;
     // The register has no state for a claim until the resource's owner has decided on it.
     let awaits_grant = is_live && register.state(key).is_none();
 
@@ -175,7 +175,7 @@ fn booking(
         office: booked.author,
         name: log.current_name(&booked.author),
         entry: booked.hash,
-        state,
+        state: status,
         waits_for: awaits_grant.then(|| owner(log, &register.owner())),
         displaced_by: if is_displaced { winners(log, register, key) } else { Vec::new() },
         reason: if is_displaced { displacement_reason(log, register, key) } else { String::new() },
@@ -214,16 +214,16 @@ fn winners(log: &Replica, register: ResourceBookings<'_>, key: Key) -> Vec<Winne
 
 fn displacement_reason(log: &Replica, register: ResourceBookings<'_>, key: Key) -> String {
     match register.state(key) {
-        Some(State::Waits) => {
+        Some(ClaimState::Waits) => {
             "an earlier booking has this time; this one is on the waiting list".into()
         }
-        Some(State::Out(Why::TooMany)) => {
+        Some(ClaimState::Out(Why::TooMany)) => {
             format!("its office has reached the limit of {OPEN_MAX} bookings of this resource")
         }
-        Some(State::Out(Why::Crowded)) => {
+        Some(ClaimState::Out(Why::Crowded)) => {
             "the waiting list for this time is full; book another time".into()
         }
-        Some(State::Held | State::Released) => String::new(),
+        Some(ClaimState::Held | ClaimState::Released) => String::new(),
         None => {
             let owner = log.current_name(&register.owner());
             format!("a previous owner granted it, and {owner} has not confirmed it yet")

@@ -13,7 +13,7 @@ use super::CalendarState;
 use crate::state::approvals::Approval;
 
 pub(super) fn validate(
-    state: &CalendarState,
+    calendars: &CalendarState,
     graph: &Graph,
     roster: &Roster,
     candidate: &Proposal<'_>,
@@ -22,13 +22,18 @@ pub(super) fn validate(
         // Approvers can withdraw anything, and other offices their own proposals.
         Statement::Approval(Approval::Withdraw(withdraw)) => {
             roster.is_approver(graph, candidate)
-                || may_retract(state, graph, roster, candidate, &withdraw.uid)
+                || may_retract(calendars, graph, roster, candidate, &withdraw.uid)
         }
         Statement::Approval(Approval::Retract(retract)) => {
-            may_retract(state, graph, roster, candidate, &retract.uid)
+            may_retract(calendars, graph, roster, candidate, &retract.uid)
         }
         Statement::Reservation(reservation) => {
-            return state.bookings.judge(graph, reservation, candidate.author, candidate.parents);
+            return calendars.bookings.judge(
+                graph,
+                reservation,
+                candidate.author,
+                candidate.parents,
+            );
         }
         _ => true,
     };
@@ -37,19 +42,19 @@ pub(super) fn validate(
 
 /// Whether the candidate's author may retract proposals of the policy `uid`.
 fn may_retract(
-    state: &CalendarState,
+    calendars: &CalendarState,
     graph: &Graph,
     roster: &Roster,
     candidate: &Proposal<'_>,
     uid: &str,
 ) -> bool {
     let Proposal { author, parents, .. } = candidate;
-    if state.approvals.has_proposed(graph, author, uid, parents) {
+    if calendars.approvals.has_proposed(graph, author, uid, parents) {
         return true;
     }
 
     // Denver proposes a policy, replaces its key, and retracts the proposal with the new key. A later key needs no proposal,
     // because an entry's verdict must not depend on the verdicts of another key's entries.
     let is_later_key = roster.origin(graph, *author, parents).first_key() != *author;
-    is_later_key && state.documents.has_level(graph, KEY_REPLACEMENT.level, parents)
+    is_later_key && calendars.documents.has_level(graph, KEY_REPLACEMENT.level, parents)
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::ResourceId;
-pub(crate) use fasti_booking::state;
+pub(crate) use fasti_booking::booking_state;
 use fasti_booking::{Key, ResourceBookings, Span};
 use fasti_calendar::{Diagnostic, Occurrence, Series, Zone, unknown_zone};
 use fasti_events::overrides::OVERRIDES;

@@ -30,7 +30,7 @@ use jiff::Timestamp;
 
 pub(super) use self::claimed::{Claimed, claimed_occurrences};
 pub(crate) use self::invited::{INVITED_MAX, Invited};
-use super::bookings::{is_live, state, timestamp};
+use super::bookings::{booking_state, is_live, timestamp};
 use crate::model::{Attendance, BookingState, Rsvp};
 use crate::state::CalendarState;
 
@@ -185,7 +185,7 @@ fn respond(register: ResourceBookings<'_>, claimed: &[Claimed], base: Rsvp) -> R
     let state_of = |one: &Claimed| {
         let key = one.claim?;
         // A lower capacity leaves a booking settled, but without its room.
-        let state = state(register, key);
+        let state = booking_state(register, key);
         let is_excess = state == BookingState::Settled && register.exceeds_capacity(key);
         Some(if is_excess { BookingState::Displaced } else { state })
     };

@@ -189,33 +189,37 @@ pub fn office_choices<'a>(names: impl Iterator<Item = &'a str>, typed: &str) -> 
 }
 
 /// The calendars that an actor can see.
-pub(crate) fn calendars(log: &Replica, state: &CalendarState, actor: &Actor) -> CalendarNames {
-    let visible = state.projection().calendars().iter().filter(|(id, _)| {
-        meetings::check_visible(log, state, actor, &format!("{CALENDAR_UIDS}{id}")).is_ok()
+pub(crate) fn calendar_names(
+    log: &Replica,
+    calendars: &CalendarState,
+    actor: &Actor,
+) -> CalendarNames {
+    let visible = calendars.projection().calendars().iter().filter(|(id, _)| {
+        meetings::check_visible(log, calendars, actor, &format!("{CALENDAR_UIDS}{id}")).is_ok()
     });
     CalendarNames::new(visible.map(|(id, about)| (id.clone(), about.clone())).collect())
 }
 
 /// Whether a calendar has this exact ID, including one that the actor cannot see or that this step added.
-pub(crate) fn is_calendar_id(state: &CalendarState, id: &str) -> bool {
+pub(crate) fn is_calendar_id(calendars: &CalendarState, id: &str) -> bool {
     [DEFAULT_CALENDAR, POLICIES].contains(&id)
-        || state.projection().calendars().contains_key(id)
-        || state.projection().destinations().any(|other| other == id)
+        || calendars.projection().calendars().contains_key(id)
+        || calendars.projection().destinations().any(|other| other == id)
 }
 
 /// The ID under which an actor's write stores a calendar's name, and the warning about it.
 pub(crate) fn event_calendar(
     log: &Replica,
-    state: &CalendarState,
+    calendars: &CalendarState,
     actor: &Actor,
     name: &str,
 ) -> Result<(String, Option<String>), CommandError> {
     let folded = fold(name);
-    let projection = state.projection();
+    let projection = calendars.projection();
 
     // A deleted private calendar still keeps the events under its ID private.
-    let is_id =
-        is_calendar_id(state, name) || state.private().contains(&format!("{CALENDAR_UIDS}{name}"));
+    let is_id = is_calendar_id(calendars, name)
+        || calendars.private().contains(&format!("{CALENDAR_UIDS}{name}"));
     let is_namesake = |(id, about): (&String, &Object)| {
         id != name && has_name(id, calendar_title(id, about), &folded)
     };
@@ -225,7 +229,7 @@ pub(crate) fn event_calendar(
         return Ok((name.to_owned(), None));
     }
 
-    let mut names = calendars(log, state, actor);
+    let mut names = calendar_names(log, calendars, actor);
     if is_id {
         return Ok((name.to_owned(), names.namesake_warning(name)));
     }
@@ -243,23 +247,24 @@ pub(crate) fn event_calendar(
 /// Resolves the names in legal holds. A name means the same to every operator, so this sees all private data.
 pub(crate) struct HoldNames<'a> {
     log: &'a Replica,
-    state: &'a CalendarState,
-    calendars: CalendarNames,
+    calendars: &'a CalendarState,
+    names: CalendarNames,
 }
 
 impl<'a> HoldNames<'a> {
-    pub(crate) fn new(log: &'a Replica, state: &'a CalendarState) -> Self {
-        Self { log, state, calendars: calendars(log, state, &Actor::NODE) }
+    pub(crate) fn new(log: &'a Replica, calendars: &'a CalendarState) -> Self {
+        Self { log, calendars, names: calendar_names(log, calendars, &Actor::NODE) }
     }
 
     /// Whether a name matches something, and the actor can see all that it matches.
     pub(crate) fn is_visible(&self, actor: &Actor, name: &Kept) -> bool {
-        let Self { log, state, .. } = *self;
+        let Self { log, calendars, .. } = *self;
         let is_visible = |id: &Kept| match id {
             Kept::Calendar(id) => {
-                meetings::check_visible(log, state, actor, &format!("{CALENDAR_UIDS}{id}")).is_ok()
+                meetings::check_visible(log, calendars, actor, &format!("{CALENDAR_UIDS}{id}"))
+                    .is_ok()
             }
-            Kept::Event(uid) => meetings::access(log, state, actor, uid) != Access::None,
+            Kept::Event(uid) => meetings::access(log, calendars, actor, uid) != Access::None,
         };
         let matched = self.resolve(name);
         !matched.is_empty() && matched.iter().all(is_visible)
@@ -267,10 +272,10 @@ impl<'a> HoldNames<'a> {
 
     /// Every calendar or event that a name may mean, because holding too much loses nothing.
     pub(crate) fn resolve(&self, name: &Kept) -> Vec<Kept> {
-        let Self { log, state, .. } = *self;
+        let Self { log, calendars, .. } = *self;
         match name {
             Kept::Calendar(name) => self
-                .calendars
+                .names
                 .held_by(name)
                 .into_iter()
                 .map(|id| Kept::Calendar(id.to_owned()))
@@ -278,12 +283,14 @@ impl<'a> HoldNames<'a> {
             Kept::Event(name) => {
                 // The name can be a policy ID or a UID.
                 let policy_uid = policy::uid(name);
-                let is_policy_id = policies::id_of(log, state, &policy_uid).is_some();
+                let is_policy_id = policies::id_of(log, calendars, &policy_uid).is_some();
                 let policy = is_policy_id.then_some(policy_uid);
 
                 // A meeting or a deadline lasts as long as its policy.
-                let uids = policy.into_iter().chain([effective::source(state, name)]);
-                uids.filter(|uid| state.projection().row(uid).is_some()).map(Kept::Event).collect()
+                let uids = policy.into_iter().chain([effective::source(calendars, name)]);
+                uids.filter(|uid| calendars.projection().row(uid).is_some())
+                    .map(Kept::Event)
+                    .collect()
             }
         }
     }

@@ -18,7 +18,7 @@ use crate::model::lists::{Batch, ListBookings, Page};
 use crate::model::{BookingState, BookingView, BookingsQuery};
 use crate::query::viewer::Context;
 use crate::state::CalendarState;
-use crate::state::rules::bookings::{self, state};
+use crate::state::rules::bookings::{self, booking_state};
 use crate::state::rules::meeting_rooms;
 
 /// The number of resources and bookings after which a step ends. Each takes about 10 µs.
@@ -104,7 +104,7 @@ fn matching(
     by_span.into_values().flat_map(move |mut keys| {
         keys.retain(|key| {
             register.book(key.book).counts
-                && query.state.is_none_or(|wanted| wanted == state(register, *key))
+                && query.state.is_none_or(|wanted| wanted == booking_state(register, *key))
                 && last.as_ref().is_none_or(|last| order(key) > *last)
         });
         keys.sort_by_cached_key(order);

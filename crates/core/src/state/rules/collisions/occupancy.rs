@@ -18,7 +18,7 @@ use super::unclaimed;
 use crate::model::BookingState;
 use crate::state::CalendarState;
 use crate::state::calendars::located::{Basis, Rank};
-use crate::state::rules::bookings::state;
+use crate::state::rules::bookings::booking_state;
 
 /// The claims around each of so many times are looked up separately. Later times need one lookup, as few claims are that far ahead.
 const SEPARATE_LOOKUPS: usize = 64;
@@ -76,7 +76,7 @@ pub(super) fn is_full(room: ResourceBookings<'_>, span: Span, occupants: &[&Occu
 
 /// Whether the room is taken for the occurrence that has this claim. Only other claims can rank lower.
 pub(crate) fn is_taken(room: ResourceBookings<'_>, key: Key) -> bool {
-    match state(room, key) {
+    match booking_state(room, key) {
         BookingState::Displaced => true,
         BookingState::Cancelled => false,
         BookingState::Settled => room.exceeds_capacity(key),
@@ -97,7 +97,7 @@ pub(crate) fn is_taken(room: ResourceBookings<'_>, key: Key) -> bool {
 
 /// The occupant that a claim stands for. `None` unless the claim is settled or tentative.
 pub(super) fn claimant(room: ResourceBookings<'_>, key: Key) -> Option<Occupant> {
-    let basis = match state(room, key) {
+    let basis = match booking_state(room, key) {
         BookingState::Settled => Basis::Held,
         BookingState::Tentative => Basis::Requested,
         BookingState::Displaced | BookingState::Cancelled => return None,

@@ -20,7 +20,7 @@ use super::room_names::{folded, is_room, location_names, named};
 use crate::model::{BookingState, Candidate};
 use crate::state::CalendarState;
 use crate::state::calendars::located::{Basis, Rank};
-use crate::state::rules::bookings::state;
+use crate::state::rules::bookings::booking_state;
 use crate::state::rules::invitations::Invited;
 use crate::state::rules::meeting_rooms::{base_uid, chosen};
 use crate::state::rules::{history, room_zones};
@@ -129,7 +129,7 @@ impl Need<'_> {
         let first_booked_at = self.claims(uid).map(|claim| room.book(claim.book).time).min();
         let furthest = self.claims(uid).max_by_key(|claim| room.span(*claim));
         let is_waiting =
-            furthest.is_some_and(|claim| state(room, claim) == BookingState::Displaced);
+            furthest.is_some_and(|claim| booking_state(room, claim) == BookingState::Displaced);
 
         let (basis, since) = match first_booked_at {
             Some(time) if is_waiting => (Basis::Waiting, time),
@@ -150,7 +150,7 @@ impl Need<'_> {
             times[first..].iter_mut().take_while(|time| time.span.start < claimed.end);
 
         for time in starting_within.filter(|time| time.span.end <= claimed.end) {
-            if time.claim.is_none() || state(self.room, claim) == BookingState::Settled {
+            if time.claim.is_none() || booking_state(self.room, claim) == BookingState::Settled {
                 time.claim = Some(claim);
             }
         }

@@ -13,7 +13,7 @@ use fasti_replication::bodies::resource::CLAIMS_MAX;
 use jiff::Timestamp;
 
 use crate::model::BookingState;
-use crate::state::rules::bookings::{is_live, state, timestamp};
+use crate::state::rules::bookings::{booking_state, is_live, timestamp};
 
 /// An occurrence that takes place.
 pub(crate) struct Claimed {
@@ -32,7 +32,7 @@ pub(crate) fn claimed_occurrences(
 
     // Sort the worst claims first. Of several for one time, the map then keeps the best.
     let mut keys: Vec<Key> = register.books(uid).flat_map(|book| register.keys(book)).collect();
-    keys.sort_by_key(|key| match state(register, *key) {
+    keys.sort_by_key(|key| match booking_state(register, *key) {
         BookingState::Cancelled => 0,
         BookingState::Displaced => 1,
         BookingState::Tentative => 2,

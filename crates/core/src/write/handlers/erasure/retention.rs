@@ -13,7 +13,7 @@ use fasti_base::person::PersonRole;
 use super::hold_edits::{self, HoldChange, Holds, stored};
 use crate::model::{KeepEdit, ReleaseHold};
 use crate::state::retention::{HOLD_BYTES_MAX, Keep, Kept, MONTHS_MAX, reasons};
-use crate::state::rules::names::{CalendarNames, HoldNames, calendars, is_calendar_id};
+use crate::state::rules::names::{CalendarNames, HoldNames, calendar_names, is_calendar_id};
 use crate::state::rules::permissions::check_admin;
 use crate::write::transaction::Transaction;
 
@@ -74,7 +74,7 @@ pub(super) fn resolve(
     };
 
     // Find what the name means. The warning for a mistyped one must not list other users' private calendars.
-    let visible = calendars(tx.log(), tx.calendars(), tx.actor());
+    let visible = calendar_names(tx.log(), tx.calendars(), tx.actor());
     let (name, name_warning) = calendar_of_edit(tx, &visible, name, months.is_some());
     let names = HoldNames::new(tx.log(), tx.calendars());
     let before = stored(tx, &name);

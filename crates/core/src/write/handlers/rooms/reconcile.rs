@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::CommandError;
 use fasti_base::ids::{OfficeId, ResourceId};
-use fasti_booking::{Flag, Key, ResourceBookings, Span, State};
+use fasti_booking::{ClaimState, Flag, Key, ResourceBookings, Span};
 use fasti_events::parsed::Event;
 use fasti_replication::bodies::resource::{Book, CLAIMS_MAX, ClaimId, Reservation, Slot};
 
@@ -130,10 +130,10 @@ impl<'a> ClaimDifference<'a> {
 
             match register.state(key) {
                 // The refused claim is released, and its time stays in `slots` to be claimed again.
-                Some(State::Out(_)) if refused == Refused::Retry => {
+                Some(ClaimState::Out(_)) if refused == Refused::Retry => {
                     releases.insert(key);
                 }
-                Some(State::Held) => {
+                Some(ClaimState::Held) => {
                     slots.remove(position);
                 }
                 _ => missing.push(Missing { slot: slots.remove(position), claim: Some(key) }),
@@ -240,7 +240,7 @@ impl<'a> Released<'a> {
     fn by(register: ResourceBookings<'a>, office: OfficeId, plans: &[ClaimDifference<'_>]) -> Self {
         let all: BTreeSet<Key> = plans.iter().flat_map(|plan| &plan.releases).copied().collect();
         // A claim without a state awaits its grant from the resource's owner.
-        let may_hold = |key: &Key| matches!(register.state(*key), None | Some(State::Held));
+        let may_hold = |key: &Key| matches!(register.state(*key), None | Some(ClaimState::Held));
         let unpaired =
             all.iter().copied().filter(may_hold).map(|key| (key, register.span(key))).collect();
         Self { register, office, all, unpaired }
