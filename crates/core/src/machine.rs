@@ -70,8 +70,8 @@ use crate::model::command::{Call, Reply};
 use crate::model::systems::Tried;
 use crate::outbox::Outbox;
 use crate::outbox::recent::RecentPolicies;
-use crate::state::CalendarState;
 use crate::state::derive::{self, preview};
+use crate::state::{CalendarState, State};
 use crate::write::transaction::Notes;
 
 /// What can happen to a node.
@@ -223,7 +223,7 @@ impl Core {
         let mut effects = Vec::new();
         self.deliver(now, finished.appended, &finished.redisplayed, &mut effects);
         self.collect_evidence(now);
-        self.recent.drop_outdated(&self.log, &self.calendars);
+        self.recent.drop_outdated(State::new(&self.log, &self.calendars));
         self.update_connections(now, &mut effects);
         effects.extend(self.notes.alarms.drain(..).map(Effect::Alarm));
 
@@ -266,6 +266,10 @@ impl Core {
         } else {
             self.execute(now, request, call);
         }
+    }
+
+    fn state(&self) -> State<'_> {
+        State::new(&self.log, &self.calendars)
     }
 
     /// Handles a peer's frame. A joining node may get a preview of events in it, which it shows until it has their entries.
@@ -354,7 +358,8 @@ impl Core {
     /// Ends a restored node's catch-up once it has the log, and the API server has suspended all access that the log revokes.
     fn end_catch_up_if_done(&mut self, now: Now) {
         let Self { log, calendars, gossip, recovery, .. } = self;
-        let has_caught_up = recovery.has_caught_up(log, calendars, gossip, now.monotonic);
+        let has_caught_up =
+            recovery.has_caught_up(State::new(log, calendars), gossip, now.monotonic);
         if has_caught_up && !self.revocations.awaits_server() {
             self.dispatcher(now).end_catch_up();
         }
@@ -363,7 +368,7 @@ impl Core {
     /// Tells peers how much of the log this node has stored, and reports on their clocks.
     fn report_to_peers(&mut self, now: Now, appended: &[Appended]) {
         // Without a full mesh, offices report only at long intervals. That is too late for a change such as a new policy.
-        let is_routine = |change| announcer::is_routine(&self.log, &self.calendars, change);
+        let is_routine = |change| announcer::is_routine(self.state(), change);
         if !self.gossip.overlay.mesh && !appended.iter().all(is_routine) {
             self.gossip.report_now(&self.log, now);
         } else if !appended.is_empty() {

@@ -89,7 +89,6 @@ use fasti_base::time::{Instant, MILLISECOND, Now, Rng, SECOND};
 use fasti_replication::gossip::Gossip;
 use fasti_replication::log::graph::Index;
 pub(crate) use fasti_replication::notice::systems::name_of;
-use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
 pub use self::delivered::confirmed_deliveries;
@@ -114,7 +113,7 @@ pub use crate::model::systems::{
     SUBSCRIPTIONS_MAX, Secret, Start, Subscription, SubscriptionEdit, SubscriptionId, System,
     SystemState, Systems, Target, TargetKind, Tried,
 };
-use crate::state::CalendarState;
+use crate::state::State;
 pub use crate::state::calendars::copies::edit_notes;
 
 /// The key in [`Table::Meta`] of the highest version that a delivery was given.
@@ -131,8 +130,7 @@ const WAIT_MAX: u64 = 3600 * SECOND;
 /// The state that the outbox reads in one step.
 #[derive(Clone, Copy)]
 pub(crate) struct StepContext<'a> {
-    pub(crate) log: &'a Replica,
-    pub(crate) calendars: &'a CalendarState,
+    pub(crate) state: State<'a>,
     pub(crate) gossip: &'a Gossip,
     pub(crate) now: Now,
 }
@@ -243,13 +241,13 @@ impl Outbox {
         redisplayed: &BTreeSet<String>,
         is_paused: bool,
     ) -> Vec<Attempt> {
-        let StepContext { log, calendars, now, .. } = cx;
+        let StepContext { state, now, .. } = cx;
         for uid in appended.iter().flat_map(|change| &change.uids) {
             recent.note_change(uid);
         }
 
         restored::track_catch_up(self, cx, is_paused);
-        let first_new = std::mem::replace(&mut self.entries, log.graph().len());
+        let first_new = std::mem::replace(&mut self.entries, state.log.graph().len());
         if self.queues.is_empty() {
             return Vec::new();
         }
@@ -261,7 +259,7 @@ impl Outbox {
         self.status_changed |= !appended.is_empty();
 
         // Queue deliveries for the events that this step changed.
-        let mut cache = StepCache::new(log, calendars, recent);
+        let mut cache = StepCache::new(state, recent);
         self.take_changes(cx, appended, redisplayed, first_new, &mut cache);
         rooms::follow(self, cx, appended);
 

@@ -12,3 +12,4 @@ pub(crate) mod settings;
 pub(crate) mod snapshot;
 
 pub(crate) use calendars::CalendarState;
+pub(crate) use calendars::state::State;

@@ -24,8 +24,8 @@ use jiff::civil::Date;
 use crate::model::Appended;
 use crate::outbox::flags::flags;
 use crate::outbox::{Outbox, status};
-use crate::state::CalendarState;
 use crate::state::calendars::rows::{LEVEL, MAY_WRITE};
+use crate::state::{CalendarState, State};
 
 /// The minimum time between notices about subscriptions. Each costs a signature and a disk sync.
 const SYSTEMS_INTERVAL: u64 = SECOND;
@@ -69,14 +69,15 @@ impl Announcer {
     /// Tells peers the delivery status of this office's subscriptions.
     pub(super) fn announce_systems(
         &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         gossip: &mut Gossip,
         outbox: &mut Outbox,
         now: Now,
     ) {
+        let log = state.log;
+
         // Terms change with the day, so a notice covers only the day on which it was signed.
-        let today = Some(calendars.today());
+        let today = Some(state.calendars.today());
         self.has_systems_news |= std::mem::replace(&mut self.today, today) != today;
         self.has_systems_news |= outbox.take_status_changed();
         // A peer has returned a notice that this office signed before a restore, and that must be replaced.
@@ -95,7 +96,7 @@ impl Announcer {
             Some(last) if *last != status => true,
             Some(_) => {
                 let is_from_earlier_day =
-                    status::day_of_notice(log, calendars, gossip, &log.office()) < today;
+                    status::day_of_notice(state, gossip, &log.office()) < today;
                 is_from_earlier_day && !status.systems.is_empty()
             }
             // An office that never had a system announces nothing.
@@ -181,8 +182,7 @@ impl Announcer {
 
 /// Returns this office's newest edit among these changes whose acknowledgments would otherwise wait for a round.
 pub(super) fn edit_to_poll(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     gossip: &Gossip,
     changes: &[Appended],
 ) -> Option<EntryHash> {
@@ -190,11 +190,13 @@ pub(super) fn edit_to_poll(
         return None;
     }
 
-    let is_own_edit =
-        |change: &Appended| change.author == log.office() && entry_kind(log, change) == Some(EDIT);
+    let is_own_edit = |change: &Appended| {
+        change.author == state.log.office() && entry_kind(state.log, change) == Some(EDIT)
+    };
     // Offices report a policy's edit at once, so that needs no poll.
-    let edit =
-        changes.iter().rfind(|change| is_own_edit(change) && !needs_receipts(calendars, change))?;
+    let edit = changes
+        .iter()
+        .rfind(|change| is_own_edit(change) && !needs_receipts(state.calendars, change))?;
     Some(edit.hash)
 }
 
@@ -208,10 +210,12 @@ pub(super) fn reply_to_polls(log: &Replica, gossip: &mut Gossip, outbox: &Outbox
 }
 
 /// Whether the acknowledgment of a change can wait for a round: a booking, a receipt, or an edit of an ordinary event.
-pub(super) fn is_routine(log: &Replica, calendars: &CalendarState, change: &Appended) -> bool {
-    match entry_kind(log, change) {
+pub(super) fn is_routine(state: State<'_>, change: &Appended) -> bool {
+    match entry_kind(state.log, change) {
         // Subscriptions that mail attendees wait to hear from an event's author.
-        Some(EDIT) => change.author != log.office() && !needs_receipts(calendars, change),
+        Some(EDIT) => {
+            change.author != state.log.office() && !needs_receipts(state.calendars, change)
+        }
         Some(kind) => kind == RECEIPT || BOOKING_KINDS.contains(&kind),
         None => false,
     }

@@ -48,7 +48,7 @@ impl Core {
     fn gate_deadline(&self) -> Option<Deadline> {
         let has_waiting_grants = !self.gate.is_open()
             && !self.recovery.is_catching_up()
-            && self.upkeep.has_booking_requests(&self.log, &self.calendars);
+            && self.upkeep.has_booking_requests(self.state());
         let has_waiting_writes = !self.parked.is_empty() || has_waiting_grants;
         has_waiting_writes.then(|| (self.gate.deadline(), "nobody knows of our log"))
     }

@@ -13,6 +13,7 @@ use super::step::Effect;
 use super::{Core, announcer};
 use crate::model::Appended;
 use crate::outbox::{StepContext, stored};
+use crate::state::State;
 use crate::state::rules::history;
 
 impl Core {
@@ -40,8 +41,9 @@ impl Core {
 
         // This follows the outbox, so that the status covers this step's entries.
         let Self { log, calendars, gossip, outbox, .. } = self;
-        self.announcer.announce_systems(log, calendars, gossip, outbox, now);
-        let polled_edit = announcer::edit_to_poll(log, calendars, gossip, &appended);
+        let state = State::new(log, calendars);
+        self.announcer.announce_systems(state, gossip, outbox, now);
+        let polled_edit = announcer::edit_to_poll(state, gossip, &appended);
         gossip.poll(log, now, polled_edit, has_news);
         announcer::reply_to_polls(log, gossip, outbox, now);
         effects.extend(gossip.take_effects().into_iter().map(Effect::send));
@@ -62,18 +64,19 @@ impl Core {
         // A restored node would send outdated versions until it has caught up.
         let is_paused = self.recovery.is_catching_up();
         let Self { log, calendars, gossip, outbox, recent, pages, receipts, .. } = self;
+        let state = State::new(log, calendars);
 
-        let cx = StepContext { log, calendars, gossip, now };
+        let cx = StepContext { state, gossip, now };
         let attempts = outbox.advance(cx, recent, appended, redisplayed, is_paused);
         if !is_paused {
             for (entry, uid) in stored::review(outbox, cx) {
                 let due = DueClaim { claim: Claim::Stored, uid: &uid, entry };
-                receipts.push(log, calendars, pages, due, now.monotonic);
+                receipts.push(state, pages, due, now.monotonic);
             }
         }
 
         // The outbox's rows can quote events, so an erasure must reach them too.
-        if outbox.erase_content(|uid| history::is_destroyed(log, calendars, uid)) {
+        if outbox.erase_content(|uid| history::is_destroyed(state, uid)) {
             calendars.cleanup_mut().note_destroyed();
         }
 

@@ -44,8 +44,8 @@ use crate::model::command::{Answer, Command, Reply};
 use crate::outbox::{Outbox, StepContext};
 use crate::query::viewer::Context;
 use crate::query::views;
-use crate::state::CalendarState;
 use crate::state::rules::collisions;
+use crate::state::{CalendarState, State};
 use crate::write::handlers::erasure::erase_person;
 use crate::write::transaction::{Notes, Transaction};
 
@@ -95,8 +95,8 @@ impl Dispatcher<'_> {
         warnings.extend(about_guests);
         if !written.is_empty() {
             self.calendars.bookings_mut().refresh(self.log.graph());
-            let found =
-                collisions::warnings::of_write(self.log, self.calendars, &written, self.now.wall);
+            let state = State::new(self.log, self.calendars);
+            let found = collisions::warnings::of_write(state, &written, self.now.wall);
             warnings.extend(found);
         }
         Ok(answer)
@@ -182,12 +182,16 @@ impl Dispatcher<'_> {
         Transaction::new(self.log, self.calendars, self.notes, actor, self.now.wall, is_catching_up)
     }
 
+    fn state(&self) -> State<'_> {
+        State::new(self.log, self.calendars)
+    }
+
     pub(crate) fn context<'a>(&'a self, actor: &'a Actor) -> Context<'a> {
-        Context { log: self.log, calendars: self.calendars, actor, now: self.now.wall }
+        Context { state: self.state(), actor, now: self.now.wall }
     }
 
     fn step_context(&self) -> StepContext<'_> {
-        StepContext { log: self.log, calendars: self.calendars, gossip: self.gossip, now: self.now }
+        StepContext { state: self.state(), gossip: self.gossip, now: self.now }
     }
 
     fn refresh_bookings(&mut self) {

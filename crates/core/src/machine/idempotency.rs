@@ -71,7 +71,7 @@ impl Created {
 
     /// The reply to a retry: the original write, or the created object in its current state.
     pub(crate) fn reply(self, cx: Context<'_>, gossip: &Gossip, outbox: &Outbox) -> Reply {
-        let Context { log, calendars, actor, .. } = cx;
+        let Context { state, actor, .. } = cx;
         Ok(match self {
             // `created` is not serialized, and keys guard only requests that create.
             Self::Event(written) => {
@@ -87,17 +87,16 @@ impl Created {
                 Answer::Subscription(found.ok_or(CommandError::AlreadyProcessed)?)
             }
             Self::Erasure(entry) => {
-                let at = log.graph().index(&entry).ok_or(CommandError::AlreadyProcessed)?;
+                let at = state.log.graph().index(&entry).ok_or(CommandError::AlreadyProcessed)?;
                 Answer::Erased(views::erasures::one(cx, gossip, at))
             }
             Self::PersonErasure(entry) => {
-                let at = log.graph().index(&entry).ok_or(CommandError::AlreadyProcessed)?;
+                let at = state.log.graph().index(&entry).ok_or(CommandError::AlreadyProcessed)?;
                 Answer::PersonErasure(views::erasures::of_person(cx, at))
             }
             Self::Parts(uids) => {
                 let [old, new] = uids.map(|uid| {
-                    views::event(log, calendars, actor, &uid)
-                        .map_err(|_| CommandError::AlreadyProcessed)
+                    views::event(state, actor, &uid).map_err(|_| CommandError::AlreadyProcessed)
                 });
                 Answer::Parts([old?, new?])
             }

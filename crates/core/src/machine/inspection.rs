@@ -67,7 +67,7 @@ impl Core {
 
     /// The entries whose content an attempt of the last step delivers.
     pub fn delivered_entries(&self, attempt: &Attempt) -> Vec<EntryHash> {
-        confirmations::carried_entries(&self.log, &self.calendars, attempt)
+        confirmations::carried_entries(self.state(), attempt)
     }
 
     /// The cached versions of the policies that changed last, so that a test can look for erased content.

@@ -51,8 +51,7 @@ impl Loops {
         let is_listable = cx.listable();
         let mut ids = Vec::new();
         for (uid, recent) in &self.0 {
-            if is_loop(recent, now) && is_listable(uid) && cx.calendars.event(cx.log, uid).is_some()
-            {
+            if is_loop(recent, now) && is_listable(uid) && cx.state.event(uid).is_some() {
                 ids.extend(policy::candidate_id(uid).map(str::to_owned));
             }
         }

@@ -11,6 +11,7 @@ use fasti_replication::bodies::receipts::Claim;
 use super::Core;
 use super::receipt_queue::DueClaim;
 use crate::outbox::confirmations;
+use crate::state::State;
 
 impl Core {
     /// Queues the receipts that this step makes due, and keeps the acknowledgments that stand in for receipts.
@@ -21,21 +22,22 @@ impl Core {
         for (entry, uid) in calendars.receipts_mut().take_new_versions() {
             ack_keeper.note_version(log, entry);
             let due = DueClaim { claim: Claim::Stored, uid: &uid, entry };
-            receipts.push(log, calendars, pages, due, now);
+            receipts.push(State::new(log, calendars), pages, due, now);
         }
 
-        let confirmed = confirmations::take(outbox, log, calendars, recent);
+        let state = State::new(log, calendars);
+        let confirmed = confirmations::take(outbox, state, recent);
         for (entry, uid) in confirmed.entries {
             let due = DueClaim { claim: Claim::Confirmed, uid: &uid, entry };
-            receipts.push(log, calendars, pages, due, now);
+            receipts.push(state, pages, due, now);
         }
         for claim in confirmed.periods {
-            receipts.push_period(log, calendars, pages, claim, now);
+            receipts.push_period(state, pages, claim, now);
         }
 
         // The network's Automerge document needs these two kinds.
         for uid in calendars.receipts_mut().take_erased_policies() {
-            receipts.push_erased(log, calendars, pages, &uid, now);
+            receipts.push_erased(State::new(log, calendars), pages, &uid, now);
         }
         if let Some(join) = calendars.receipts_mut().take_join() {
             receipts.push_join(log, join, now);
@@ -58,7 +60,7 @@ impl Core {
         }
 
         let Self { log, calendars, gossip, pages, gate, receipts, notes, .. } = self;
-        let batch = receipts.peek(log, calendars, pages);
+        let batch = receipts.peek(State::new(log, calendars), pages);
         // An empty batch only removes rows from the queue, so it needs no gate.
         if !batch.receipt.is_empty() && !gate.try_open(log, gossip, now) {
             return;

@@ -76,7 +76,7 @@ impl Publisher<'_> {
 
         let uid = request.uid();
         let sender = token.subscription;
-        meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid)?;
+        meetings::check_visible(tx.state(), tx.actor(), &uid)?;
 
         let first_new = tx.log().graph().len();
         let can_correct_refusal = self.can_correct(tx, sender, &uid);
@@ -99,7 +99,7 @@ impl Publisher<'_> {
             written.warnings.push(WRITE_BACK_LOOP.into());
         }
         let delay = if is_loop { WINDOW } else { 0 };
-        write_backs::resend(self.outbox, tx.log(), tx.calendars(), sender, &uid, delay, now);
+        write_backs::resend(self.outbox, tx.state(), sender, &uid, delay, now);
         result
     }
 
@@ -109,7 +109,7 @@ impl Publisher<'_> {
             return true;
         }
         // After a restore, the system may never have received the cancellation of an erased policy.
-        history::was_erased(tx.log(), tx.calendars(), uid)
+        history::was_erased(tx.state(), uid)
             && !write_backs::has_confirmed(self.outbox, sender, uid)
     }
 
@@ -124,7 +124,7 @@ impl Publisher<'_> {
         let first_new = tx.log().graph().len();
 
         let StoredBases { token, salt, delivered, latest: old_record, read_only_copies, is_guess } =
-            token.load(tx.log(), tx.calendars(), self.outbox.pages(), request)?;
+            token.load(tx.state(), self.outbox.pages(), request)?;
         let delivery =
             EditedDelivery { salt, version: token.version, delivered, latest: old_record.clone() };
         let is_senders_entry = |entry: &EntryHash| token.wrote(self.outbox.pages(), entry);
@@ -148,14 +148,8 @@ impl Publisher<'_> {
         };
 
         let mut record_differs = false;
-        let expected = write_backs::expected_record(
-            self.outbox,
-            tx.log(),
-            tx.calendars(),
-            token.subscription,
-            &uid,
-            salt,
-        );
+        let expected =
+            write_backs::expected_record(self.outbox, tx.state(), token.subscription, &uid, salt);
         if let (Some(new_record), Some(expected)) = (new_record, expected) {
             if !written.pending && new_record.failed_to_reinstate(&old_record, &expected) {
                 warnings.push(NOT_REINSTATED.into());

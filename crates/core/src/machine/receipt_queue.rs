@@ -25,9 +25,9 @@ use fasti_replication::statement::Statement;
 use serde::{Deserialize, Serialize};
 
 use crate::model::network_document::JoinEntries;
-use crate::state::CalendarState;
 use crate::state::rules::erased_entries;
 use crate::state::rules::periods::{self, PeriodClaim};
+use crate::state::{CalendarState, State};
 
 /// Followed by the hash of a policy's UID, which an erasure need not destroy.
 const PREFIX: &[u8] = b"receipts/due/";
@@ -102,18 +102,17 @@ impl ReceiptQueue {
     /// Queues a claim, unless it needs no receipt.
     pub(super) fn push(
         &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         pages: &mut Pages,
         DueClaim { claim, uid, entry: at }: DueClaim<'_>,
         now: Instant,
     ) {
-        if !is_needed(log, calendars, claim, at) {
+        if !is_needed(state, claim, at) {
             return;
         }
 
-        let graph = log.graph();
-        let key = [PREFIX, &calendars.documents().about(uid).0].concat();
+        let graph = state.log.graph();
+        let key = [PREFIX, &state.calendars.documents().about(uid).0].concat();
         let mut row: Row = pages.read_as(Table::Meta, &key).unwrap_or_default();
         let entries = match claim {
             Claim::Stored => {
@@ -134,36 +133,34 @@ impl ReceiptQueue {
         let excess = entries.len().saturating_sub(QUEUED_MAX);
         entries.drain(..excess);
         pages.put_as(Table::Meta, &key, &row);
-        self.schedule(log, now);
+        self.schedule(state.log, now);
     }
 
     /// Queues the claim for a period, unless this office has made it.
     pub(super) fn push_period(
         &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         pages: &mut Pages,
         claim: PeriodClaim,
         now: Instant,
     ) {
         let key = [PERIOD_PREFIX, &claim.entry.to_be_bytes(), &claim.digest.0].concat();
-        if pages.read(Table::Meta, &key).is_none() && is_period_needed(log, calendars, claim) {
+        if pages.read(Table::Meta, &key).is_none() && is_period_needed(state, claim) {
             pages.put(Table::Meta, &key, Vec::new());
-            self.schedule(log, now);
+            self.schedule(state.log, now);
         }
     }
 
     /// Queues a receipt for one of an erased policy's entries, unless any office has named one.
     pub(super) fn push_erased(
         &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         pages: &mut Pages,
         uid: &str,
         now: Instant,
     ) {
-        let policy = calendars.documents().about(uid);
-        if erased_entries::unnamed(log, calendars, &policy).is_none() {
+        let policy = state.calendars.documents().about(uid);
+        if erased_entries::unnamed(state, &policy).is_none() {
             return;
         }
 
@@ -171,7 +168,7 @@ impl ReceiptQueue {
         let key = [PREFIX, &policy.0].concat();
         let row: Row = pages.read_as(Table::Meta, &key).unwrap_or_default();
         pages.put_as(Table::Meta, &key, &row);
-        self.schedule(log, now);
+        self.schedule(state.log, now);
     }
 
     /// Makes sure that some entry soon descends from all of these.
@@ -189,15 +186,16 @@ impl ReceiptQueue {
     }
 
     /// The receipt for the first rows of the queue. It is empty if none of them needs one anymore.
-    pub(super) fn peek(&self, log: &Replica, calendars: &CalendarState, pages: &Pages) -> Batch {
+    pub(super) fn peek(&self, state: State<'_>, pages: &Pages) -> Batch {
+        let log = state.log;
         let FirstRows { mut keys, entries, mut is_last } = first_rows(log, pages);
         let Row { mut stored, mut confirmed } = entries;
-        stored.retain(|at| is_needed(log, calendars, Claim::Stored, *at));
-        confirmed.retain(|at| is_needed(log, calendars, Claim::Confirmed, *at));
+        stored.retain(|at| is_needed(state, Claim::Stored, *at));
+        confirmed.retain(|at| is_needed(state, Claim::Confirmed, *at));
 
         for key in &keys {
             let Ok(policy) = key[PREFIX.len()..].try_into() else { continue };
-            stored.extend(erased_entries::unnamed(log, calendars, &About(policy)));
+            stored.extend(erased_entries::unnamed(state, &About(policy)));
         }
 
         // Periods follow the confirmations of their versions, in the room that those and the marker leave.
@@ -210,7 +208,7 @@ impl ReceiptQueue {
 
             for (key, claim) in rows {
                 keys.push(key);
-                if is_period_needed(log, calendars, claim) {
+                if is_period_needed(state, claim) {
                     stored.push(claim.entry);
                     digests.push(claim.digest);
                 }
@@ -315,19 +313,20 @@ fn first_periods(pages: &Pages, limit: usize) -> Vec<(Vec<u8>, PeriodClaim)> {
 }
 
 /// Whether this office has yet to sign for a period.
-fn is_period_needed(log: &Replica, calendars: &CalendarState, claim: PeriodClaim) -> bool {
+fn is_period_needed(state: State<'_>, claim: PeriodClaim) -> bool {
+    let log = state.log;
     let has_claim = |receipt: Index| {
         log.graph().author(receipt) == log.office()
             && periods::confirmed_in(log, receipt).contains(&claim.digest)
     };
-    let receipts = calendars.receipts().naming(claim.entry, Claim::Stored);
+    let receipts = state.calendars.receipts().naming(claim.entry, Claim::Stored);
     log.is_accepted(claim.entry) && !receipts.into_iter().rev().any(has_claim)
 }
 
 /// Whether this office has yet to make a claim about an entry.
-fn is_needed(log: &Replica, calendars: &CalendarState, claim: Claim, at: Index) -> bool {
-    let is_own = |entry: Index| log.graph().author(entry) == log.office();
-    if !log.is_accepted(at) {
+fn is_needed(state: State<'_>, claim: Claim, at: Index) -> bool {
+    let is_own = |entry: Index| state.log.graph().author(entry) == state.log.office();
+    if !state.log.is_accepted(at) {
         return false;
     }
     // The author's signature already proves that it has the entry.
@@ -335,7 +334,7 @@ fn is_needed(log: &Replica, calendars: &CalendarState, claim: Claim, at: Index) 
         return false;
     }
     // A restored node may find its earlier receipt in the log.
-    !calendars.receipts().naming(at, claim).into_iter().any(is_own)
+    !state.calendars.receipts().naming(at, claim).into_iter().any(is_own)
 }
 
 /// The entry that a receipt names only to join concurrent ones. `None` if another entry has joined them.

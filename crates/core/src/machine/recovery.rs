@@ -4,9 +4,8 @@ use fasti_base::disk::{Pages, Table};
 use fasti_base::time::Instant;
 use fasti_replication::gossip::Gossip;
 use fasti_replication::gossip::catch_up::CatchUp;
-use fasti_replication::replica::Replica;
 
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::backup::{CATCHING_UP, REBUILDING};
 
 #[derive(Clone)]
@@ -37,13 +36,12 @@ impl Recovery {
     /// Records progress, and returns whether catching up can end now.
     pub(super) fn has_caught_up(
         &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         gossip: &Gossip,
         now: Instant,
     ) -> bool {
         let Self::CatchingUp(progress) = self else { return false };
-        progress.advance(gossip, log, now) && !calendars.merge_queue().is_pending()
+        progress.advance(gossip, state.log, now) && !state.calendars.merge_queue().is_pending()
     }
 
     /// Ends catching up. Returns false if the node was not doing so.

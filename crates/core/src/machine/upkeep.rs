@@ -15,9 +15,9 @@ use fasti_replication::replica::Replica;
 use super::following::Following;
 use super::write_gate::WriteGate;
 use crate::model::KeptView;
-use crate::state::CalendarState;
 use crate::state::derive::destroy::finish_erasure;
 use crate::state::rules::bookings;
+use crate::state::{CalendarState, State};
 use crate::write::handlers::erasure::sweep::Sweep;
 use crate::write::handlers::external::last_copy;
 use crate::write::handlers::rooms::claims;
@@ -61,7 +61,7 @@ impl Upkeep {
         let mut try_write =
             |log: &mut Replica| may_write(log, gossip) && gate.try_open(log, gossip, now);
 
-        if !self.has_booking_requests(log, calendars) {
+        if !self.has_booking_requests(State::new(log, calendars)) {
             self.grants_checked_up_to = log.graph().len();
         } else if try_write(log) {
             claims::grant_requests(&mut transaction(log, calendars, notes, now));
@@ -115,18 +115,14 @@ impl Upkeep {
     }
 
     /// Whether other offices wait for grants from this one.
-    pub(super) fn has_booking_requests(&self, log: &Replica, calendars: &CalendarState) -> bool {
-        let has_new_entries = self.grants_checked_up_to != log.graph().len();
+    pub(super) fn has_booking_requests(&self, state: State<'_>) -> bool {
+        let has_new_entries = self.grants_checked_up_to != state.log.graph().len();
         // An activation is a new entry too, so the requests are found then.
-        has_new_entries && !log.levels().is_below_floor() && claims::has_requests(log, calendars)
+        has_new_entries && !state.log.levels().is_below_floor() && claims::has_requests(state)
     }
 
-    pub(super) fn retention_status(
-        &self,
-        log: &Replica,
-        calendars: &CalendarState,
-    ) -> Vec<KeptView> {
-        self.sweep.kept(log, calendars)
+    pub(super) fn retention_status(&self, state: State<'_>) -> Vec<KeptView> {
+        self.sweep.kept(state)
     }
 
     /// `is_active` is false while the node catches up after a restore. `may_write` is false while the write gate is closed or

@@ -80,8 +80,8 @@ impl Outbox {
             // `source` is a meeting or deadline only if it was removed and its policy is unknown, as after a restore. No
             // erasure could find it later, so it loses its text now.
             let source = row.sent.policy.as_ref().unwrap_or(&current.source);
-            delivery.is_erased = parts::is_part(source)
-                || history::was_erased(current.log, current.calendars, source);
+            delivery.is_erased =
+                parts::is_part(source) || history::was_erased(current.state, source);
         }
         Prepared {
             delivery,
@@ -102,7 +102,7 @@ impl Outbox {
             let subscription = Arc::clone(&self.queues[&id].subscription);
             let is_calendar = subscription.target.is_calendar();
             let recipient = Recipient {
-                mailers: is_calendar.then(|| mailer::mailers(self, cx.log, cx.gossip)),
+                mailers: is_calendar.then(|| mailer::mailers(self, cx.state.log, cx.gossip)),
                 editor: is_calendar.then(|| copies::editor_of(&subscription.name)),
                 subscription,
             };
@@ -124,11 +124,11 @@ impl Outbox {
         owed: Owed,
         cache: &mut StepCache<'a>,
     ) -> Option<Attempt> {
-        let StepContext { log, calendars, gossip, now } = cx;
+        let StepContext { state, gossip, now } = cx;
         let subscription = &recipient.subscription;
         let Subscription { id, filter, target, .. } = &**subscription;
 
-        if self.survives_expiry(subscription, uid) && history::has_expired(log, calendars, uid) {
+        if self.survives_expiry(subscription, uid) && history::has_expired(state, uid) {
             Row::update(&mut self.pages, *id, uid, |row| row.mailing.complete(u64::MAX));
             self.dequeue(*id, uid);
             return None;
@@ -175,7 +175,7 @@ impl Outbox {
 
         // An approved version can be older than the last edits, and its own heads are not recorded.
         let is_latest = !filter.approved || current.is_approved_as_is();
-        let heads = if is_latest { history::heads(log, calendars, uid) } else { Vec::new() };
+        let heads = if is_latest { history::heads(state, uid) } else { Vec::new() };
         cache.keep(current);
         Some(Attempt { number, subscription: Arc::clone(subscription), delivery, heads })
     }
@@ -207,7 +207,7 @@ fn flight(
         covers: delivery.version,
         kind: delivery.kind.clone(),
         state: delivery.state,
-        cursor: after_start.or_else(|| moves_cursor.then(|| current.log.graph().len())),
+        cursor: after_start.or_else(|| moves_cursor.then(|| current.state.log.graph().len())),
         end_follows: after_start.is_some(),
         holding: revision::holding(current, subscription.into(), &delivery.kind),
         is_webhook: subscription.target.kind() == Some(TargetKind::Webhook),
@@ -216,14 +216,15 @@ fn flight(
 
 /// Adds the note that a synced calendar has on its copy of the event, if there is one.
 fn add_copy_note(cx: StepContext<'_>, editor: Tag, delivery: &mut Delivery) {
-    let Some(note) = copies::note(cx.calendars.people().pages(), editor, &delivery.uid) else {
+    let Some(note) = copies::note(cx.state.calendars.people().pages(), editor, &delivery.uid)
+    else {
         return;
     };
 
     // A note belongs to one version of the event, and the busy placeholder of a private event hides that version's time.
     let hides_time = !delivery.event.contains_key("updated");
     if hides_time
-        && let Some(whole) = effective::scheduled(cx.log, cx.calendars, &delivery.uid)
+        && let Some(whole) = effective::scheduled(cx.state, &delivery.uid)
         && let Some(time) = whole.object().get("updated")
     {
         delivery.event.insert("updated".into(), time.clone());

@@ -115,7 +115,7 @@ pub(crate) fn count_replay(
     let mut uids = next_batch(&outbox.pages, cx, &outbox.queues[&id].subscription, &query.after);
 
     let replayed = uids.iter().filter(|uid| {
-        let current = outbox.watch.current(cx.log, cx.calendars, uid);
+        let current = outbox.watch.current(cx.state, uid);
         replay_start(outbox, &outbox.queues[&id], &current, query.since).is_some()
     });
     Ok(PartialCount { count: replayed.count() as u64, next: uids.pop_last() })
@@ -128,7 +128,7 @@ fn next_batch(
     subscription: &Subscription,
     after: &str,
 ) -> BTreeSet<String> {
-    let mut uids = cx.calendars.projection().events_after(after, BACKLOG_STEP);
+    let mut uids = cx.state.calendars.projection().events_after(after, BACKLOG_STEP);
     // A replay does not mail guests about events that no longer exist.
     if subscription.target.is_mail() {
         return uids;

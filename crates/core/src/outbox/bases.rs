@@ -31,7 +31,6 @@ use fasti_base::ids::EntryHash;
 use fasti_base::person::Tag;
 use fasti_policy::write_back::{Age, Base, Copies, Salt, Schedule};
 use fasti_policy::{BASE, PolicyEvent};
-use fasti_replication::replica::Replica;
 use fasti_replication::replica::erasures::is_erased;
 use sha2::{Digest as _, Sha256};
 
@@ -40,7 +39,7 @@ use super::delivery;
 use super::lost_bases::{Candidates, Rebuilt};
 use super::row::Row;
 use crate::model::systems::{Delivery, Subscription, SubscriptionId};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::history;
 
 const ROWS: &[u8] = b"base/";
@@ -115,8 +114,8 @@ fn delivered_row(
     subscription: &Subscription,
     delivery: &Delivery,
 ) -> Option<EncodedRow> {
-    let graph = current.log.graph();
-    let heads = history::heads(current.log, current.calendars, &current.uid);
+    let graph = current.state.log.graph();
+    let heads = history::heads(current.state, &current.uid);
     let entry = heads.first()?;
     let salt = Salt(graph.body(graph.index(entry)?)?.salt);
 
@@ -129,9 +128,9 @@ fn delivered_row(
 }
 
 /// The salt of a policy's first edit, which stays the same when other edits arrive.
-fn first_salt(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Salt> {
-    let first = *history::edits(log, calendars, uid).first()?;
-    Some(Salt(log.graph().body(first)?.salt))
+fn first_salt(state: State<'_>, uid: &str) -> Option<Salt> {
+    let first = *history::edits(state, uid).first()?;
+    Some(Salt(state.log.graph().body(first)?.salt))
 }
 
 impl DeliveryToken {
@@ -158,29 +157,27 @@ impl DeliveryToken {
     /// Reads the records with which a write-back of this token's delivery is compared, or else rebuilds them.
     pub(crate) fn load(
         self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         pages: &Pages,
         request: &PolicyEvent,
     ) -> Result<StoredBases, CommandError> {
         let uid = request.uid();
-        if let Some(stored) = self.read(log, calendars, pages, &uid) {
+        if let Some(stored) = self.read(state, pages, &uid) {
             return Ok(stored);
         }
 
         // A delivery's version follows the clock.
         let time = (self.version / 1000).cast_signed();
-        let candidates = Candidates::at(log, calendars, &uid, time);
+        let candidates = Candidates::at(state, &uid, time);
         if let Some(Rebuilt { salt, base }) = candidates.find(&self.row[..RECORD_DIGEST_BYTES]) {
             return Ok(self.with_latest(pages, &uid, salt, base));
         }
 
         // The record's erased values would count as edits, and so return.
-        if history::was_erased(log, calendars, &uid) {
+        if history::was_erased(state, &uid) {
             return Err(invalid(BASE, ERASED));
         }
-        let guess =
-            first_salt(log, calendars, &uid).and_then(|salt| candidates.guess(salt, request));
+        let guess = first_salt(state, &uid).and_then(|salt| candidates.guess(salt, request));
         let Rebuilt { salt, base } = guess.ok_or_else(|| invalid(BASE, UNKNOWN_POLICY))?;
 
         // The delivered record may still be found later, and has another salt. So a guess's write-backs are stored apart.
@@ -189,14 +186,8 @@ impl DeliveryToken {
     }
 
     /// `None` if the row is missing, or its version was erased.
-    fn read(
-        self,
-        log: &Replica,
-        calendars: &CalendarState,
-        pages: &Pages,
-        uid: &str,
-    ) -> Option<StoredBases> {
-        let about = calendars.documents().about(uid);
+    fn read(self, state: State<'_>, pages: &Pages, uid: &str) -> Option<StoredBases> {
+        let about = state.calendars.documents().about(uid);
         let row = pages.read(Table::Meta, &[ROWS, &self.row].concat())?;
         let ((entry, mut delivered), rest): ((EntryHash, Base), _) =
             postcard::take_from_bytes(&row).ok()?;
@@ -208,9 +199,9 @@ impl DeliveryToken {
             delivered.schedule = schedule;
         }
 
-        let graph = log.graph();
+        let graph = state.log.graph();
         let at = graph.index(&entry)?;
-        if is_erased(graph, calendars, &about, &[at]) {
+        if is_erased(graph, state.calendars, &about, &[at]) {
             return None;
         }
 

@@ -35,7 +35,7 @@ impl Outbox {
         first_new: Index,
         cache: &mut StepCache<'a>,
     ) {
-        let StepContext { log, calendars, now, .. } = cx;
+        let StepContext { state, now, .. } = cx;
         if appended.is_empty() {
             return;
         }
@@ -45,7 +45,7 @@ impl Outbox {
         self.acknowledged(now);
 
         // No other office holds a new entry yet. An older one needs the costly check of their acknowledgments.
-        let finality = Finality::of_new(log, calendars, &uids);
+        let finality = Finality::of_new(state, &uids);
         let indirect = uids.iter().filter(|uid| is_indirect_change(cx, &finality, uid, first_new));
         let indirect_states = self.watch.assess(&mut self.pages, cx, &indirect.cloned().collect());
 
@@ -57,7 +57,7 @@ impl Outbox {
 
             let delivery_state = match indirect_states.get(uid) {
                 Some(delivery_state) => *delivery_state,
-                None => finality.of(log, calendars, uid),
+                None => finality.of(state, uid),
             };
             let current = cache.read(uid, delivery_state);
             self.check_copies(&current, now, |_| true);
@@ -67,15 +67,12 @@ impl Outbox {
 
     /// Checks an event for calendars only. It keeps its finality, because other subscriptions still have to hear when it settles.
     fn check_redisplayed(&mut self, cx: StepContext<'_>, finality: &Finality, uid: &str) {
-        let StepContext { log, calendars, now, .. } = cx;
+        let StepContext { state, now, .. } = cx;
         // A booking is unwatched, even if it is displaced, until a subscription wants it.
         let is_unwatched_booking = !self.watch.contains(uid) && finality.is_booked(uid);
-        let delivery_state = if is_unwatched_booking {
-            finality.of(log, calendars, uid)
-        } else {
-            self.watch.finality(uid)
-        };
-        let current = Current::of(log, calendars, uid, delivery_state);
+        let delivery_state =
+            if is_unwatched_booking { finality.of(state, uid) } else { self.watch.finality(uid) };
+        let current = Current::of(state, uid, delivery_state);
         self.check_copies(&current, now, |subscription| subscription.target.is_calendar());
     }
 
@@ -114,17 +111,18 @@ impl Outbox {
     /// Compares the meetings and deadlines of a policy that no change names.
     fn check_parts(&mut self, policy: &Current<'_>, now: Now) {
         self.queue_missing_parts(policy, now);
-        if history::was_erased(policy.log, policy.calendars, &policy.uid) {
+        if history::was_erased(policy.state, &policy.uid) {
             self.compare_removed_parts(policy, now);
         }
     }
 
     /// Sends parts along with their policy to the subscriptions that lack them, or whose filter left out their last change.
     fn queue_missing_parts(&mut self, policy: &Current<'_>, now: Now) {
-        let Current { log, calendars, uid, .. } = policy;
-        for part in calendars.projection().parts_of(uid) {
+        let state = policy.state;
+        let uid = &policy.uid;
+        for part in state.calendars.projection().parts_of(uid) {
             let delivery_state = self.watch.finality(&part);
-            let current = LazyCell::new(|| Current::of(log, calendars, &part, delivery_state));
+            let current = LazyCell::new(|| Current::of(state, &part, delivery_state));
             let lacking = self.ids(|queue| {
                 let sends_policy_alone =
                     queue.slots.contains_key(uid) && !queue.slots.contains_key(&part);
@@ -148,7 +146,7 @@ impl Outbox {
         for id in self.ids(|_| true) {
             let part_uid = |suffix: &[u8], _: &[u8]| Some(family.clone() + &key_text(suffix));
             for part in self.pages.collect(Table::Confirmed, &key(id, &family), part_uid) {
-                let current = self.watch.current(policy.log, policy.calendars, &part);
+                let current = self.watch.current(policy.state, &part);
                 if current.is_absent(self.queues[&id].subscription.as_ref().into()) {
                     self.compare(id, &current, self.next_version(now), now);
                 }
@@ -166,6 +164,6 @@ fn is_indirect_change(
     first_new: Index,
 ) -> bool {
     let may_keep_finality =
-        parts::is_part(uid) || cx.calendars.needs_receipts(uid) || !finality.is_booked(uid);
-    may_keep_finality && finality::last(cx.log, cx.calendars, uid).is_some_and(|at| at < first_new)
+        parts::is_part(uid) || cx.state.calendars.needs_receipts(uid) || !finality.is_booked(uid);
+    may_keep_finality && finality::last(cx.state, uid).is_some_and(|at| at < first_new)
 }

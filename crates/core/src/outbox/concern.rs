@@ -15,7 +15,6 @@
 use fasti_base::ids::OfficeId;
 use fasti_replication::bodies::receipts::Claim;
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
 use super::current::Current;
@@ -24,7 +23,7 @@ use super::interest::Interest;
 use super::notice::ReportedSystem;
 use super::transitions::is_canceled;
 use crate::model::systems::{DeliveryState, Filter, mailed};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::approvals::StatementKind;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::periods;
@@ -62,26 +61,22 @@ impl Coverage {
 
 impl<'a> Concern<'a> {
     /// `None` if the event does not exist.
-    pub(super) fn of(
-        log: &'a Replica,
-        calendars: &'a CalendarState,
-        uid: &str,
-        wall: i64,
-    ) -> Option<Self> {
-        let entry = finality::last(log, calendars, uid)?;
-        let current = Current::of(log, calendars, uid, DeliveryState::Tentative);
+    pub(super) fn of(state: State<'a>, uid: &str, wall: i64) -> Option<Self> {
+        let entry = finality::last(state, uid)?;
+        let current = Current::of(state, uid, DeliveryState::Tentative);
         let is_over = mailed::is_over(current.effective_terms().object(), wall / 1000);
 
-        let mut uids = calendars.projection().parts_of(uid);
+        let mut uids = state.calendars.projection().parts_of(uid);
         uids.push(uid.to_owned());
         Some(Self { entry, uids, current, is_over })
     }
 
     /// The entries that an office needs to know what to send: the last edits, and the decisions on the policy and its successors.
     pub(super) fn causes(&self) -> Vec<Index> {
-        let Current { log, calendars, uid, .. } = &self.current;
-        let scope = Scope::now(log, calendars);
-        let mut causes = calendars.documents().latest(log.graph(), uid);
+        let state = self.current.state;
+        let uid = &self.current.uid;
+        let scope = Scope::now(state);
+        let mut causes = state.calendars.documents().latest(state.log.graph(), uid);
         causes.push(self.entry);
 
         for policy in all_successors(scope, uid).iter().chain([uid]) {
@@ -103,7 +98,8 @@ impl<'a> Concern<'a> {
     /// The entries that move or void a change by date: the network's settings, which have its time zone, and removals, which can
     /// void a successor's approval.
     fn causes_of_dated_changes(&self) -> Vec<Index> {
-        let Current { log, calendars, uid, .. } = &self.current;
+        let uid = &self.current.uid;
+        let State { log, calendars } = self.current.state;
         let Some(record) = self.current.own_record() else { return Vec::new() };
         let timeline = record.timeline();
         let may_be_superseded = !calendars.approvals().all_successors(uid).is_empty();
@@ -121,7 +117,7 @@ impl<'a> Concern<'a> {
 
     /// The last day on which an office's systems were due a change that needed no entry, as when an amendment or a stay began.
     pub(super) fn last_dated_change(&self, office: &OfficeId) -> Option<Date> {
-        let Current { log, calendars, .. } = &self.current;
+        let State { log, calendars } = self.current.state;
         let timeline = self.current.own_record()?.timeline();
         let period =
             periods::up_to(timeline, &log.roster().identity(office), calendars.today()).pop()?;
@@ -139,7 +135,7 @@ impl<'a> Concern<'a> {
 
     /// Whether an office is in neither the adopted nor the pending audience.
     pub(super) fn skips(&self, office: &OfficeId) -> bool {
-        let log = self.current.log;
+        let log = self.current.state.log;
         let tips: Vec<Index> = log.graph().tips().chain([self.entry]).collect();
         self.current.skips(&log.roster().origin(log.graph(), *office, &tips))
     }
@@ -190,14 +186,15 @@ impl<'a> Concern<'a> {
         if !self.current.tracks_history(filter) {
             return None;
         }
-        let graph = self.current.log.graph();
+        let graph = self.current.state.log.graph();
         let selected = self.current.transitions(Interest::anywhere(filter));
         selected.map(|transition| graph.node(transition.at).time).max()
     }
 
     /// Whether an office has signed that one of its systems accepted the last edits.
     pub(super) fn has_receipt(&self, office: &OfficeId) -> bool {
-        let Current { log, calendars, uid, .. } = &self.current;
+        let uid = &self.current.uid;
+        let State { log, calendars } = self.current.state;
         let is_by_office = |at: Index| log.roster().is_same_office(&log.graph().author(at), office);
         let is_confirmed = |edit: Index| {
             let receipts = calendars.receipts().naming(edit, Claim::Confirmed);

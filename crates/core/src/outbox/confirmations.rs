@@ -10,7 +10,6 @@ use fasti_base::ids::EntryHash;
 use fasti_base::mutation::{Mutation, is};
 use fasti_policy::parts;
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 
 use super::Outbox;
 use super::current::Current;
@@ -18,22 +17,19 @@ use super::recent::RecentPolicies;
 use super::row::{Holding, Row};
 use super::{held_periods, revision};
 use crate::model::systems::{Attempt, DeliveryState};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::periods::PeriodClaim;
 use crate::state::rules::{effective, history, policies};
 
 /// The edits and approvals whose content a new attempt carries. A meeting or a deadline carries its policy's.
-pub(crate) fn carried_entries(
-    log: &Replica,
-    calendars: &CalendarState,
-    attempt: &Attempt,
-) -> Vec<EntryHash> {
-    let uid = effective::source(calendars, &attempt.delivery.uid);
-    let current = Current::of(log, calendars, &uid, attempt.delivery.state);
+pub(crate) fn carried_entries(state: State<'_>, attempt: &Attempt) -> Vec<EntryHash> {
+    let uid = effective::source(state.calendars, &attempt.delivery.uid);
+    let current = Current::of(state, &uid, attempt.delivery.state);
     let entries = revision::entries(&current, attempt.subscription.as_ref().into());
-    let entries = BTreeSet::from_iter(entries.into_iter().map(|at| log.graph().node(at).hash));
+    let entries =
+        BTreeSet::from_iter(entries.into_iter().map(|at| state.log.graph().node(at).hash));
     // A withdrawal has no content.
-    if entries.is_empty() { history::heads(log, calendars, &uid) } else { Vec::from_iter(entries) }
+    if entries.is_empty() { history::heads(state, &uid) } else { Vec::from_iter(entries) }
 }
 
 /// What this office's systems hold of the policies that a step affected.
@@ -55,17 +51,16 @@ struct SystemCopy {
 /// Checks the policies that this step affected. Its changes must be queued.
 pub(crate) fn take(
     outbox: &mut Outbox,
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     recent: &mut RecentPolicies,
 ) -> Confirmations {
     let affected = std::mem::take(&mut outbox.confirmations_to_check);
     let policies: BTreeSet<String> =
-        affected.iter().filter_map(|uid| policy_of(outbox, calendars, uid)).collect();
+        affected.iter().filter_map(|uid| policy_of(outbox, state, uid)).collect();
 
     let mut confirmed = Confirmations::default();
     for uid in &policies {
-        let copies = system_copies(outbox, log, calendars, recent, uid);
+        let copies = system_copies(outbox, state, recent, uid);
         let accepted: BTreeSet<Index> =
             copies.iter().flat_map(|copy| &copy.entries).copied().collect();
         for at in accepted {
@@ -77,7 +72,7 @@ pub(crate) fn take(
         }
 
         if !copies.is_empty() {
-            let policy = recent.read(log, calendars, uid, DeliveryState::Settled);
+            let policy = recent.read(state, uid, DeliveryState::Settled);
             confirmed.periods.extend(held_periods::claims(outbox, &policy));
             recent.keep(policy);
         }
@@ -86,8 +81,8 @@ pub(crate) fn take(
 }
 
 /// The UID of a part's policy. Any other UID is returned as it is.
-fn policy_of(outbox: &Outbox, calendars: &CalendarState, uid: &str) -> Option<String> {
-    let source = effective::source(calendars, uid);
+fn policy_of(outbox: &Outbox, state: State<'_>, uid: &str) -> Option<String> {
+    let source = effective::source(state.calendars, uid);
     if !parts::is_part(&source) {
         return Some(source);
     }
@@ -98,8 +93,7 @@ fn policy_of(outbox: &Outbox, calendars: &CalendarState, uid: &str) -> Option<St
 /// Each system's state of a policy. Empty if none has accepted any version.
 fn system_copies(
     outbox: &Outbox,
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     recent: &mut RecentPolicies,
     uid: &str,
 ) -> Vec<SystemCopy> {
@@ -112,8 +106,8 @@ fn system_copies(
     let family = parts::family(uid);
     let mut loaded = None;
     // Without approvals, a delivery of the last edits leaves no other entry to confirm.
-    let all_entries = (!policies::has_approvals(calendars, uid))
-        .then(|| calendars.documents().latest(log.graph(), uid));
+    let all_entries = (!policies::has_approvals(state.calendars, uid))
+        .then(|| state.calendars.documents().latest(state.log.graph(), uid));
 
     let mut copies = Vec::new();
     for (queue, holding) in outbox.queues.values().zip(holdings) {
@@ -128,8 +122,8 @@ fn system_copies(
         let has_all = all_entries.as_ref() == Some(&entries);
         let may_have_newer_entries = !is_outstanding && !has_all;
         if may_have_newer_entries || is(Mutation::ConfirmUnsent) {
-            let current = loaded
-                .get_or_insert_with(|| recent.read(log, calendars, uid, DeliveryState::Settled));
+            let current =
+                loaded.get_or_insert_with(|| recent.read(state, uid, DeliveryState::Settled));
             if content == revision::content(current, interest) || is(Mutation::ConfirmUnsent) {
                 entries.extend(revision::entries(current, interest));
             }

@@ -23,14 +23,13 @@ use fasti_base::ids::{OfficeId, OfficeIdentity, ResourceId};
 use fasti_events::parsed::Event;
 use fasti_policy::amendments;
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 
 use super::finality;
 use super::interest::Interest;
 use super::transitions::{Transition, is_canceled, kind_of};
 use crate::model::systems::DeliveryState;
 use crate::model::{PolicyStage, PolicyView};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::approvals::StatementKind;
 use crate::state::calendars::people::EventPeople;
 use crate::state::calendars::working_copy::WorkingCopy;
@@ -40,8 +39,7 @@ use crate::state::rules::{conflicts, effective, history, meetings};
 
 /// An event's current state, for any subscription.
 pub(super) struct Current<'a> {
-    pub(super) log: &'a Replica,
-    pub(super) calendars: &'a CalendarState,
+    pub(super) state: State<'a>,
     pub(super) uid: String,
     /// The UID whose entries it comes from: for a policy's meeting or deadline, the policy's.
     pub(super) source: String,
@@ -111,34 +109,29 @@ struct Transitions {
 
 impl<'a> Current<'a> {
     /// Reads an event. `finality` is its state unless it is canceled.
-    pub(super) fn of(
-        log: &'a Replica,
-        calendars: &'a CalendarState,
-        uid: &str,
-        finality: DeliveryState,
-    ) -> Self {
-        Self::reusing(log, calendars, uid, finality, |_| None, Derived::default())
+    pub(super) fn of(state: State<'a>, uid: &str, finality: DeliveryState) -> Self {
+        Self::reusing(state, uid, finality, |_| None, Derived::default())
     }
 
     /// Like [`Self::of`], with the results of an earlier read. `cached_record` looks up a policy's record by its UID.
     pub(super) fn reusing(
-        log: &'a Replica,
-        calendars: &'a CalendarState,
+        state: State<'a>,
         uid: &str,
         finality: DeliveryState,
         cached_record: impl FnOnce(&str) -> Option<PolicyRecord<'a>>,
         derived: Derived,
     ) -> Self {
+        let State { log, calendars } = state;
         let source = effective::source(calendars, uid);
         let (copy, record) = match cached_record(&source) {
             Some(record) if source == uid => (Some(record.working().clone()), Some(record)),
-            Some(record) => (calendars.event(log, uid), Some(record)),
-            None => read_copy_and_record(log, calendars, uid, &source),
+            Some(record) => (state.event(uid), Some(record)),
+            None => read_copy_and_record(state, uid, &source),
         };
         // A confidential event has no entries. An erased one can keep its private details for a while.
         let is_private = copy.is_some() && calendars.private().contains(uid);
 
-        let restricted = restricted(calendars, uid, copy.as_ref());
+        let restricted = restricted(state, uid, copy.as_ref());
         let mut event = presented(uid, copy.map(WorkingCopy::into_versions), Outlet::Subscriber);
         if !amendments::all(event.object()).is_empty() {
             event = Event::new(amendments::on(event.object(), calendars.today()));
@@ -159,11 +152,10 @@ impl<'a> Current<'a> {
             && record.as_ref().is_none_or(|record| record.entries().adopted.is_empty());
         let delivery_state = if is_over { DeliveryState::Cancelled } else { finality };
         let awaits_booking =
-            delivery_state == DeliveryState::Tentative && finality::awaits_booking(calendars, uid);
+            delivery_state == DeliveryState::Tentative && finality::awaits_booking(state, uid);
 
         Self {
-            log,
-            calendars,
+            state,
             uid: uid.to_owned(),
             source,
             derived,
@@ -213,15 +205,16 @@ impl<'a> Current<'a> {
     /// Whether the last publication changed no field but the type, as a `policy_end` that repeats the known last day.
     pub(super) fn is_retyped(&self) -> bool {
         let only_sets_type = || {
-            let last = self.calendars.documents().latest(self.log.graph(), &self.uid).pop();
-            last.is_some_and(|at| history::only_sets_type(self.log, at))
+            let last =
+                self.state.calendars.documents().latest(self.state.log.graph(), &self.uid).pop();
+            last.is_some_and(|at| history::only_sets_type(self.state.log, at))
         };
         self.rooms.is_empty() && *self.derived.only_sets_type.get_or_init(only_sets_type)
     }
 
     /// Whether it is a policy, or another event with approvals.
     pub(super) fn has_versions(&self) -> bool {
-        self.calendars.needs_receipts(&self.uid)
+        self.state.calendars.needs_receipts(&self.uid)
     }
 
     /// The record of the event itself. `None` for a part, which only borrows its policy's.
@@ -265,31 +258,26 @@ impl<'a> Current<'a> {
     pub(super) fn has_conflict(&self) -> bool {
         self.finality == DeliveryState::Displaced
             || self.review().is_some_and(|view| view.disputed)
-            || conflicts::has_conflicting_edits(self.log, self.calendars, &self.uid)
+            || conflicts::has_conflicting_edits(self.state, &self.uid)
     }
 }
 
 /// An event's working copy, and the record of its `source`.
 fn read_copy_and_record<'a>(
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     uid: &str,
     source: &str,
 ) -> (Option<WorkingCopy>, Option<PolicyRecord<'a>>) {
-    let copy = calendars.event(log, uid);
-    let parent = if source == uid { None } else { calendars.event(log, source) };
+    let copy = state.event(uid);
+    let parent = if source == uid { None } else { state.event(source) };
     let policy = parent.as_ref().or(copy.as_ref());
-    let record = policy.and_then(|policy| PolicyRecord::of_policy(log, calendars, policy));
+    let record = policy.and_then(|policy| PolicyRecord::of_policy(state, policy));
     (copy, record)
 }
 
 /// `None` unless the event is private to a user.
-fn restricted(
-    calendars: &CalendarState,
-    uid: &str,
-    copy: Option<&WorkingCopy>,
-) -> Option<Restricted> {
-    let people = meetings::people_if_restricted(calendars, uid)?;
+fn restricted(state: State<'_>, uid: &str, copy: Option<&WorkingCopy>) -> Option<Restricted> {
+    let people = meetings::people_if_restricted(state, uid)?;
     let access = if people.is_secret == Some(true) { Access::None } else { Access::Busy };
 
     let versions = copy.map(|copy| copy.clone().into_versions().with_access(access));

@@ -22,6 +22,7 @@ use super::plan::accepted_kind;
 use crate::model::PolicyView;
 use crate::model::systems::{Delivery, DeliveryState, Owed, Subscription, TargetKind};
 use crate::query::views;
+use crate::state::State;
 use crate::state::present::RoomNotes;
 use crate::state::rules::{conflicts, invitations, room_status};
 
@@ -32,7 +33,9 @@ pub(super) fn build(
     owed: &Owed,
     selected: Option<&str>,
 ) -> Delivery {
-    let Current { log, calendars, uid, .. } = current;
+    let state = current.state;
+    let uid = &current.uid;
+    let log = state.log;
     let interest = Interest::from(subscription);
     let rooms = room_notes(current, interest);
     let event = event(current, subscription, interest, &rooms);
@@ -54,7 +57,7 @@ pub(super) fn build(
         room_taken: interest
             .filter
             .room
-            .and_then(|room| views::bookings::taken(calendars, uid, &room, owed.made / 1000)),
+            .and_then(|room| views::bookings::taken(state, uid, &room, owed.made / 1000)),
         booked_room: rooms.booked,
         made: owed.made,
         changed: current.author_time(interest),
@@ -64,7 +67,7 @@ pub(super) fn build(
         payload,
         event,
         conflict: current.has_conflict() || current.reports_missing_room(interest),
-        has_rival_edits: conflicts::has_rival_edits(log, calendars, uid),
+        has_rival_edits: conflicts::has_rival_edits(state, uid),
         base: None,
         is_erased: false,
     }
@@ -77,7 +80,8 @@ fn event(
     interest: Interest<'_>,
     rooms: &RoomNotes,
 ) -> Object {
-    let Current { calendars, uid, .. } = current;
+    let state = current.state;
+    let uid = &current.uid;
     let Subscription { filter, target, .. } = subscription;
     let mut event = current.event_for(interest).object().clone();
     let terms = current.terms_for(interest).object();
@@ -93,13 +97,13 @@ fn event(
 
     // A room's own calendar responds itself.
     if target.kind() == Some(TargetKind::CalDav) && filter.room.is_none() {
-        invitations::show_responses(calendars, uid, current.event_for(interest), &mut event);
+        invitations::show_responses(state, uid, current.event_for(interest), &mut event);
     }
 
     // An event can be private through its calendar alone, which the mail code cannot see.
     if target.is_mail()
         && Privacy::of(&event) == Privacy::Public
-        && let Some(overlay) = calendars.private().get(uid)
+        && let Some(overlay) = state.calendars.private().get(uid)
     {
         event.insert(Privacy::FIELD.into(), json!(overlay.privacy().as_str()));
     }
@@ -169,7 +173,7 @@ pub(super) fn delivered<'b>(
     let is_cut = cutoff.is_some() && cutoff == terms.policy().and_then(|policy| policy.end());
     Delivered {
         terms: terms.object(),
-        day: current.calendars.today(),
+        day: current.state.calendars.today(),
         kind,
         is_ended: current.state_for(interest) == DeliveryState::Cancelled,
         uncut: is_cut.then(|| current.working_copy.object()),
@@ -181,9 +185,10 @@ pub(super) fn room_notes(current: &Current<'_>, interest: Interest<'_>) -> RoomN
     if !interest.shows_effective || current.state_for(interest) == DeliveryState::Cancelled {
         return RoomNotes::default();
     }
-    let Current { log, calendars, uid, .. } = current;
+    let state = current.state;
+    let uid = &current.uid;
     let event = current.event_for(interest);
-    let mut notes = room_status::notes(log, calendars, uid, event, interest.filter.room);
+    let mut notes = room_status::notes(state, uid, event, interest.filter.room);
 
     // A room that is only typed as the location is labeled when another event books it. That booking sends no mail or webhook
     // about this event, so their label would become outdated.
@@ -221,7 +226,8 @@ fn gets_booked_room(current: &Current<'_>, subscription: &Subscription, event: &
 /// Whether an event came from this calendar, and a synced calendar booked for it. That booking outlasts the invitation
 /// until the room's calendar is read.
 fn has_invited_room(current: &Current<'_>, subscription: &Subscription) -> bool {
-    let Current { log, calendars, uid, .. } = current;
+    let uid = &current.uid;
+    let State { log, calendars } = current.state;
     let sources = calendars.people().of(uid).sources;
     let came_from_here = Actor::system(&subscription.name)
         .name()

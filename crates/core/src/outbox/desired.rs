@@ -20,6 +20,7 @@ use super::row::{Row, Sent};
 use crate::model::systems::subscription::Facts;
 use crate::model::systems::subscription::Matches as _;
 use crate::model::systems::{Filter, Subscription};
+use crate::state::State;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
 use crate::state::rules::succession::all_successors;
@@ -78,7 +79,7 @@ fn presence(
     // An erased policy may have been a draft.
     let may_be_policy = policy::candidate_id(&current.uid).is_some();
     let is_announced =
-        !may_be_policy && current.calendars.people().of(&current.uid).is_secret != Some(true);
+        !may_be_policy && current.state.calendars.people().of(&current.uid).is_secret != Some(true);
     Presence::Gone { is_announced }
 }
 
@@ -201,8 +202,9 @@ impl<'a> Desired<'a> {
         if self.presence != Presence::Withheld {
             return 0;
         }
-        let Current { log, calendars, uid, .. } = self.current;
-        let erasures = history::erasures(log, calendars, self.policy(sent).unwrap_or(uid));
+        let state = self.current.state;
+        let uid = &self.current.uid;
+        let erasures = history::erasures(state, self.policy(sent).unwrap_or(uid));
         erasures.into_iter().max().map_or(0, |last| last + 1)
     }
 
@@ -212,12 +214,13 @@ impl<'a> Desired<'a> {
         if types.is_empty() && offices.is_empty() && calendars.is_empty() {
             return None;
         }
-        let Current { log, calendars, uid, source, .. } = self.current;
-        let mut entries = history::entries(calendars, source);
+        let state = self.current.state;
+        let Current { uid, source, .. } = self.current;
+        let mut entries = history::entries(state.calendars, source);
 
         // A successor cancels a meeting or a deadline without any entry about their policy.
         if uid != source {
-            let scope = Scope::now(log, calendars);
+            let scope = Scope::now(state);
             for successor in all_successors(scope, source) {
                 entries.extend(scope.statements(&successor).accepted.keys());
             }
@@ -232,7 +235,8 @@ impl<'a> Desired<'a> {
 
     /// The number of the event's entries up to `last` that validation does not accept, as after their author's removal.
     fn count_discarded(&self, last: Index) -> usize {
-        let Current { log, calendars, source, .. } = self.current;
+        let source = &self.current.source;
+        let State { log, calendars } = self.current.state;
         let entries = history::entries(calendars, source).into_iter();
         entries.filter(|at| *at <= last && !log.is_accepted(*at)).count()
     }

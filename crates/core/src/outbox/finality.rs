@@ -14,7 +14,7 @@ use fasti_replication::replica::Replica;
 use crate::model::BookingState;
 use crate::model::systems::DeliveryState;
 use crate::query::views;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::effective;
 
 /// The facts that decide the finality of a set of events.
@@ -29,28 +29,23 @@ pub(super) struct Finality {
 
 impl Finality {
     /// For events that have just changed, so that no other office holds their last entry yet.
-    pub(super) fn of_new(
-        log: &Replica,
-        calendars: &CalendarState,
-        uids: &BTreeSet<String>,
-    ) -> Self {
-        let states = views::bookings::states(calendars, uids.iter());
+    pub(super) fn of_new(state: State<'_>, uids: &BTreeSet<String>) -> Self {
+        let states = views::bookings::states(state, uids.iter());
         let bookings = states.into_iter().map(|(uid, states)| (uid.to_owned(), states)).collect();
-        let is_alone = others(log).next().is_none();
+        let is_alone = others(state.log).next().is_none();
         Self { bookings, held: BTreeSet::new(), is_alone }
     }
 
     /// For any events. `before` has the sequence number up to which all offices held each log earlier, which stays true.
     /// Takes O(entries) for each office.
     pub(super) fn of_all(
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         gossip: &Gossip,
         before: &BTreeMap<LogId, u64>,
         uids: &BTreeSet<String>,
     ) -> Self {
-        let entries: BTreeSet<Index> =
-            uids.iter().filter_map(|uid| last(log, calendars, uid)).collect();
+        let log = state.log;
+        let entries: BTreeSet<Index> = uids.iter().filter_map(|uid| last(state, uid)).collect();
 
         let was_held = |at: Index| {
             let Some((id, seq)) = position(log, at) else { return false };
@@ -66,7 +61,7 @@ impl Finality {
         let (mut held, open): (BTreeSet<_>, BTreeSet<_>) =
             entries.into_iter().partition(|at| was_held(*at) || is_announced(*at));
         held.extend(gossip.held_by_all(log, open));
-        Self { held, ..Self::of_new(log, calendars, uids) }
+        Self { held, ..Self::of_new(state, uids) }
     }
 
     /// The logs that all offices now hold further than `before` says, with the new sequence number.
@@ -90,9 +85,9 @@ impl Finality {
     }
 
     /// The state of an event, unless it is canceled.
-    pub(super) fn of(&self, log: &Replica, calendars: &CalendarState, uid: &str) -> DeliveryState {
+    pub(super) fn of(&self, state: State<'_>, uid: &str) -> DeliveryState {
         // Its stored edits have not been merged yet.
-        if calendars.awaits_merge(log, uid) {
+        if state.calendars.awaits_merge(state.log, uid) {
             return DeliveryState::Tentative;
         }
 
@@ -100,29 +95,29 @@ impl Finality {
             Some(states) if states.contains(&BookingState::Displaced) => DeliveryState::Displaced,
             Some(states) if states.contains(&BookingState::Tentative) => DeliveryState::Tentative,
             Some(_) => DeliveryState::Settled,
-            None if self.is_held_by_all(log, calendars, uid) => DeliveryState::Settled,
+            None if self.is_held_by_all(state, uid) => DeliveryState::Settled,
             None => DeliveryState::Tentative,
         }
     }
 
-    fn is_held_by_all(&self, log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-        self.is_alone || last(log, calendars, uid).is_some_and(|at| self.held.contains(&at))
+    fn is_held_by_all(&self, state: State<'_>, uid: &str) -> bool {
+        self.is_alone || last(state, uid).is_some_and(|at| self.held.contains(&at))
     }
 }
 
 /// Whether one of an event's bookings is neither granted nor refused.
-pub(super) fn awaits_booking(calendars: &CalendarState, uid: &str) -> bool {
+pub(super) fn awaits_booking(state: State<'_>, uid: &str) -> bool {
     let uid = uid.to_owned();
-    let states = views::bookings::states(calendars, std::iter::once(&uid));
+    let states = views::bookings::states(state, std::iter::once(&uid));
     states.values().any(|states| states.contains(&BookingState::Tentative))
 }
 
 /// The last entry that changed an event, or decided on it.
-pub(super) fn last(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Index> {
+pub(super) fn last(state: State<'_>, uid: &str) -> Option<Index> {
     // A policy's meeting or deadline has no entries of its own.
-    let source = effective::source(calendars, uid);
-    let last_edit = calendars.documents().latest(log.graph(), &source).pop();
-    let last_decision = calendars.approvals().last(&source);
+    let source = effective::source(state.calendars, uid);
+    let last_edit = state.calendars.documents().latest(state.log.graph(), &source).pop();
+    let last_decision = state.calendars.approvals().last(&source);
     last_edit.max(last_decision)
 }
 

@@ -14,6 +14,7 @@ use super::queue::Queue;
 use super::row::{ConfirmedCopy, NotBinding, Row};
 use super::{Outbox, revision};
 use crate::model::PeriodSubject;
+use crate::state::State;
 use crate::state::rules::periods::{self, PeriodClaim};
 
 /// How one system's copy relates to a period.
@@ -26,7 +27,8 @@ enum PeriodRelation {
 
 /// A claim for each entry of the adopted version. Empty unless the systems hold today's period.
 pub(super) fn claims(outbox: &Outbox, policy: &Current<'_>) -> Vec<PeriodClaim> {
-    let Current { log, calendars, uid, .. } = policy;
+    let uid = &policy.uid;
+    let State { log, calendars } = policy.state;
     let Some(record) = policy.own_record() else { return Vec::new() };
     let Some(adopted) = record.adopted() else { return Vec::new() };
     if calendars.awaits_merge(log, uid) {

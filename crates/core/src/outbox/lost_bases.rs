@@ -17,10 +17,9 @@ use fasti_policy::sender_time::LEAD_MAX;
 use fasti_policy::write_back::{Base, Delivered, Salt};
 use fasti_policy::{self as policy, PolicyEvent, PolicyKind, STATUS, amendments};
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{effective, history};
@@ -49,8 +48,7 @@ struct Candidate {
 
 /// The policy and the time of a delivery.
 struct Search<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     uid: &'a str,
     /// A Unix time in milliseconds.
     time: i64,
@@ -60,16 +58,16 @@ struct Search<'a> {
 
 impl Candidates {
     /// The versions around a Unix time in milliseconds, starting with the likeliest.
-    pub(super) fn at(log: &Replica, calendars: &CalendarState, uid: &str, time: i64) -> Self {
-        let graph = log.graph();
+    pub(super) fn at(state: State<'_>, uid: &str, time: i64) -> Self {
+        let graph = state.log.graph();
         let time_of = |at: Index| graph.node(at).time;
-        let entries = history::entries(calendars, uid).into_iter().collect();
-        let search = Search { log, calendars, uid, time, entries };
+        let entries = history::entries(state.calendars, uid).into_iter().collect();
+        let search = Search { state, uid, time, entries };
 
         // An entry can be dated after the delivery that had it, because its author's clock is ahead.
         let latest = time.saturating_add(LEAD_MAX / 1000);
         let mut nearest: Vec<Index> = search.entries.iter().copied().collect();
-        nearest.retain(|at| log.is_accepted(*at) && time_of(*at) <= latest);
+        nearest.retain(|at| state.log.is_accepted(*at) && time_of(*at) <= latest);
         nearest.sort_by_key(|at| time_of(*at).abs_diff(time));
         nearest.truncate(ENTRIES_MAX);
 
@@ -111,19 +109,19 @@ impl Candidates {
 impl Search<'_> {
     /// The effective version and the working copy that some of the policy's entries make. Empty without an edit.
     fn versions(&self, selects: &dyn Fn(Index) -> bool) -> Vec<Candidate> {
-        let Self { log, calendars, uid, time, .. } = *self;
+        let Self { state, uid, time, .. } = *self;
         let includes = |at: Index| match self.entries.contains(&at) {
             true => selects(at),
-            false => log.graph().node(at).time <= time,
+            false => state.log.graph().node(at).time <= time,
         };
-        let scope = Scope { includes: &includes, ..Scope::now(log, calendars) };
+        let scope = Scope { includes: &includes, ..Scope::now(state) };
         let day = scope.day_at(time);
         let Some(salt) = last_salt(scope, uid) else { return Vec::new() };
         let Some(record) = PolicyRecord::at(scope, uid, day).existing() else { return Vec::new() };
 
         let working = amendments::on(record.working().event.object(), day);
         let mut effective = amendments::on(&effective::unlabeled(&record), day);
-        let cutoff = record.shown_timeline().cutoff(&log.origin(), day);
+        let cutoff = record.shown_timeline().cutoff(&state.log.origin(), day);
         if let Some(last) = cutoff {
             policy::end_by(&mut effective, last);
         }
@@ -147,8 +145,8 @@ impl Candidate {
 
 /// The salt of a policy's last edit in a scope. Of concurrent ones, a delivery takes that with the lowest hash.
 fn last_salt(scope: Scope<'_>, uid: &str) -> Option<Salt> {
-    let graph = scope.log.graph();
-    let heads = scope.calendars.documents().rules(graph).heads(scope.edits(uid));
+    let graph = scope.state.log.graph();
+    let heads = scope.state.calendars.documents().rules(graph).heads(scope.edits(uid));
     let last = heads.into_iter().min_by_key(|at| graph.node(*at).hash)?;
     Some(Salt(graph.body(last)?.salt))
 }

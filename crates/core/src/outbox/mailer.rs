@@ -32,6 +32,7 @@ use crate::model::systems::subscription::Facts;
 use crate::model::systems::subscription::Matches as _;
 use crate::model::systems::{Delivery, DeliveryState, Filter, Owed, Subscription};
 use crate::query::views::systems::said;
+use crate::state::State;
 use crate::state::rules::history;
 
 /// The time that a new subscription's notice needs to reach linked offices, in milliseconds.
@@ -77,7 +78,8 @@ pub(super) struct Mailers(Vec<Candidate>);
 
 /// Whether a subscription of any office will mail the attendees of an uploaded event.
 pub(crate) fn mails_invitations(outbox: &Outbox, cx: StepContext<'_>, upload: &PutObject) -> bool {
-    let StepContext { log, calendars, gossip, now } = cx;
+    let StepContext { gossip, now, .. } = cx;
+    let State { log, calendars } = cx.state;
     let event = upload.object.event();
     let calendar = upload.place.calendar.as_str();
     let end = Series::new(Arc::new(event.clone())).ok().and_then(|series| series.last_second());
@@ -107,8 +109,8 @@ pub(crate) fn mails_invitations(outbox: &Outbox, cx: StepContext<'_>, upload: &P
 
 /// Whether a subscription of any office mails the attendees of a stored event.
 pub(crate) fn mails_attendees(outbox: &Outbox, cx: StepContext<'_>, uid: &str) -> bool {
-    let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Settled);
-    let Mailers(all) = mailers(outbox, cx.log, cx.gossip);
+    let current = Current::of(cx.state, uid, DeliveryState::Settled);
+    let Mailers(all) = mailers(outbox, cx.state.log, cx.gossip);
     all.iter().any(|candidate| candidate.is_eligible(&current))
 }
 
@@ -161,7 +163,7 @@ impl Mailers {
             return Turn::Send;
         }
 
-        let has_details = current.calendars.private().contains(&current.uid);
+        let has_details = current.state.calendars.private().contains(&current.uid);
         if !has_participants(&delivery.event) {
             // Another office's private event hides its attendees, who are still invited.
             let is_hidden = !has_details && Privacy::of(&delivery.event) != Privacy::Public;
@@ -179,13 +181,13 @@ impl Mailers {
         }
 
         // Another office may have a better candidate whose notice has not arrived.
-        let has_rivals = !has_details && others(current.log).next().is_some();
+        let has_rivals = !has_details && others(current.state.log).next().is_some();
         if !has_rivals {
             return Turn::Send;
         }
         let is_new = now.wall.saturating_sub(subscription.created) < ANNOUNCE_MILLIS;
-        let may_lack_notice =
-            is_new || creation.is_some_and(|creation| !creation.has_notices(current.log, gossip));
+        let may_lack_notice = is_new
+            || creation.is_some_and(|creation| !creation.has_notices(current.state.log, gossip));
         let may_wait = (0..WAIT_MILLIS_MAX).contains(&now.wall.saturating_sub(owed.since));
         if may_lack_notice && may_wait { Turn::Wait } else { Turn::Send }
     }
@@ -198,7 +200,7 @@ impl Mailers {
         creation: Option<&Creation>,
     ) -> bool {
         let is_this = |candidate: &Candidate| {
-            candidate.office == current.log.office() && candidate.name == subscription.name
+            candidate.office == current.state.log.office() && candidate.name == subscription.name
         };
         let eligible =
             self.0.iter().filter(|candidate| is_this(candidate) || candidate.is_eligible(current));
@@ -212,9 +214,12 @@ impl Mailers {
 
     /// Decides for another office's private event. Only the office that made it private knows its attendees, and can mail them.
     fn turn_of_hidden(&self, current: &Current<'_>) -> Turn {
-        let Current { log, calendars, uid, .. } = current;
-        let hidden_by = history::last_writer(log, calendars, uid, |path| path == Privacy::FIELD);
-        let keys = hidden_by.map(|at| log.roster().keys(&log.origin_of(at))).unwrap_or_default();
+        let state = current.state;
+        let uid = &current.uid;
+        let hidden_by = history::last_writer(state, uid, |path| path == Privacy::FIELD);
+        let keys = hidden_by
+            .map(|at| state.log.roster().keys(&state.log.origin_of(at)))
+            .unwrap_or_default();
         let has_mailer = self.0.iter().any(|candidate| {
             keys.contains(&candidate.office) && current.matches(&candidate.filter)
         });
@@ -238,17 +243,21 @@ fn may_have_been_invited(
 impl Candidate {
     /// Whether its filter selects the event, and its office has the details if they are private.
     fn is_eligible(&self, current: &Current<'_>) -> bool {
-        let is_local = self.office == current.log.office();
-        let has_details = is_local || !current.calendars.private().contains(&current.uid);
+        let is_local = self.office == current.state.log.office();
+        let has_details = is_local || !current.state.calendars.private().contains(&current.uid);
         has_details && current.matches(&self.filter)
     }
 }
 
 impl Creation {
     fn of(current: &Current<'_>) -> Option<Self> {
-        let Current { log, calendars, uid, .. } = current;
-        let at = history::first_edit(log, calendars, uid)?;
-        Some(Self { keys: log.roster().keys(&log.origin_of(at)), time: log.graph().node(at).time })
+        let state = current.state;
+        let uid = &current.uid;
+        let at = history::first_edit(state, uid)?;
+        Some(Self {
+            keys: state.log.roster().keys(&state.log.origin_of(at)),
+            time: state.log.graph().node(at).time,
+        })
     }
 
     /// Whether the creating office had already announced this candidate.

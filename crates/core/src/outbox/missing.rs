@@ -105,8 +105,8 @@ fn forget_copy(
 
 /// The time of a policy's last edit, proposal or decision, by its author's clock.
 fn last_entry_time(cx: StepContext<'_>, uid: &str) -> Option<i64> {
-    let graph = cx.log.graph();
-    let mut entries = cx.calendars.documents().latest(graph, uid);
-    entries.extend(cx.calendars.approvals().last(uid));
+    let graph = cx.state.log.graph();
+    let mut entries = cx.state.calendars.documents().latest(graph, uid);
+    entries.extend(cx.state.calendars.approvals().last(uid));
     entries.into_iter().map(|at| graph.node(at).time).max()
 }

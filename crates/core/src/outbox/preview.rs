@@ -26,9 +26,9 @@ pub(crate) fn first_deliveries(
     }
     let queue = Queue::new(new.into_subscription(UNUSED_ID, cx.now.wall));
 
-    let uids = cx.calendars.projection().events_after(after, BACKLOG_STEP);
+    let uids = cx.state.calendars.projection().events_after(after, BACKLOG_STEP);
     let deliveries = uids.iter().filter_map(|uid| {
-        let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Settled);
+        let current = Current::of(cx.state, uid, DeliveryState::Settled);
         let lacking =
             || reconcile::missed_since(outbox, &queue, &current, Extent::Events, cx.now.wall);
         let kind = outbox.select(&queue, &current, Some(since.or_else(lacking)?))?;

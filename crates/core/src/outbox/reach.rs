@@ -34,7 +34,7 @@ pub(crate) fn unconfirmed(
     gossip: &Gossip,
     office: &str,
 ) -> Result<(Vec<UnconfirmedView>, u64), CommandError> {
-    let roster = cx.log.roster();
+    let roster = cx.state.log.roster();
     let given_key = office.parse::<OfficeId>().ok();
     let found = roster.members_in_use().find(|(key, member)| {
         member.name == office || given_key.is_some_and(|given| roster.is_same_office(key, &given))
@@ -71,7 +71,7 @@ fn unconfirmed_uids(cx: Context<'_>, systems: &[ReportedSystem]) -> BTreeMap<u64
 
     let mut uids = BTreeMap::new();
     if !hashes.is_empty() {
-        cx.calendars.projection().each_uid("", |uid| {
+        cx.state.calendars.projection().each_uid("", |uid| {
             let hash = outbox::name_of(&uid);
             if hashes.contains(&hash) {
                 uids.insert(hash, uid);
@@ -89,8 +89,9 @@ pub(crate) fn reach(
     outbox: &Outbox,
     uid: &str,
 ) -> Option<ReachView> {
-    let Context { log, calendars, actor, now: wall } = cx;
-    let concern = Concern::of(log, calendars, uid, wall)?;
+    let Context { state, actor, now: wall } = cx;
+    let log = state.log;
+    let concern = Concern::of(state, uid, wall)?;
     let causes = concern.causes();
 
     let mut offices = Vec::new();
@@ -98,8 +99,8 @@ pub(crate) fn reach(
         let notice = OfficeStatus::latest(gossip, office);
         let has_entries = notice.as_ref().is_some_and(|notice| notice.has_entries(log, &causes));
         // Erie confirms July's amendment in June, and goes offline. In July, its systems may still have June's terms.
-        let is_recent = concern.last_dated_change(office)
-            <= status::day_of_notice(log, calendars, gossip, office);
+        let is_recent =
+            concern.last_dated_change(office) <= status::day_of_notice(state, gossip, office);
         let has_heard = has_entries && is_recent;
         let status =
             if log.is_own_key(office) { Some(status::current(outbox, log)) } else { notice };
@@ -119,7 +120,7 @@ pub(crate) fn reach(
     let systems = || offices.iter().flat_map(|office| &office.systems);
     Some(ReachView {
         uid: uid.to_owned(),
-        title: title(log, calendars, actor, uid),
+        title: title(state, actor, uid),
         entry: log.graph().node(concern.entry).hash,
         held_by: offices.iter().filter(|office| office.holds).count() as u64,
         confirmed_by: systems().filter(|system| system.status == SystemStatus::Confirmed).count()
@@ -141,14 +142,14 @@ fn holds(log: &Replica, gossip: &Gossip, office: &OfficeId, entry: Index) -> boo
 
 /// The systems of all offices that should have a policy, and are not sent it.
 pub(crate) fn missing(cx: StepContext<'_>, outbox: &Outbox, uid: &str) -> Vec<MissingSystem> {
-    let Some(concern) = Concern::of(cx.log, cx.calendars, uid, cx.now.wall) else {
+    let Some(concern) = Concern::of(cx.state, uid, cx.now.wall) else {
         return Vec::new();
     };
 
     let mut missing = Vec::new();
-    for (office, _) in cx.log.roster().members_in_use() {
-        let status = match cx.log.is_own_key(office) {
-            true => Some(status::current(outbox, cx.log)),
+    for (office, _) in cx.state.log.roster().members_in_use() {
+        let status = match cx.state.log.is_own_key(office) {
+            true => Some(status::current(outbox, cx.state.log)),
             false => OfficeStatus::latest(cx.gossip, office),
         };
         let Some(status) = status else { continue };
@@ -183,7 +184,7 @@ pub(super) fn systems_of(
     // A receipt does not say which system confirmed.
     let has_one_recipient = coverages.iter().filter(|coverage| coverage.is_sent()).count() == 1;
 
-    let log = concern.current.log;
+    let log = concern.current.state.log;
     let is_own = log.is_own_key(office);
     let mut systems = OfficeSystems::default();
     for (system, coverage) in status.systems.iter().zip(coverages) {
@@ -249,7 +250,7 @@ impl OfficeSystems {
             return self.listed.push(reach);
         }
 
-        let log = concern.current.log;
+        let log = concern.current.state.log;
         let is_own = log.is_own_key(office);
         let possession = match is_own {
             true => missing::possession(outbox, &reach.name, &concern.current),

@@ -19,7 +19,7 @@ pub(crate) fn of_policies(
     uids: &[String],
 ) -> Vec<PolicyReadiness> {
     let mut offices = Vec::new();
-    for (office, _) in cx.log.roster().members_in_use() {
+    for (office, _) in cx.state.log.roster().members_in_use() {
         let Some(mut status) = OfficeStatus::latest(cx.gossip, office) else { continue };
         status.retain_policy_holders();
         if !status.systems.is_empty() {
@@ -35,12 +35,12 @@ fn of_policy(
     offices: &[(OfficeId, OfficeStatus)],
     uid: &str,
 ) -> PolicyReadiness {
-    let StepContext { log, calendars, now, .. } = cx;
-    let lacks_room = room_status::meeting_lacks_room(log, calendars, uid);
+    let StepContext { state, now, .. } = cx;
+    let lacks_room = room_status::meeting_lacks_room(state, uid);
     let mut readiness = PolicyReadiness { lacks_room, ..PolicyReadiness::default() };
 
     let summary = LazyCell::new(|| Summary::of(cx, uid));
-    let concern = LazyCell::new(|| Concern::of(log, calendars, uid, now.wall));
+    let concern = LazyCell::new(|| Concern::of(state, uid, now.wall));
     for (office, status) in offices {
         let Some(summary) = &*summary else { break };
         if status.systems.iter().all(|system| summary.is_surely_sent_to(system)) {
@@ -77,11 +77,11 @@ struct Summary {
 
 impl Summary {
     fn of(cx: StepContext<'_>, uid: &str) -> Option<Self> {
-        let last_edit = cx.calendars.documents().latest(cx.log.graph(), uid).pop()?;
-        let copy = cx.calendars.projection().working_copy(uid)?;
+        let last_edit = cx.state.calendars.documents().latest(cx.state.log.graph(), uid).pop()?;
+        let copy = cx.state.calendars.projection().working_copy(uid)?;
         let is_policy = copy.event.policy().is_some();
         Some(Self {
-            edited: cx.log.graph().node(last_edit).time,
+            edited: cx.state.log.graph().node(last_edit).time,
             calendar: copy.event.calendar().to_owned(),
             is_policy,
         })

@@ -3,11 +3,9 @@
 //! For example, a publication arrives. That step builds its record for calendars, and its delivery adds a digest of the terms. When
 //! all offices hold the publication, a later step compares it with each system's copy again, and needs to compute neither.
 
-use fasti_replication::replica::Replica;
-
 use super::current::{Current, Derived};
 use crate::model::systems::DeliveryState;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::policy_cache::PolicyCache;
 use crate::state::rules::record::recent::RecentRecords;
 
@@ -23,21 +21,21 @@ impl RecentPolicies {
     /// Reads an event as [`Current::of`] does. Give it back with [`Self::keep`].
     pub(super) fn read<'a>(
         &mut self,
-        log: &'a Replica,
-        calendars: &'a CalendarState,
+        state: State<'a>,
         uid: &str,
         finality: DeliveryState,
     ) -> Current<'a> {
-        let derived = self.derived.take(log, calendars, uid).unwrap_or_default();
-        let cached_record = |policy: &str| self.records.take(log, calendars, policy);
-        Current::reusing(log, calendars, uid, finality, cached_record, derived)
+        let derived = self.derived.take(state, uid).unwrap_or_default();
+        let cached_record = |policy: &str| self.records.take(state, policy);
+        Current::reusing(state, uid, finality, cached_record, derived)
     }
 
     pub(super) fn keep(&mut self, current: Current<'_>) {
-        let Current { log, calendars, uid, record, derived, .. } = current;
+        let state = current.state;
+        let Current { uid, record, derived, .. } = current;
         if let Some(record) = record {
             self.records.keep(record);
-            self.derived.put(log, calendars, &uid, derived);
+            self.derived.put(state, &uid, derived);
         }
     }
 
@@ -47,9 +45,9 @@ impl RecentPolicies {
     }
 
     /// See [`PolicyCache::drop_outdated`].
-    pub(crate) fn drop_outdated(&mut self, log: &Replica, calendars: &CalendarState) {
-        self.records.drop_outdated(log, calendars);
-        self.derived.drop_outdated(log, calendars);
+    pub(crate) fn drop_outdated(&mut self, state: State<'_>) {
+        self.records.drop_outdated(state);
+        self.derived.drop_outdated(state);
     }
 
     /// All cached versions, so that a test can look for erased content.

@@ -174,7 +174,7 @@ fn is_unchanged_original(pages: &Pages, id: SubscriptionId, current: &Current<'_
     if origin::of(pages, id, &current.uid) != Some(CopyOrigin::Original) {
         return false;
     }
-    let heads = history::heads(current.log, current.calendars, &current.uid);
+    let heads = history::heads(current.state, &current.uid);
     !remarks::was_synced_at_other_heads(pages, id, &current.uid, &heads)
 }
 

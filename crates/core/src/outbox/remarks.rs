@@ -96,7 +96,7 @@ pub(super) fn is_outdated(
 
     // The change may have come from that calendar.
     if is_former_recipient && !parts::is_part(&current.uid) {
-        let heads = history::heads(current.log, current.calendars, &current.uid);
+        let heads = history::heads(current.state, &current.uid);
         return Some(was_synced_at_other_heads(pages, id, &current.uid, &heads));
     }
 
@@ -201,7 +201,7 @@ pub(super) fn find_outdated_by_older_releases(outbox: &mut Outbox, cx: StepConte
 
         // A meeting or a deadline has its policy's entries, which do not show whether it has changed itself.
         for uid in uids.iter().filter(|uid| !parts::is_part(uid)) {
-            let current = outbox.watch.current(cx.log, cx.calendars, uid);
+            let current = outbox.watch.current(cx.state, uid);
             forget_untold_terms(outbox, id, &current);
             if was_left_outdated(outbox, id, &current, cx.now.wall) {
                 outbox.set_outdated(id, &current, true);

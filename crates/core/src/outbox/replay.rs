@@ -104,7 +104,7 @@ impl Outbox {
                 let was_start = last.is_some_and(|last| last.kind == PolicyKind::Start.as_str());
                 let missed_since = if was_start { BEGINNING } else { i64::MAX };
 
-                let current = self.watch.current(cx.log, cx.calendars, &uid);
+                let current = self.watch.current(cx.state, &uid);
                 self.queue_behind_changes(id, &current, missed_since, now);
             }
         }
@@ -121,7 +121,7 @@ impl Outbox {
         uid: &str,
         is_forgotten: bool,
     ) -> Result<bool, CommandError> {
-        let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Tentative);
+        let current = Current::of(cx.state, uid, DeliveryState::Tentative);
         let queue = &self.queues[&id];
         let must_drop = is_forgotten && current.is_absent(queue.subscription.as_ref().into());
         if queue.slots.contains_key(uid) {
@@ -139,10 +139,10 @@ impl Outbox {
         id: SubscriptionId,
         uid: &str,
     ) -> Result<bool, CommandError> {
-        let StepContext { log, calendars, now, .. } = cx;
+        let StepContext { state, now, .. } = cx;
         // A policy's former meeting or marker has no history, so only a calendar's synced copy shows that it existed.
         if is_unknown(cx, uid)
-            && !history::was_erased(log, calendars, uid)
+            && !history::was_erased(state, uid)
             && !origin::is_synced(&self.pages, id, uid)
         {
             return Err(CommandError::UnknownEvent(uid.to_owned()));
@@ -181,7 +181,7 @@ impl Outbox {
             return Err(invalid("uid", "this node has the event; replay or cancel it instead"));
         }
 
-        let current = Current::of(cx.log, cx.calendars, uid, DeliveryState::Cancelled);
+        let current = Current::of(cx.state, uid, DeliveryState::Cancelled);
         self.force_delivery(id, &current, BEGINNING, cx.now);
         Ok(1)
     }
@@ -198,14 +198,15 @@ fn may_replay(subscription: &Subscription, current: &Current<'_>, is_synced: boo
     let facts = current.facts(interest);
     let lacks_approval = subscription.filter.approved && !facts.approved && !facts.gone;
     !lacks_approval
-        && !current.calendars.projection().is_draft(&current.uid)
+        && !current.state.calendars.projection().is_draft(&current.uid)
         && !parts::is_sign_off(&current.uid)
         && !current.is_unadopted(interest)
 }
 
 /// Whether this node has neither the event nor an edit of it.
-fn is_unknown(StepContext { log, calendars, .. }: StepContext<'_>, uid: &str) -> bool {
-    calendars.event(log, uid).is_none() && history::edits(log, calendars, uid).is_empty()
+fn is_unknown(cx: StepContext<'_>, uid: &str) -> bool {
+    let state = cx.state;
+    state.event(uid).is_none() && history::edits(state, uid).is_empty()
 }
 
 /// The same delivery, due at once and without its failures. A dead one loses that label for another five days.

@@ -25,7 +25,7 @@ use super::{Outbox, StepContext};
 use crate::model::systems::subscription::Facts;
 use crate::model::systems::subscription::Matches as _;
 use crate::model::systems::{Filter, Subscription, SubscriptionId};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
 
@@ -36,11 +36,11 @@ const NODE: SubscriptionId = SubscriptionId(2 << 48);
 pub(super) fn track_catch_up(outbox: &mut Outbox, cx: StepContext<'_>, is_catching_up: bool) {
     // `subscriptions_changed` stays set from the start until the node has caught up, so other steps read no rows.
     let first_fetched = match outbox.subscriptions_changed {
-        true => record_catch_up(outbox, cx.log, is_catching_up),
+        true => record_catch_up(outbox, cx.state.log, is_catching_up),
         false => Index::MAX,
     };
 
-    let count = count_erased_since(cx.log, cx.calendars, first_fetched);
+    let count = count_erased_since(cx.state, first_fetched);
     if count > 0 {
         outbox.alarms.push(format!(
                 "events created and erased after the backup: {count}. This node no longer has their IDs, so its systems may still have them; \
@@ -89,29 +89,29 @@ pub(super) fn was_confirmed(
     current: &Current<'_>,
 ) -> bool {
     let Some((_, caught_up_at)) = CATCH_UP.get(pages, subscription.id) else { return false };
-    let Current { log, calendars, source, .. } = current;
-    let mut receipts = own_receipts(log, calendars, history::entries(calendars, source));
+    let state = current.state;
+    let source = &current.source;
+    let mut receipts = own_receipts(state, history::entries(state.calendars, source));
     !subscription.target.is_calendar() && receipts.any(|at| at < caught_up_at)
 }
 
 /// This office's receipts that confirm any of these entries.
 fn own_receipts(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     entries: impl IntoIterator<Item = Index>,
 ) -> impl Iterator<Item = Index> {
     let receipts =
-        entries.into_iter().flat_map(|at| calendars.receipts().naming(at, Claim::Confirmed));
-    receipts.filter(|at| log.is_own_key(&log.graph().author(*at)))
+        entries.into_iter().flat_map(|at| state.calendars.receipts().naming(at, Claim::Confirmed));
+    receipts.filter(|at| state.log.is_own_key(&state.log.graph().author(*at)))
 }
 
 /// Whether a system may have received, before a restore, a policy that was erased or no longer applies to this office.
 pub(super) fn may_hold(pages: &Pages, subscription: &Subscription, current: &Current<'_>) -> bool {
     let Some((_, caught_up_at)) = CATCH_UP.get(pages, subscription.id) else { return false };
-    let Current { log, calendars, .. } = current;
+    let state = current.state;
     let parent = policy_of_removed_part(current);
     let uid = parent.as_ref().unwrap_or(&current.source);
-    let entries = calendars.documents().past(&calendars.documents().about(uid));
+    let entries = state.calendars.documents().past(&state.calendars.documents().about(uid));
 
     let predates_restore = entries.first().is_some_and(|first| *first < caught_up_at);
     if subscription.target.is_mail() || policy::candidate_id(uid).is_none() || !predates_restore {
@@ -120,15 +120,15 @@ pub(super) fn may_hold(pages: &Pages, subscription: &Subscription, current: &Cur
 
     let facts = current.facts(Interest::anywhere(&subscription.filter));
     let is_part = *uid != current.uid;
-    if !may_have_matched(log, &subscription.filter, facts, &entries, is_part) {
+    if !may_have_matched(state.log, &subscription.filter, facts, &entries, is_part) {
         return false;
     }
 
     if facts.gone {
         // Only this office's receipts still tell a delivered policy from a draft.
-        return own_receipts(log, calendars, entries).next().is_some();
+        return own_receipts(state, entries).next().is_some();
     }
-    !calendars.projection().is_draft(uid) && ever_covered_this_office(log, calendars, uid, &entries)
+    !state.calendars.projection().is_draft(uid) && ever_covered_this_office(state, uid, &entries)
 }
 
 /// Whether a system may have received, before a restore, an earlier version of an event whose newest its filter leaves out.
@@ -146,14 +146,15 @@ pub(super) fn may_hold_earlier(
     }
     let Some((first, caught_up_at)) = CATCH_UP.get(pages, *id) else { return false };
 
-    let Current { log, calendars, source, .. } = current;
+    let state = current.state;
+    let source = &current.source;
     let facts = current.facts(subscription.into());
     let was_selected = |edit: Index| {
-        let office = log.graph().author(edit);
+        let office = state.log.graph().author(edit);
         filter.matches(&Facts { kind: "event_update", office, ..facts })
     };
 
-    let mut earlier = history::edits(log, calendars, source);
+    let mut earlier = history::edits(state, source);
     earlier.pop();
     earlier.into_iter().filter(|edit| (first..caught_up_at).contains(edit)).any(was_selected)
 }
@@ -165,7 +166,8 @@ pub(super) fn was_in_calendars(
     current: &Current<'_>,
 ) -> bool {
     let Some((_, caught_up_at)) = CATCH_UP.get(pages, subscription.id) else { return false };
-    let Current { log, calendars, source, .. } = current;
+    let source = &current.source;
+    let State { log, calendars } = current.state;
     let footprints = calendars.documents().footprints(log.graph(), source);
     let first_edit = footprints.matching(|entry| entry.is_edit).into_iter().next();
     let moves = footprints.matching(|edit| edit.writes(CALENDAR));
@@ -176,9 +178,9 @@ pub(super) fn was_in_calendars(
 
 /// The calendar that an event was in after one of its edits.
 fn calendar_after(current: &Current<'_>, edit: Index) -> String {
-    let Current { log, calendars, source, .. } = current;
-    let fields =
-        history::fields_at(log, calendars, source, |at| log.graph().is_ancestor(at, &[edit]));
+    let state = current.state;
+    let source = &current.source;
+    let fields = history::fields_at(state, source, |at| state.log.graph().is_ancestor(at, &[edit]));
     let event = unflatten(&fields.unwrap_or_default());
     event.get(CALENDAR).and_then(Value::as_str).unwrap_or(DEFAULT_CALENDAR).to_owned()
 }
@@ -191,6 +193,7 @@ fn policy_of_removed_part(current: &Current<'_>) -> Option<String> {
     }
     let family = parts::family(&current.source);
     current
+        .state
         .calendars
         .projection()
         .policy_uids()
@@ -221,13 +224,8 @@ fn may_have_matched(
 }
 
 /// Whether this office was in the audience of a policy's first version, or of one that changed the audience.
-fn ever_covered_this_office(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    entries: &[Index],
-) -> bool {
-    let graph = log.graph();
+fn ever_covered_this_office(state: State<'_>, uid: &str, entries: &[Index]) -> bool {
+    let graph = state.log.graph();
     let sets_audience = |at: Index| {
         let mut fields = edit_of(graph, at).into_iter().flat_map(|edit| edit.fields);
         fields.any(|(path, _)| Term::at(&path).is_some_and(|term| term.name == OFFICES.name))
@@ -235,14 +233,16 @@ fn ever_covered_this_office(
 
     let mut versions = entries.iter().filter(|at| **at == entries[0] || sets_audience(**at));
     versions.any(|version| {
-        let fields =
-            history::fields_at(log, calendars, uid, |at| graph.is_ancestor(at, &[*version]));
-        fields.is_some_and(|fields| Timeline::of(&unflatten(&fields)).ever_covers(&log.origin()))
+        let fields = history::fields_at(state, uid, |at| graph.is_ancestor(at, &[*version]));
+        fields.is_some_and(|fields| {
+            Timeline::of(&unflatten(&fields)).ever_covers(&state.log.origin())
+        })
     })
 }
 
 /// Counts the events whose entries all lie at or after `first`, and have lost their content.
-fn count_erased_since(log: &Replica, calendars: &CalendarState, first: Index) -> usize {
+fn count_erased_since(state: State<'_>, first: Index) -> usize {
+    let log = state.log;
     let mut subjects = BTreeSet::new();
     for at in log.erasures().all().range(first..).filter(|at| log.is_accepted(**at)) {
         if let Some(Statement::Erase(erase)) = log.statement(*at) {
@@ -253,6 +253,6 @@ fn count_erased_since(log: &Replica, calendars: &CalendarState, first: Index) ->
     let is_lost = |at: Index| at >= first && log.graph().body(at).is_none();
     subjects
         .iter()
-        .filter(|about| calendars.documents().past(about).into_iter().all(is_lost))
+        .filter(|about| state.calendars.documents().past(about).into_iter().all(is_lost))
         .count()
 }

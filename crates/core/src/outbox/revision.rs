@@ -29,6 +29,7 @@ use super::interest::Interest;
 use super::plan::Digests;
 use super::row::{Holding, NotBinding, Ruling};
 use crate::model::systems::DeliveryState;
+use crate::state::State;
 use crate::state::approvals;
 use crate::state::present::RoomNotes;
 use crate::state::rules::history;
@@ -44,7 +45,7 @@ pub(super) fn holding(
     }
 
     // A policy's meeting and deadlines may arrive from another version, so this delivery alone confirms no entry.
-    let has_parts = !current.calendars.projection().parts_of(&current.uid).is_empty();
+    let has_parts = !current.state.calendars.projection().parts_of(&current.uid).is_empty();
     Some(Holding {
         content: content(current, interest),
         ruling: ruling(current, interest),
@@ -75,7 +76,8 @@ pub(super) fn content(current: &Current<'_>, interest: Interest<'_>) -> [u8; 32]
 ///
 /// Empty if the delivery has no such content, as when a system wants only approved versions and there is none.
 pub(super) fn entries(current: &Current<'_>, interest: Interest<'_>) -> Vec<Index> {
-    let Current { log, calendars, uid, .. } = current;
+    let uid = &current.uid;
+    let State { log, calendars } = current.state;
     if current.is_absent(interest)
         || current.is_masked(interest)
         || calendars.awaits_merge(log, uid)
@@ -139,7 +141,7 @@ fn basic_facts(current: &Current<'_>, interest: Interest<'_>, content: [u8; 32])
         let approval = visible_approval(current, interest);
         json!([content, ruling(current, interest), approval, has_conflict, state])
     } else {
-        let heads = history::heads(current.log, current.calendars, &current.uid);
+        let heads = history::heads(current.state, &current.uid);
         json!([[heads, has_conflict], state, event::etag(current.event_for(interest).object())])
     };
 
@@ -182,7 +184,7 @@ pub(super) fn ruling(current: &Current<'_>, interest: Interest<'_>) -> Ruling {
 
     if let Some(timeline) = current.timeline(interest)
         && !status.is_some_and(NotBinding::is_ended)
-        && let Some(day) = timeline.amended_on(current.calendars.today())
+        && let Some(day) = timeline.amended_on(current.state.calendars.today())
     {
         decision += &format!(" amended {day}");
     }

@@ -10,7 +10,7 @@ use super::desired::desired;
 use super::row::Row;
 use super::{Outbox, StepContext};
 use crate::model::Appended;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::{effective, room_status};
 
 /// Compares the policies whose meetings changed in this step.
@@ -19,13 +19,13 @@ pub(super) fn follow(outbox: &mut Outbox, cx: StepContext<'_>, appended: &[Appen
     let mut meetings = Vec::from_iter(changed.filter(|uid| parts::is_meeting(uid)).cloned());
 
     // No entry is written when the last day without a room passes.
-    let today = Some(cx.calendars.today());
+    let today = Some(cx.state.calendars.today());
     if outbox.rooms_checked_on != today && !outbox.upgrade.is_reviewing() {
         outbox.rooms_checked_on = today;
-        meetings.extend(labeled_meetings(cx.calendars));
+        meetings.extend(labeled_meetings(cx.state));
     }
 
-    let policies = meetings.iter().map(|uid| effective::source(cx.calendars, uid));
+    let policies = meetings.iter().map(|uid| effective::source(cx.state.calendars, uid));
     // A removed meeting names no policy, but that policy has changed itself.
     for uid in BTreeSet::from_iter(policies.filter(|uid| !parts::is_part(uid))) {
         update_copies(outbox, cx, &uid);
@@ -34,7 +34,7 @@ pub(super) fn follow(outbox: &mut Outbox, cx: StepContext<'_>, appended: &[Appen
 
 /// Queues a policy for the systems that were sent another revision of it.
 fn update_copies(outbox: &mut Outbox, cx: StepContext<'_>, uid: &str) {
-    let policy = outbox.watch.current(cx.log, cx.calendars, uid);
+    let policy = outbox.watch.current(cx.state, uid);
     for id in outbox.ids(|queue| !queue.subscription.target.is_calendar()) {
         let Some(sent) = Row::load(&outbox.pages, id, uid).sent.revision else { continue };
         if desired(&outbox.queues[&id].subscription, &policy).revision() != Some(sent) {
@@ -44,15 +44,15 @@ fn update_copies(outbox: &mut Outbox, cx: StepContext<'_>, uid: &str) {
 }
 
 /// The meetings of all policies that lack a room on any day, even a past one.
-fn labeled_meetings(calendars: &CalendarState) -> Vec<String> {
+fn labeled_meetings(state: State<'_>) -> Vec<String> {
     let mut meetings = Vec::new();
-    calendars.projection().each_uid(parts::UID_PREFIX, |uid| {
+    state.calendars.projection().each_uid(parts::UID_PREFIX, |uid| {
         let is_part = parts::is_part(&uid);
         if parts::is_meeting(&uid) {
             meetings.push(uid);
         }
         is_part
     });
-    meetings.retain(|uid| room_status::labeled(calendars, uid).is_some());
+    meetings.retain(|uid| room_status::labeled(state, uid).is_some());
     meetings
 }

@@ -16,12 +16,14 @@ const NAMED_MAX: usize = 10;
 
 /// The skipped systems of all offices.
 pub(crate) fn systems(cx: StepContext<'_>, uid: &str) -> Vec<SkippedSystem> {
-    let Some(concern) = Concern::of(cx.log, cx.calendars, uid, cx.now.wall) else {
+    let Some(concern) = Concern::of(cx.state, uid, cx.now.wall) else {
         return Vec::new();
     };
 
     let mut skipped = Vec::new();
-    for (office, member) in cx.log.roster().members_in_use().filter(|(key, _)| concern.skips(key)) {
+    for (office, member) in
+        cx.state.log.roster().members_in_use().filter(|(key, _)| concern.skips(key))
+    {
         let mut systems = systems_at(cx, office);
         // A system that has yet to confirm the cancellation is listed as pending instead.
         systems.retain(|system| {
@@ -38,20 +40,22 @@ pub(crate) fn systems(cx: StepContext<'_>, uid: &str) -> Vec<SkippedSystem> {
 
 /// Warns if a policy skips a system of this node while an office in its audience has none. That system may be the office's.
 pub(crate) fn warning(cx: StepContext<'_>, outbox: &Outbox, uid: &str) -> Option<String> {
-    let StepContext { log, calendars, now, .. } = cx;
+    let StepContext { state, now, .. } = cx;
+    let log = state.log;
     // Most publications end here, without the cost of reading the policy's history.
     if outbox.queues.is_empty() {
         return None;
     }
 
-    let timeline = Timeline::of(calendars.event(log, uid)?.event.object());
-    let is_in_audience =
-        |key: &OfficeId| timeline.covers_nearest(&log.roster().identity(key), calendars.today());
+    let timeline = Timeline::of(state.event(uid)?.event.object());
+    let is_in_audience = |key: &OfficeId| {
+        timeline.covers_nearest(&log.roster().identity(key), state.calendars.today())
+    };
     if is_in_audience(&log.admitted_key()) {
         return None;
     }
 
-    let concern = Concern::of(log, calendars, uid, now.wall)?;
+    let concern = Concern::of(state, uid, now.wall)?;
     let skipped = quoted_list(interested(&concern, status::current(outbox, log).systems))?;
     let unserved = log.roster().members_in_use().filter(|(key, member)| {
         is_in_audience(key)

@@ -15,7 +15,7 @@ use jiff::civil::Date;
 use super::notice::{Intake, OfficeStatus};
 use super::{Outbox, Queue, flags, progress};
 use crate::model::systems::{Pause, System, SystemState, Systems};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::settings::day_in;
 
 /// The maximum size of a notice's systems in bytes. Those that do not fit are only counted.
@@ -114,14 +114,9 @@ pub(super) fn current(outbox: &Outbox, log: &Replica) -> OfficeStatus {
 }
 
 /// The network's day on which an office signed its last notice, by that office's clock. The notice covers the terms of that day.
-pub(crate) fn day_of_notice(
-    log: &Replica,
-    calendars: &CalendarState,
-    gossip: &Gossip,
-    office: &OfficeId,
-) -> Option<Date> {
+pub(crate) fn day_of_notice(state: State<'_>, gossip: &Gossip, office: &OfficeId) -> Option<Date> {
     let notice = gossip.latest.about(office, Topic::Systems)?;
     let signed_at = i64::try_from(notice.counter).ok()?;
-    let zone = calendars.settings().zone(log.graph(), &|_| true);
+    let zone = state.calendars.settings().zone(state.log.graph(), &|_| true);
     Some(day_in(&zone, signed_at))
 }

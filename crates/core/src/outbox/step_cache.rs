@@ -4,12 +4,10 @@
 //! calendars cannot change in between, because each [`Current`] borrows them. The step then leaves its policies in
 //! [`RecentPolicies`].
 
-use fasti_replication::replica::Replica;
-
 use super::current::Current;
 use super::recent::RecentPolicies;
 use crate::model::systems::DeliveryState;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::caching::is_caching;
 use crate::state::calendars::policy_cache;
 use crate::state::rules::effective;
@@ -18,19 +16,14 @@ use crate::state::rules::effective;
 const EVENTS_MAX: usize = 16;
 
 pub(super) struct StepCache<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     events: Vec<Current<'a>>,
     recent: &'a mut RecentPolicies,
 }
 
 impl<'a> StepCache<'a> {
-    pub(super) fn new(
-        log: &'a Replica,
-        calendars: &'a CalendarState,
-        recent: &'a mut RecentPolicies,
-    ) -> Self {
-        Self { log, calendars, events: Vec::new(), recent }
+    pub(super) fn new(state: State<'a>, recent: &'a mut RecentPolicies) -> Self {
+        Self { state, events: Vec::new(), recent }
     }
 
     /// Reads an event with this finality. Give it back with [`Self::keep`].
@@ -41,14 +34,14 @@ impl<'a> StepCache<'a> {
         }
 
         self.release_record(uid);
-        self.recent.read(self.log, self.calendars, uid, finality)
+        self.recent.read(self.state, uid, finality)
     }
 
     /// A policy shares its record with its meeting and deadlines. If one of them has it here, this makes it available for `uid`.
     fn release_record(&mut self, uid: &str) {
-        let policy = effective::source(self.calendars, uid);
+        let policy = effective::source(self.state.calendars, uid);
         if let Some(holder) = self.events.iter().position(|current| current.source == policy)
-            && policy_cache::accepts(self.calendars, &policy)
+            && policy_cache::accepts(self.state.calendars, &policy)
         {
             self.recent.keep(self.events.swap_remove(holder));
         }

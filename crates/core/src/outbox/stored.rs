@@ -110,12 +110,12 @@ fn adopt_defaults(outbox: &mut Outbox, id: SubscriptionId, now: Now) {
 
 /// Reviews the next policies. Returns their last edits and their approvals, which may lack this office's signed receipt.
 pub(crate) fn review(outbox: &mut Outbox, cx: StepContext<'_>) -> Vec<(Index, String)> {
-    let StepContext { log, calendars, now, .. } = cx;
+    let StepContext { state, now, .. } = cx;
     let Some(after) = &outbox.upgrade.review_after else {
         check_earlier_holdings(outbox, cx);
         return Vec::new();
     };
-    let uids = policies::uids_after(log, calendars, after, POLICIES_PER_STEP);
+    let uids = policies::uids_after(state, after, POLICIES_PER_STEP);
     let may_have_more = uids.len() == POLICIES_PER_STEP;
     outbox.upgrade.review_after = if may_have_more { uids.last().cloned() } else { None };
     outbox.pages.put_as(Table::Meta, CURSOR, &outbox.upgrade.review_after);
@@ -126,13 +126,13 @@ pub(crate) fn review(outbox: &mut Outbox, cx: StepContext<'_>) -> Vec<(Index, St
 
     let mut versions = Vec::new();
     for uid in uids {
-        let current = outbox.watch.current(log, calendars, &uid);
+        let current = outbox.watch.current(state, &uid);
         for id in outbox.ids(|_| true) {
             review_delivery(outbox, id, &current, now);
         }
 
-        let mut entries = calendars.documents().latest(log.graph(), &uid);
-        let statements = calendars.approvals().policy(&uid);
+        let mut entries = state.calendars.documents().latest(state.log.graph(), &uid);
+        let statements = state.calendars.approvals().policy(&uid);
         entries.extend(statements.into_iter().flat_map(|all| all.approvals()));
         versions.extend(entries.into_iter().map(|at| (at, uid.clone())));
     }
@@ -185,7 +185,7 @@ fn review_confirmation(
 
     // The system is taken to have the current version if that was written before the confirmation.
     let entries = revision::entries(current, interest);
-    let written = entries.into_iter().map(|at| current.log.graph().node(at).time).min();
+    let written = entries.into_iter().map(|at| current.state.log.graph().node(at).time).min();
     let predates_confirmation =
         written.is_none_or(|time| time <= last.at.saturating_add(CLOCK_SKEW_MAX));
     let as_sent = Interest { shows_effective: target.showed_effective_in_format_11(), ..interest };
@@ -212,7 +212,7 @@ fn check_earlier_holdings(outbox: &mut Outbox, cx: StepContext<'_>) {
 
     let Some(after) = outbox.upgrade.holdings_after.take() else { return };
     if !outbox.queues.is_empty() {
-        let uids = policies::uids_after(cx.log, cx.calendars, &after, POLICIES_PER_STEP);
+        let uids = policies::uids_after(cx.state, &after, POLICIES_PER_STEP);
         if uids.len() == POLICIES_PER_STEP {
             outbox.upgrade.holdings_after = uids.last().cloned();
         }

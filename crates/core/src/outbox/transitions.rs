@@ -20,7 +20,7 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::approvals::StatementKind;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::approvals_in;
@@ -63,27 +63,23 @@ pub(super) fn is_canceled(event: &Event) -> bool {
 
 /// The transitions of the working copy, in the order of arrival. Each edit yields the type of the resulting version, and before
 /// that the type that it published, if any. So the same transition can appear twice.
-pub(super) fn of_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Transition> {
-    of_edits_with(log, calendars, uid, &BTreeSet::new())
+pub(super) fn of_edits(state: State<'_>, uid: &str) -> Vec<Transition> {
+    of_edits_with(state, uid, &BTreeSet::new())
 }
 
 /// Like [`of_edits`], if some edits are held back until an approval. Those cancel or reinstate nothing for the other edits.
 ///
 /// For example, Ana proposes to cancel a published policy, and Ben then publishes a new limit. The working copy is canceled,
 /// but calendars show Ben's edit, so it is an update.
-fn of_edits_with(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    held_back: &BTreeSet<Index>,
-) -> Vec<Transition> {
+fn of_edits_with(state: State<'_>, uid: &str, held_back: &BTreeSet<Index>) -> Vec<Transition> {
+    let log = state.log;
     let mut types = FieldHistory::new(Policy::KIND_PATH);
     let mut statuses = FieldHistory::new(Status::field(Kind::Event));
     let mut ends = FieldHistory::new(Policy::END_PATH);
 
     // Footprints tell which fields an edit writes, so only the edits of these three are decoded.
     let graph = log.graph();
-    let footprints = calendars.documents().footprints(graph, uid);
+    let footprints = state.calendars.documents().footprints(graph, uid);
     let edits = footprints.matching(|entry| entry.is_edit);
     let relevant = footprints.matching(|edit| {
         [types.path, statuses.path, ends.path].iter().any(|path| edit.writes(path))
@@ -108,11 +104,11 @@ fn of_edits_with(
         };
 
         // An edit stores only the fields that changed, so a repeated value comes from an ancestor, even from a pending one.
-        let end = ends.seen_by(log, calendars, at, |_| false);
+        let end = ends.seen_by(state, at, |_| false);
         let end = end.and_then(|day| day.parse().ok());
-        let published = types.seen_by(log, calendars, at, is_pending_cancel);
+        let published = types.seen_by(state, at, is_pending_cancel);
         let published = published.and_then(|name| name.parse().ok());
-        let status = statuses.seen_by(log, calendars, at, is_pending);
+        let status = statuses.seen_by(state, at, is_pending);
         let is_canceled = status.as_deref() == Some(Status::CANCELED);
 
         let office = graph.author(at);
@@ -131,7 +127,7 @@ fn of_edits_with(
 
 /// The transitions of the approved version. An approval covers the edits since the previous one.
 pub(super) fn of_decisions(record: &PolicyRecord<'_>, edits: &[Transition]) -> Vec<Transition> {
-    let log = record.scope.log;
+    let log = record.scope.state.log;
     let graph = log.graph();
     // The last approval, unless it was withdrawn.
     let mut approval: Option<Index> = None;
@@ -221,7 +217,7 @@ pub(super) fn of_effective(
     // Most policies were never canceled, which spares reading their history again.
     let has_cancellation = edits.iter().any(|edit| edit.kind == PolicyKind::Cancel);
     let shown_edits = if has_cancellation {
-        of_edits_with(record.scope.log, record.scope.calendars, uid, lifecycle.held_back())
+        of_edits_with(record.scope.state, uid, lifecycle.held_back())
     } else {
         edits.to_vec()
     };
@@ -272,12 +268,11 @@ impl FieldHistory {
     /// The value that the author of an edit saw after making it, without the writes that are ignored.
     fn seen_by(
         &self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         edit: Index,
         is_ignored: impl Fn(&FieldWrite) -> bool,
     ) -> Option<String> {
-        let graph = log.graph();
+        let graph = state.log.graph();
         let known = self.writes.iter().filter(|write| graph.is_ancestor(write.at, &[edit]));
 
         // From the newest on, collect the values that no other known write replaced.
@@ -293,7 +288,8 @@ impl FieldHistory {
             }
         }
 
-        let winner = calendars.documents().rules(graph).ranked(self.path, concurrent).pop()?;
+        let winner =
+            state.calendars.documents().rules(graph).ranked(self.path, concurrent).pop()?;
         winner.leaf.as_str().map(str::to_owned)
     }
 }

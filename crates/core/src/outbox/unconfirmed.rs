@@ -8,14 +8,13 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use fasti_base::error::CommandError;
-use fasti_replication::replica::Replica;
 
 use super::{Outbox, Owed, Queue, QueuedDelivery, Row, Subscription, SubscriptionId};
 use crate::model::lists::Page;
 use crate::model::systems::Delivery;
 use crate::model::{Deliveries, DeliveriesQuery, DeliveryStatus, DeliveryView};
 use crate::query::viewer::Context;
-use crate::state::CalendarState;
+use crate::state::State;
 
 /// The maximum number of deliveries on one page.
 const PAGE_MAX: usize = 1000;
@@ -68,8 +67,7 @@ pub(crate) fn deliveries(
 /// The content that an attempt of a queued delivery would have now.
 pub(crate) fn as_tried(
     outbox: &Outbox,
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     system: &str,
     uid: &str,
 ) -> Result<(Arc<Subscription>, Delivery), CommandError> {
@@ -77,7 +75,7 @@ pub(crate) fn as_tried(
     let not_owed = || CommandError::NotOwed { system: system.to_owned(), uid: uid.to_owned() };
     let owed = &queue.slots.get(uid).ok_or_else(not_owed)?.owed;
 
-    let mut current = outbox.watch.current(log, calendars, uid);
+    let mut current = outbox.watch.current(state, uid);
     let mut delivery = outbox.prepare(queue, &mut current, owed).delivery;
     super::bases::issue(&current, &queue.subscription, &mut delivery);
     Ok((Arc::clone(&queue.subscription), delivery))

@@ -8,13 +8,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_base::disk::{Disk, DiskError, Pages, Table, key_text};
 use fasti_base::ids::LogId;
 use fasti_base::time::{Instant, MILLISECOND, Now};
-use fasti_replication::replica::Replica;
 
 use super::current::Current;
 use super::finality::Finality;
 use super::{StepContext, rows};
 use crate::model::systems::DeliveryState;
-use crate::state::CalendarState;
+use crate::state::State;
 
 /// The minimum time between two checks of the watched events. A check costs a walk over the entries.
 const WATCH_PAUSE: u64 = 200 * MILLISECOND;
@@ -78,13 +77,8 @@ impl Watch {
     }
 
     /// An event's current state, with the finality that it had when it was last marked.
-    pub(super) fn current<'a>(
-        &self,
-        log: &'a Replica,
-        calendars: &'a CalendarState,
-        uid: &str,
-    ) -> Current<'a> {
-        Current::of(log, calendars, uid, self.finality(uid))
+    pub(super) fn current<'a>(&self, state: State<'a>, uid: &str) -> Current<'a> {
+        Current::of(state, uid, self.finality(uid))
     }
 
     /// Updates the watch on an event. It begins only if a subscription wants the event, and ends once the event is final.
@@ -118,12 +112,12 @@ impl Watch {
         if uids.is_empty() {
             return BTreeMap::new();
         }
-        let finality = Finality::of_all(cx.log, cx.calendars, cx.gossip, &self.held, uids);
-        for (id, seq) in finality.advanced_logs(cx.log, &self.held) {
+        let finality = Finality::of_all(cx.state, cx.gossip, &self.held, uids);
+        for (id, seq) in finality.advanced_logs(cx.state.log, &self.held) {
             self.held.insert(id, seq);
             pages.put_as(Table::Held, &postcard::to_vec(&id).unwrap_or_default(), &seq);
         }
-        uids.iter().map(|uid| (uid.clone(), finality.of(cx.log, cx.calendars, uid))).collect()
+        uids.iter().map(|uid| (uid.clone(), finality.of(cx.state, uid))).collect()
     }
 
     /// Reads events that only one subscription is about to get. A watched event keeps the finality that the other
@@ -140,8 +134,6 @@ impl Watch {
                 states.insert(uid.clone(), *announced);
             }
         }
-        states
-            .into_iter()
-            .map(move |(uid, finality)| Current::of(cx.log, cx.calendars, &uid, finality))
+        states.into_iter().map(move |(uid, finality)| Current::of(cx.state, &uid, finality))
     }
 }

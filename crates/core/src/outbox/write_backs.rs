@@ -6,12 +6,11 @@
 use fasti_base::time::{MILLISECOND, Now};
 use fasti_policy::PolicyKind;
 use fasti_policy::write_back::{Base, Salt};
-use fasti_replication::replica::Replica;
 
 use super::current::Current;
 use super::row::Row;
 use super::{DeliveryState, Outbox, Owed, SubscriptionId, delivery};
-use crate::state::CalendarState;
+use crate::state::State;
 
 /// Whether a system ever confirmed an event.
 pub(crate) fn has_confirmed(outbox: &Outbox, id: SubscriptionId, uid: &str) -> bool {
@@ -21,29 +20,27 @@ pub(crate) fn has_confirmed(outbox: &Outbox, id: SubscriptionId, uid: &str) -> b
 /// The record that a system would have after a delivery of a policy now. Its write-backs are compared with that record.
 pub(crate) fn expected_record(
     outbox: &Outbox,
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     id: SubscriptionId,
     uid: &str,
     salt: Salt,
 ) -> Option<Base> {
     let interest = outbox.queues.get(&id)?.subscription.as_ref().into();
-    let current = Current::of(log, calendars, uid, DeliveryState::Settled);
+    let current = Current::of(state, uid, DeliveryState::Settled);
     Some(Base::new(salt, delivery::delivered(&current, interest, "")))
 }
 
 /// Sends a policy again after `delay` microseconds, whatever the filter. A new version gives the delivery a new base.
 pub(crate) fn resend(
     outbox: &mut Outbox,
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     id: SubscriptionId,
     uid: &str,
     delay: u64,
     now: Now,
 ) {
     let queue = &outbox.queues[&id];
-    let current = outbox.watch.current(log, calendars, uid);
+    let current = outbox.watch.current(state, uid);
     let queued = queue.slots.get(uid).filter(|slot| slot.in_flight.is_none());
     let kind = match current.kind_for(queue.subscription.as_ref().into()) {
         kind if kind == PolicyKind::Cancel.as_str() => kind,

@@ -48,7 +48,7 @@ use crate::model::command::{EvidenceQuery, POLICIES_AT_ONCE, ReportQuery, Report
 use crate::model::evidence::{Evidence, Question};
 use crate::model::report_rules::{ReportRules, bundle_version};
 use crate::model::{AsOf, DatedReport, ReportDetail};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::{history, policies};
 
 /// The limit on the pairs of a policy and an office in a report: 10,000 policies at 100 offices. It bounds the memory for
@@ -145,67 +145,60 @@ impl Cut {
 
 /// One page of a report or, if later membership changes would distort it, the inputs for building it from a snapshot.
 pub(crate) fn report(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     query: ReportQuery,
     now: i64,
 ) -> Result<Reported, CommandError> {
     let ReportQuery { policy, as_of, after } = query;
-    let (mut cut, question) = look(log, calendars, EvidenceQuery { policy, as_of }, now)?;
+    let (mut cut, question) = look(state, EvidenceQuery { policy, as_of }, now)?;
     let mut after_uid = String::new();
     if let Some((heads, uid)) = after {
-        cut = cut.again(log.graph(), &heads);
+        cut = cut.again(state.log.graph(), &heads);
         after_uid = uid;
     }
 
-    if stands_alone(log, &cut) {
+    if stands_alone(state.log, &cut) {
         let page = PolicyPage { after: after_uid, limit: POLICIES_AT_ONCE };
-        let dated = full_report(log, calendars, &cut, &question, &page, None)?;
+        let dated = full_report(state, &cut, &question, &page, None)?;
         Ok(Reported::Report(dated.report))
     } else {
-        Ok(Reported::Evidence(Box::new(gather(log, calendars, cut, question))))
+        Ok(Reported::Evidence(Box::new(gather(state, cut, question))))
     }
 }
 
 /// The inputs of a bundle, except the entries themselves, which are on the disk.
 pub(crate) fn evidence(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     query: EvidenceQuery,
     now: i64,
 ) -> Result<Box<Evidence>, CommandError> {
-    let (cut, question) = look(log, calendars, query, now)?;
+    let (cut, question) = look(state, query, now)?;
     if cut.heads.is_empty() {
         let problem = "the network did not exist at that time".into();
         return Err(CommandError::Invalid { path: "as_of".into(), problem });
     }
-    let evidence = gather(log, calendars, cut, question);
-    gather::check_bodies(log, calendars, &evidence)?;
+    let evidence = gather(state, cut, question);
+    gather::check_bodies(state, &evidence)?;
     Ok(Box::new(evidence))
 }
 
 /// The report of a replica that holds only the entries that the question concerns.
 pub(crate) fn report_of_all(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     bundle: BundleInputs<'_>,
     question: &Question,
 ) -> Result<DatedReport, CommandError> {
-    let cut = Cut::of(log.graph(), log.graph().now(), &question.as_of);
-    full_report(log, calendars, &cut, question, &PolicyPage::ALL, Some(bundle))
+    let cut = Cut::of(state.log.graph(), state.log.graph().now(), &question.as_of);
+    full_report(state, &cut, question, &PolicyPage::ALL, Some(bundle))
 }
 
 /// Turns a query into the entries that it covers, and the question that a bundle signs.
-fn look(
-    log: &Replica,
-    calendars: &CalendarState,
-    query: EvidenceQuery,
-    now: i64,
-) -> Result<(Cut, Question), CommandError> {
+fn look(state: State<'_>, query: EvidenceQuery, now: i64) -> Result<(Cut, Question), CommandError> {
+    let log = state.log;
     let EvidenceQuery { policy, as_of } = query;
     // An ID that never existed is probably mistyped, so it is an error and not an empty report.
     if let Some(id) = &policy {
-        policies::find(log, calendars, id)?;
+        policies::find(state, id)?;
     }
     let cut = Cut::new(log, &as_of, now)?;
     let office = log.office();
@@ -257,15 +250,14 @@ impl PolicyPage {
 
 /// A full report, or one page of it.
 fn full_report(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     cut: &Cut,
     question: &Question,
     page: &PolicyPage,
     bundle: Option<BundleInputs<'_>>,
 ) -> Result<DatedReport, CommandError> {
-    let uids = uids(log, calendars, cut, question.policy.as_deref());
-    let offices = cut.member_keys(log).len();
+    let uids = uids(state, cut, question.policy.as_deref());
+    let offices = cut.member_keys(state.log).len();
     if uids.len().saturating_mul(offices) > HOLDERS_MAX {
         let problem = format!(
             "a report on {} policies in {offices} offices is too large; request one policy at a time",
@@ -276,23 +268,18 @@ fn full_report(
 
     let uids = Vec::from_iter(uids.into_iter().filter(|uid| *uid > page.after));
     let selection = Selection { limit: page.limit, ..Selection::of(&uids, ReportDetail::Full) };
-    Ok(describe(log, calendars, cut, question, &selection, bundle)?.dated)
+    Ok(describe(state, cut, question, &selection, bundle)?.dated)
 }
 
 /// The UIDs of the policies that may have existed inside the cut: all, or the one with an ID or UID.
-fn uids(
-    log: &Replica,
-    calendars: &CalendarState,
-    cut: &Cut,
-    policy: Option<&str>,
-) -> BTreeSet<String> {
-    let has = |at| cut.has(log.graph(), at);
+fn uids(state: State<'_>, cut: &Cut, policy: Option<&str>) -> BTreeSet<String> {
+    let has = |at| cut.has(state.log.graph(), at);
     match policy {
         Some(id) => {
-            let existed = |uid: &String| history::fields_at(log, calendars, uid, has).is_some();
+            let existed = |uid: &String| history::fields_at(state, uid, has).is_some();
             BTreeSet::from_iter(uid_candidates(id).into_iter().find(existed))
         }
-        None => &policies::uids(log, calendars, &has) | &cut.vanished,
+        None => &policies::uids(state, &has) | &cut.vanished,
     }
 }
 

@@ -5,10 +5,9 @@
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
 use fasti_base::person::{PUBLIC, Person, PersonRole};
-use fasti_replication::replica::Replica;
 
 use crate::model::PrivateVisibility;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::present::Access;
 use crate::state::rules::{meetings, policies};
 
@@ -50,8 +49,7 @@ impl Viewer {
 /// The engine's state and the actor who reads it. Bookings must be refreshed.
 #[derive(Clone, Copy)]
 pub(crate) struct Context<'a> {
-    pub(crate) log: &'a Replica,
-    pub(crate) calendars: &'a CalendarState,
+    pub(crate) state: State<'a>,
     pub(crate) actor: &'a Actor,
     /// Unix time in milliseconds.
     pub(crate) now: i64,
@@ -60,7 +58,7 @@ pub(crate) struct Context<'a> {
 impl Context<'_> {
     /// Refuses a report or bundle that would disclose a draft or a hidden event. `None` stands for a bundle of all policies.
     pub(crate) fn check_evidence(self, policy: Option<&str>) -> Result<(), CommandError> {
-        let Self { log, calendars, actor, .. } = self;
+        let Self { state, actor, .. } = self;
         // Editors may read drafts.
         if actor.has_role(PersonRole::Editor) {
             return Ok(());
@@ -68,14 +66,14 @@ impl Context<'_> {
 
         match policy {
             Some(id) => {
-                let uid = policies::find(log, calendars, id)?.uid;
-                match meetings::access(log, calendars, actor, &uid) {
+                let uid = policies::find(state, id)?.uid;
+                match meetings::access(state, actor, &uid) {
                     // A hidden policy gets the same error as an unknown one.
                     Access::None => Err(CommandError::UnknownPolicy(id.to_owned())),
                     Access::Full | Access::Busy => Ok(()),
                 }
             }
-            None if calendars.projection().has_drafts() => actor.require(
+            None if state.calendars.projection().has_drafts() => actor.require(
                 PersonRole::Editor,
                 "export a bundle of all policies while there are drafts",
             ),
@@ -85,13 +83,13 @@ impl Context<'_> {
 
     /// Returns a test of whether a list may name an event, by UID. It may not name a hidden draft, or another user's secret.
     pub(crate) fn listable(self) -> impl Fn(&str) -> bool {
-        let people = self.calendars.people();
+        let people = self.state.calendars.people();
         // An office can show private events to all of its users, but never to a named token.
         let is_per_user =
             people.visibility() == PrivateVisibility::User || self.actor.is_named_token();
-        let user = if is_per_user { meetings::viewer(self.log, self.actor) } else { None };
+        let user = if is_per_user { meetings::viewer(self.state.log, self.actor) } else { None };
         move |uid| {
-            !meetings::hides_draft(self.calendars, self.actor, uid)
+            !meetings::hides_draft(self.state, self.actor, uid)
                 && user.as_ref().is_none_or(|user| !people.of(uid).is_hidden_from(user))
         }
     }

@@ -23,7 +23,6 @@ pub(crate) mod terms;
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
 use fasti_events::parsed::Event;
-use fasti_replication::replica::Replica;
 
 use self::event_history::decision;
 pub(crate) use self::event_history::{author_times, history, withdrawal};
@@ -31,7 +30,7 @@ pub(crate) use self::network::{
     former_members, links, members, own_removal, status, unused_tickets, was_removed,
 };
 use crate::model::EventView;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::present::{Outlet, Presented, present};
 use crate::state::rules::{effective, meetings};
 
@@ -42,24 +41,19 @@ pub(crate) const PAGE_MAX: usize = 1000;
 const ITEMS_PER_STEP: usize = 2;
 
 /// An event as an actor sees it, including the writes of this step.
-pub(crate) fn event(
-    log: &Replica,
-    calendars: &CalendarState,
-    actor: &Actor,
-    uid: &str,
-) -> Result<EventView, CommandError> {
-    let presented = calendars.event(log, uid).and_then(|copy| {
-        let user = meetings::user_input(log, calendars, actor, uid);
-        present(effective::versions(log, calendars, copy).with_user(user), Outlet::Office)
+pub(crate) fn event(state: State<'_>, actor: &Actor, uid: &str) -> Result<EventView, CommandError> {
+    let presented = state.event(uid).and_then(|copy| {
+        let user = meetings::user_input(state, actor, uid);
+        present(effective::versions(state, copy).with_user(user), Outlet::Office)
     });
     presented.map(Presented::into_view).ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))
 }
 
 /// An event's title, or an empty string.
-pub(crate) fn title(log: &Replica, calendars: &CalendarState, actor: &Actor, uid: &str) -> String {
+pub(crate) fn title(state: State<'_>, actor: &Actor, uid: &str) -> String {
     // Unlike `event`, this needs no approval state, which reads a policy's history.
-    let presented = calendars.event(log, uid).and_then(|copy| {
-        let user = meetings::user_input(log, calendars, actor, uid);
+    let presented = state.event(uid).and_then(|copy| {
+        let user = meetings::user_input(state, actor, uid);
         present(copy.into_versions().with_user(user), Outlet::Office)
     });
     presented

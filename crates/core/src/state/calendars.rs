@@ -4,7 +4,7 @@
 //! them, and collects their writes. They are updated in each step of the node:
 //!
 //! 1. During a step, the log reports its new entries, and `updates` routes each to the components that it concerns.
-//! 2. Commands read events through `current_event`. Rules that read several components are functions in `state::rules`.
+//! 2. Commands read events through [`state::State::event`]. Rules that read several components are functions in `state::rules`.
 //! 3. At the end of the step, `state::derive` brings the components in line with each other.
 //! 4. The node commits the result of [`CalendarState::take_writes`].
 //!
@@ -36,6 +36,7 @@ pub(crate) mod required;
 pub(crate) mod rows;
 pub(crate) mod seen_addresses;
 pub(crate) mod sent;
+pub(crate) mod state;
 pub(crate) mod unpaired_saves;
 mod updates;
 mod validation;

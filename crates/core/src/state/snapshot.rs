@@ -20,7 +20,6 @@ use jiff::civil::Date;
 
 use crate::model::status_words::standing_words;
 use crate::state::approvals::{Ignoring, substance};
-use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
 
 /// Unlike a record, it owns its data, so that it outlasts a write or an erasure.
@@ -152,7 +151,8 @@ fn offices(record: &PolicyRecord<'_>, content: &Object) -> Vec<Office> {
         return Vec::new();
     }
 
-    let Scope { log, includes, .. } = record.scope;
+    let includes = record.scope.includes;
+    let log = record.scope.state.log;
     let mut offices: BTreeMap<OfficeIdentity, Office> = BTreeMap::new();
     for (key, member) in log.roster().removed().iter().chain(log.roster().members()) {
         // The scope may be a past state, in which a removed office was still a member.

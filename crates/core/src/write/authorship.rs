@@ -7,10 +7,9 @@
 use fasti_events::event::FieldEdits;
 use fasti_events::time_fields::{self, FIRST_DAY, LAST_DAY};
 use fasti_policy::sender_time::LEAD_MAX;
-use fasti_replication::replica::Replica;
 use fasti_replication::statement::annotation::FieldNotes;
 
-use crate::state::CalendarState;
+use crate::state::State;
 
 /// When the author of a command made its changes.
 #[derive(Clone, Copy, Default)]
@@ -38,8 +37,7 @@ impl AuthorTime {
     /// `now` is a Unix time in microseconds.
     pub(super) fn note_later(
         self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         uid: &str,
         edits: &FieldEdits,
         now: i64,
@@ -49,8 +47,7 @@ impl AuthorTime {
             return;
         }
         let replaced = ReplacedValues {
-            log,
-            calendars,
+            state,
             uid,
             own_time: self.stated().unwrap_or(now),
             plausible_until: now.saturating_add(LEAD_MAX),
@@ -79,8 +76,7 @@ impl AuthorTime {
 
 /// The stored values that an edit replaces. Times are Unix times in microseconds.
 struct ReplacedValues<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     uid: &'a str,
     own_time: i64,
     /// Later times are ignored. The time of a clock that is far ahead would otherwise pass from edit to edit.
@@ -90,8 +86,8 @@ struct ReplacedValues<'a> {
 impl ReplacedValues<'_> {
     /// The latest author's time among a field's values, if it is after the edit's own.
     fn later_time(&self, path: &str) -> Option<i64> {
-        let graph = self.log.graph();
-        let documents = self.calendars.documents();
+        let graph = self.state.log.graph();
+        let documents = self.state.calendars.documents();
 
         let values = documents.values(graph, self.uid, path).into_iter();
         let writers = values.filter_map(|value| graph.index_by_prefix(&value.by));

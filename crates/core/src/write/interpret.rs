@@ -49,7 +49,7 @@ use fasti_events::personal::Personal;
 use fasti_events::room_label::remove_room_labels;
 use fasti_policy::FieldOutcome;
 use fasti_policy::effects::Named;
-use fasti_replication::replica::{Branch, Replica};
+use fasti_replication::replica::Branch;
 use fasti_replication::statement::annotation::{Cause, FieldNotes};
 
 pub(crate) use self::attendee::Reply;
@@ -64,7 +64,7 @@ pub(crate) use self::privacy::PrivateUpdate;
 pub(crate) use self::target::{EditTarget, check_condition, check_not_part};
 pub(crate) use self::terms::stored_form;
 use crate::model::ImportEdit;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::{meetings, staff};
 
@@ -139,8 +139,7 @@ pub(crate) struct EditImpact {
 /// The circumstances of a change, which all steps share.
 #[derive(Clone, Copy)]
 struct Request<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     actor: &'a Actor,
     /// `None` if the actor is no user, such as a program with the node's token.
     user: Option<&'a User>,
@@ -170,28 +169,26 @@ enum Channel<'a> {
 /// # Errors
 /// The reason for refusing it.
 pub(crate) fn interpret(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     input: Input<'_>,
 ) -> Result<Interpretation, CommandError> {
     let Input { target, mut change, actor, condition, time, is_catching_up } = input;
     let uid = target.uid();
-    remove_output_labels(log, calendars, uid, &mut change, time);
+    remove_output_labels(state, uid, &mut change, time);
 
-    let user = meetings::user(log, actor);
+    let user = meetings::user(state.log, actor);
     let channel = Channel::of(&change);
-    let request =
-        Request { log, calendars, actor, user: user.as_ref(), channel, time, is_catching_up };
+    let request = Request { state, actor, user: user.as_ref(), channel, time, is_catching_up };
     check_visible(request, &target, &change)?;
 
     // Dividing consumes the change.
-    let named = change.named(condition, calendars.today());
+    let named = change.named(condition, state.calendars.today());
     let cause = change.cause();
     let is_from_copy = change.is_from_copy(condition);
     let settles_conflicts = settles_conflicts(request, &target, &change);
 
     let Layers { replicated, personal } =
-        layers::divide(log, calendars, &target, request.user, change, condition)?;
+        layers::divide(state, &target, request.user, change, condition)?;
     check_personal_size(personal.as_ref())?;
 
     let is_own_part = matches!(replicated, Replicated::Responses(_));
@@ -217,7 +214,7 @@ pub(crate) fn interpret(
 /// Whether a change is an organizer's copy that may end conflicts without having shown them.
 fn settles_conflicts(request: Request<'_>, target: &EditTarget<'_>, change: &Change<'_>) -> bool {
     let Change::Import { edit, observed, .. } = change else { return false };
-    import::settles_conflicts(request.log, request.calendars, target, edit, observed)
+    import::settles_conflicts(request.state, target, edit, observed)
 }
 
 impl Edit {
@@ -315,13 +312,7 @@ impl<'a> Channel<'a> {
 }
 
 /// Removes the notes and room names that outputs add to an event. A client sends them back, and they must not become content.
-fn remove_output_labels(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    change: &mut Change<'_>,
-    time: i64,
-) {
+fn remove_output_labels(state: State<'_>, uid: &str, change: &mut Change<'_>, time: i64) {
     let (event, source) = match change {
         Change::Replace(event) | Change::ReplaceFromFile(event) | Change::Patch(event) => {
             (event, InputKind::Api)
@@ -331,7 +322,7 @@ fn remove_output_labels(
     };
     remove_room_labels(event);
     remove_edit_notes(event);
-    booked_room::remove(log, calendars, uid, event, source);
+    booked_room::remove(state, uid, event, source);
 }
 
 /// Refuses a change to a draft or a private event that the actor may not see.
@@ -340,18 +331,14 @@ fn check_visible(
     target: &EditTarget<'_>,
     change: &Change<'_>,
 ) -> Result<(), CommandError> {
-    let Request { log, calendars, actor, .. } = request;
+    let Request { state, actor, .. } = request;
     let uid = target.uid();
     let exists = target.current().is_some();
     let may_create =
         matches!(change, Change::Replace(_) | Change::Upload { .. } | Change::Calendar(_));
 
-    staff::check_possible_draft(
-        calendars,
-        actor,
-        staff::RequestedEvent { uid, exists, may_create },
-    )?;
-    meetings::check_visible(log, calendars, actor, uid)
+    staff::check_possible_draft(state, actor, staff::RequestedEvent { uid, exists, may_create })?;
+    meetings::check_visible(state, actor, uid)
         .map_err(|error| if may_create { meetings::private_to_another_user(uid) } else { error })
 }
 
@@ -370,7 +357,7 @@ fn interpret_replicated(
     target: EditTarget<'_>,
     replicated: Replicated<'_>,
 ) -> Result<Interpretation, CommandError> {
-    let Request { log, calendars, actor, .. } = request;
+    let Request { state, actor, .. } = request;
     let uid = target.uid();
 
     match replicated {
@@ -378,18 +365,18 @@ fn interpret_replicated(
             Ok(Interpretation::Unchanged(target.into_current().map(Box::new)))
         }
         Replicated::Responses(edits) => {
-            check_not_part(calendars, uid)?;
+            check_not_part(state, uid)?;
             completion::of_current_version(request, target, edits)
         }
         Replicated::Shared(change, condition) => {
-            staff::check_target(log, calendars, actor, uid)?;
-            check_not_part(calendars, uid)?;
-            meetings::check_editable(log, calendars, actor, uid)?;
+            staff::check_target(state, actor, uid)?;
+            check_not_part(state, uid)?;
+            meetings::check_editable(state, actor, uid)?;
 
             let result = shared_layer::edit(request, target, change, &condition)?;
             if let Interpretation::Edit(edit) = &result {
                 let EditImpact { before, after, .. } = edit.effect();
-                staff::check_result(log, calendars, actor, before.as_ref(), after.object())?;
+                staff::check_result(state, actor, before.as_ref(), after.object())?;
             }
             Ok(result)
         }

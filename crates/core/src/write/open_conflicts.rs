@@ -76,7 +76,7 @@ impl OpenConflicts {
             return Self::default();
         }
 
-        let mut watched = conflicts::within(new.scope.log, new.scope.calendars, new.uid);
+        let mut watched = conflicts::within(new.scope.state, new.uid);
         watched.retain(|conflict| Some(conflict) != new.resolved);
         let mut open = Self { watched, ..Self::default() };
 
@@ -102,7 +102,7 @@ impl OpenConflicts {
             return self.warnings;
         }
 
-        let remaining = conflicts::unsettled(scope.log, scope.calendars, uid);
+        let remaining = conflicts::unsettled(scope.state, uid);
         for ended in self.watched.iter().filter(|conflict| !remaining.contains(conflict)) {
             self.warnings.push(format!(
                 "this ends the open conflict in {:?}; its other choices are no longer offered",
@@ -147,7 +147,7 @@ impl OpenConflicts {
         if rival.is_some() {
             let encoded = postcard::to_vec(&(&*edits, &*notes, &rival));
             let size = encoded.map_or(0, |bytes| bytes.len());
-            let fits = size + RESERVED_BYTES <= scope.log.capacity().bytes;
+            let fits = size + RESERVED_BYTES <= scope.state.log.capacity().bytes;
             let has_other_rival = notes.get(path).is_some_and(|note| note.rival.is_some());
             if has_other_rival || !fits {
                 return;
@@ -156,7 +156,7 @@ impl OpenConflicts {
         }
 
         // The mark names the edits that first wrote the clashing values.
-        let graph = scope.log.graph();
+        let graph = scope.state.log.graph();
         let origins = Vec::from_iter(origins.iter().map(|at| author(&graph.node(*at).hash)));
         edits.insert(undecided::mark(path, &origins), None);
 
@@ -201,7 +201,7 @@ impl OpenConflicts {
     fn warn_of_outdated(&mut self, new: NewEdit<'_>, edits: &FieldEdits) {
         for amendment in outdated::with_waiting(new.scope, new.uid) {
             let path = amendment.path();
-            if outdated::is_listed(new.scope.calendars, new.uid, &path) {
+            if outdated::is_listed(new.scope.state.calendars, new.uid, &path) {
                 // Its other value is in its own entry, not in an earlier period, so the general warning applies.
                 if amendment.is_stored() {
                     continue;
@@ -238,7 +238,7 @@ fn lasting_texts(new: NewEdit<'_>, edits: &FieldEdits) -> Vec<LastingText> {
         }
 
         // A conflict between periods is listed only after one between values is resolved.
-        let resolves_periods = is_resolved && outdated::is_listed(scope.calendars, uid, path);
+        let resolves_periods = is_resolved && outdated::is_listed(scope.state.calendars, uid, path);
         if !resolves_periods
             && let Some(amendment) = outdated_amendments.iter().find(|found| found.path() == *path)
             && let Some(conflict) = edit.between_periods(amendment)

@@ -6,11 +6,10 @@
 use std::collections::BTreeSet;
 
 use fasti_base::mutation::{Mutation, is};
-use fasti_replication::replica::Replica;
 use fasti_replication::statement::annotation::Annotation;
 
 use crate::model::command::ReasonOutcome;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::history;
 
 /// The number of a policy's latest entries in which a repeated reason is found.
@@ -49,15 +48,11 @@ impl PendingReason {
     /// Returns what became of the reason. `uid` is the command's event, if it has one.
     ///
     /// A repeated request changes nothing and so stores no reason. It still counts as recorded if a recent entry has that reason.
-    pub(crate) fn outcome(
-        &self,
-        log: &Replica,
-        calendars: &CalendarState,
-        uid: Option<&str>,
-    ) -> ReasonOutcome {
+    pub(crate) fn outcome(&self, state: State<'_>, uid: Option<&str>) -> ReasonOutcome {
         let is_repeat = |uid| {
-            let mut recent = history::entries(calendars, uid).into_iter().rev().take(RECENT_MAX);
-            recent.any(|at| Annotation::read(log.graph(), at).reason == self.text)
+            let mut recent =
+                history::entries(state.calendars, uid).into_iter().rev().take(RECENT_MAX);
+            recent.any(|at| Annotation::read(state.log.graph(), at).reason == self.text)
         };
         match self.outcome {
             ReasonOutcome::Unchanged if uid.is_some_and(is_repeat) => ReasonOutcome::Recorded,

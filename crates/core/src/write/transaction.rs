@@ -37,7 +37,6 @@ use fasti_replication::statement::{
 };
 
 use crate::query::viewer::Context;
-use crate::state::CalendarState;
 use crate::state::approvals::{Approval, FourEyes};
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::retention::Keep;
@@ -45,6 +44,7 @@ use crate::state::retention::cleanup::Cleanup;
 use crate::state::rules::collisions::warnings::Written;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::removed_guests::RemovedGuests;
+use crate::state::{CalendarState, State};
 use crate::write::authorship::AuthorTime;
 use crate::write::interpret::{Change, EditTarget, Input, Interpretation, interpret};
 use crate::write::open_conflicts::{EndedConflict, Resolution};
@@ -169,6 +169,11 @@ impl<'a> Transaction<'a> {
         )
     }
 
+    /// The log and the calendars, with this transaction's writes so far.
+    pub(crate) fn state(&self) -> State<'_> {
+        State::new(self.log, self.calendars)
+    }
+
     pub(crate) fn log(&self) -> &Replica {
         self.log
     }
@@ -179,12 +184,12 @@ impl<'a> Transaction<'a> {
 
     /// An event's record, with the entries so far.
     pub(crate) fn policy(&self, uid: &str) -> PolicyRecord<'_> {
-        PolicyRecord::now(self.log, self.calendars, uid)
+        PolicyRecord::now(self.state(), uid)
     }
 
     /// The state so far, as the actor reads it.
     pub(crate) fn context(&self) -> Context<'_> {
-        Context { log: self.log, calendars: self.calendars, actor: &self.actor, now: self.time }
+        Context { state: self.state(), actor: &self.actor, now: self.time }
     }
 
     pub(crate) fn actor(&self) -> &Actor {
@@ -227,13 +232,11 @@ impl<'a> Transaction<'a> {
 
     /// An event that must exist.
     pub(crate) fn event(&self, uid: &str) -> Result<WorkingCopy, CommandError> {
-        self.calendars
-            .event(self.log, uid)
-            .ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))
+        self.state().event(uid).ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))
     }
 
     pub(crate) fn working_copy(&self, uid: &str) -> Option<Event> {
-        Some(self.calendars.event(self.log, uid)?.event)
+        Some(self.state().event(uid)?.event)
     }
 
     /// Interprets a change by this transaction's actor.
@@ -243,7 +246,7 @@ impl<'a> Transaction<'a> {
         change: Change<'_>,
         condition: &Condition,
     ) -> Result<Interpretation, CommandError> {
-        self.interpret_for(EditTarget::load(self.log, self.calendars, uid), change, condition)
+        self.interpret_for(EditTarget::load(self.state(), uid), change, condition)
     }
 
     /// Interprets a change to another version than the working copy. The result must not be committed.
@@ -253,7 +256,7 @@ impl<'a> Transaction<'a> {
         change: Change<'_>,
         version: &Object,
     ) -> Result<Interpretation, CommandError> {
-        let target = EditTarget::predicted(self.log, self.calendars, uid, version)?;
+        let target = EditTarget::predicted(self.state(), uid, version)?;
         self.interpret_for(target, change, &Condition::Always)
     }
 
@@ -264,11 +267,7 @@ impl<'a> Transaction<'a> {
         condition: &Condition,
     ) -> Result<Interpretation, CommandError> {
         let Self { ref actor, time, is_catching_up, .. } = *self;
-        interpret(
-            self.log,
-            self.calendars,
-            Input { target, change, actor, condition, time, is_catching_up },
-        )
+        interpret(self.state(), Input { target, change, actor, condition, time, is_catching_up })
     }
 
     /// Whether the actor wrote an entry at this office.

@@ -23,7 +23,6 @@ use fasti_replication::statement::Statement;
 use self::overwrites::Writer;
 use self::succession::Act;
 use crate::model::command::ReasonOutcome;
-use crate::state::CalendarState;
 use crate::state::approvals::Approval;
 use crate::state::calendars::documents::edit_of;
 use crate::state::calendars::working_copy::WorkingCopy;
@@ -31,6 +30,7 @@ use crate::state::derive;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::snapshot::Snapshot;
+use crate::state::{CalendarState, State};
 use crate::write::interpret::EditImpact;
 
 /// The maximum number of warnings about one command's effects.
@@ -84,17 +84,16 @@ impl Watch {
     /// Records the policy before an edit. The edit already has the earlier version, so the event is not read again.
     pub(super) fn before_edit(
         &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         actor: &Actor,
         uid: &str,
         fields: &FieldEdits,
         edit: &EditImpact,
     ) {
-        let before = || snapshot(log, calendars, uid, Some(edit.before.clone()?));
+        let before = || snapshot(state, uid, Some(edit.before.clone()?));
         let Some(touched) = self.touch(uid, before) else { return };
 
-        let writer = || Writer::new(Scope::now(log, calendars), actor, uid, fields);
+        let writer = || Writer::new(Scope::now(state), actor, uid, fields);
         touched.note_request(&edit.named, writer);
         touched.contributor = Some(actor.clone());
     }
@@ -103,15 +102,14 @@ impl Watch {
     /// has the published values.
     pub(super) fn before_adoption(
         &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         actor: &Actor,
         uid: &str,
         named: &Named,
     ) {
-        let Some(touched) = self.touch_stored(log, calendars, uid) else { return };
+        let Some(touched) = self.touch_stored(state, uid) else { return };
 
-        let writer = || Writer::new(Scope::now(log, calendars), actor, uid, &FieldEdits::new());
+        let writer = || Writer::new(Scope::now(state), actor, uid, &FieldEdits::new());
         touched.note_request(named, writer);
     }
 
@@ -125,19 +123,16 @@ impl Watch {
     /// Records the policies that an approval statement or an erasure is about, and the policies that those supersede.
     pub(super) fn before_statement(
         &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         actor: &Actor,
         statement: &Statement,
     ) {
-        let Some(Affected { subjects, superseded, named }) =
-            Affected::by(log, calendars, statement)
-        else {
+        let Some(Affected { subjects, superseded, named }) = Affected::by(state, statement) else {
             return;
         };
 
         for uid in &subjects {
-            let Some(touched) = self.touch_stored(log, calendars, uid) else { continue };
+            let Some(touched) = self.touch_stored(state, uid) else { continue };
             touched.named.get_or_insert_with(|| named.clone());
             touched.after = None;
             touched.is_approved |= matches!(statement, Statement::Approval(Approval::Approve(_)));
@@ -149,9 +144,9 @@ impl Watch {
 
         let successors = &subjects | &superseded;
         let mut predecessors = superseded;
-        predecessors.extend(calendars.approvals().all_predecessors(&successors));
+        predecessors.extend(state.calendars.approvals().all_predecessors(&successors));
         for uid in predecessors.difference(&subjects) {
-            let Some(touched) = self.touch_stored(log, calendars, uid) else { continue };
+            let Some(touched) = self.touch_stored(state, uid) else { continue };
             touched.named.get_or_insert(Named::ALL);
             touched.is_predecessor = true;
         }
@@ -173,7 +168,7 @@ impl Watch {
 
         let mut warnings = std::mem::take(&mut self.warnings);
         for (uid, touched) in policies {
-            self.effects.append(touched.compare(log, calendars, &uid, &mut warnings));
+            self.effects.append(touched.compare(State::new(log, calendars), &uid, &mut warnings));
         }
 
         if warnings.len() > WARNINGS_MAX {
@@ -184,13 +179,8 @@ impl Watch {
     }
 
     /// Like [`Self::touch`], with a snapshot of the stored policy.
-    fn touch_stored(
-        &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
-        uid: &str,
-    ) -> Option<&mut Touched> {
-        self.touch(uid, || snapshot(log, calendars, uid, None))
+    fn touch_stored(&mut self, state: State<'_>, uid: &str) -> Option<&mut Touched> {
+        self.touch(uid, || snapshot(state, uid, None))
     }
 
     /// Returns the record for a policy, and calls `before` for its snapshot on the first use. `None` if no policy can have
@@ -226,33 +216,26 @@ impl Touched {
     }
 
     /// Returns the command's effects on this policy, and adds the warnings about them.
-    fn compare(
-        self,
-        log: &Replica,
-        calendars: &CalendarState,
-        uid: &str,
-        warnings: &mut Vec<String>,
-    ) -> Effects {
+    fn compare(self, state: State<'_>, uid: &str, warnings: &mut Vec<String>) -> Effects {
         let before = self.before;
-        let record = record(log, calendars, uid, self.after);
+        let record = record(state, uid, self.after);
         let after = record.as_ref().and_then(Snapshot::of);
         let mut named = self.named.unwrap_or_default();
 
         if let (Some(writer), Some(before), Some(after)) = (self.writer, &before, &after) {
-            let found = writer.overwrites(Scope::now(log, calendars), uid, before, after, &named);
+            let found = writer.overwrites(Scope::now(state), uid, before, after, &named);
             warnings.extend(found.warnings);
             // These parts need no second warning as surprises.
             named.note_reported(found.parts);
         }
 
         let (effects, surprises) =
-            Snapshot::compare([before.as_ref(), after.as_ref()], &named, calendars.today());
+            Snapshot::compare([before.as_ref(), after.as_ref()], &named, state.calendars.today());
         warnings.extend(surprises);
 
         if let (Some(before), Some(after)) = (&before, &after) {
             let act = Act {
-                log,
-                calendars,
+                state,
                 uid,
                 before,
                 after,
@@ -270,7 +253,7 @@ impl Touched {
 
 impl Affected {
     /// `None` for any other statement.
-    fn by(log: &Replica, calendars: &CalendarState, statement: &Statement) -> Option<Self> {
+    fn by(state: State<'_>, statement: &Statement) -> Option<Self> {
         match statement {
             Statement::Approval(approval) => {
                 let mut uids = approval.uids().cloned();
@@ -283,8 +266,8 @@ impl Affected {
                 // An erasure does not contain UIDs, so each comes from an edit of its event.
                 let mut subjects = BTreeSet::new();
                 for event in &erasure.events {
-                    let mut entries = calendars.documents().past(event).into_iter();
-                    let edit = entries.find_map(|at| edit_of(log.graph(), at));
+                    let mut entries = state.calendars.documents().past(event).into_iter();
+                    let edit = entries.find_map(|at| edit_of(state.log.graph(), at));
                     subjects.extend(edit.map(|edit| edit.uid));
                 }
                 Some(Self { subjects, superseded: BTreeSet::new(), named: Named::default() })
@@ -298,28 +281,18 @@ impl Affected {
 ///
 /// `None` if the event does not exist, is no policy, or is private. A private event has no effects, because the actor may
 /// not be allowed to read it.
-fn snapshot(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    known: Option<Event>,
-) -> Option<Snapshot> {
-    Snapshot::of(&record(log, calendars, uid, known)?)
+fn snapshot(state: State<'_>, uid: &str, known: Option<Event>) -> Option<Snapshot> {
+    Snapshot::of(&record(state, uid, known)?)
 }
 
 /// The record from which [`snapshot`] reads.
-fn record<'a>(
-    log: &'a Replica,
-    calendars: &'a CalendarState,
-    uid: &str,
-    known: Option<Event>,
-) -> Option<PolicyRecord<'a>> {
-    if calendars.private().contains(uid) {
+fn record<'a>(state: State<'a>, uid: &str, known: Option<Event>) -> Option<PolicyRecord<'a>> {
+    if state.calendars.private().contains(uid) {
         return None;
     }
     let copy = match known {
         Some(event) => WorkingCopy { uid: uid.into(), etag: String::new(), creator: None, event },
-        None => calendars.event(log, uid)?,
+        None => state.event(uid)?,
     };
-    Some(PolicyRecord::of(log, calendars, copy))
+    Some(PolicyRecord::of(state, copy))
 }

@@ -84,25 +84,25 @@ impl Handler<ResourceZones> for Dispatcher<'_> {
 
 impl Handler<ShiftedBookings> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: ShiftedBookings) -> Handled<ShiftedBookings> {
-        Ok(views::room_zones::shifted(self.log, self.calendars, query.resource, self.now.wall))
+        Ok(views::room_zones::shifted(self.state(), query.resource, self.now.wall))
     }
 }
 
 impl Handler<CollisionQuery> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: CollisionQuery) -> Handled<CollisionQuery> {
-        Ok(collisions::in_agenda(self.log, self.calendars, query, self.now.wall))
+        Ok(collisions::in_agenda(self.state(), query, self.now.wall))
     }
 }
 
 impl Handler<OfficeSchedules> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: OfficeSchedules) -> Handled<OfficeSchedules> {
-        Ok(collisions::meetings::schedules(self.log, self.calendars, &query))
+        Ok(collisions::meetings::schedules(self.state(), &query))
     }
 }
 
 impl Handler<PendingCollisions> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: PendingCollisions) -> Handled<PendingCollisions> {
-        let record = views::policies::find(self.log, self.calendars, actor, &query.policy)?;
+        let record = views::policies::find(self.state(), actor, &query.policy)?;
         Ok(collisions::warnings::of_pending(&record, self.now.wall))
     }
 }

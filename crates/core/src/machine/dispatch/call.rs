@@ -73,7 +73,7 @@ impl Dispatcher<'_> {
 
         // The copy's entries and ETags will never exist.
         for written in replies.iter_mut().flatten().filter_map(Answer::written_mut) {
-            let current = views::event(self.log, self.calendars, actor, &written.uid);
+            let current = views::event(self.state(), actor, &written.uid);
             written.etag = current.map(|view| view.etag).unwrap_or_default();
             written.entry = EntryHash([0; 32]);
         }
@@ -176,7 +176,7 @@ impl Dispatcher<'_> {
 
         let written = answer.written_mut();
         let uid = written.as_ref().map(|written| written.uid.as_str());
-        let outcome = reason.map(|reason| reason.outcome(self.log, self.calendars, uid));
+        let outcome = reason.map(|reason| reason.outcome(self.state(), uid));
 
         if let Some(written) = written {
             written.warnings.extend(outcome.and_then(ReasonOutcome::warning));

@@ -31,6 +31,7 @@ use crate::model::command::{
 };
 use crate::model::systems::Subscription;
 use crate::outbox::{StepContext, SubscriptionId};
+use crate::state::State;
 use crate::state::calendars::copies;
 use crate::state::rules::history;
 use crate::write::handlers::ended_conflicts;
@@ -79,7 +80,7 @@ fn import_copy(
     let uid = &edit.uid.clone();
     let subscription = node.outbox.subscription(&id.to_string())?;
     // Fasti shows the booked room as the copy's location, which must not come back as an edit.
-    booked_room::remove_from_copy(node.log, node.calendars, &mut edit, &observed);
+    booked_room::remove_from_copy(node.state(), &mut edit, &observed);
     let sender = Sender::new(node, &subscription, &observed, &edit, default_role);
 
     // A restored node lacks part of the log. While a delivery is in flight, the system's copy may already be outdated.
@@ -88,7 +89,7 @@ fn import_copy(
     }
 
     // These facts are about the state before the edit.
-    let existed = !history::heads(node.log, node.calendars, uid).is_empty();
+    let existed = !history::heads(node.state(), uid).is_empty();
     let has_original = !sender.has_stand_in && is_original(&edit, &observed, existed);
     let organizer = sender.organizer_for_room(node, uid);
     // If the edit books a room, it does so on behalf of this system.
@@ -123,7 +124,7 @@ fn import_copy(
     let is_newly_found = edit.before.is_none();
     let needs_delivery = is_newly_found
         || sender.is_edit_in_rooms_calendar(&edit, &findings)
-        || copy_heads != history::heads(node.log, node.calendars, uid)
+        || copy_heads != history::heads(node.state(), uid)
         || findings.must_redeliver;
     // A policy's meetings and deadlines (its parts) have no edits, so `existed` is false for them.
     let is_forgotten_part = findings.is_forgotten && parts::is_part(uid);
@@ -170,11 +171,7 @@ fn redeliver(
     is_forgotten: bool,
 ) -> Result<bool, CommandError> {
     node.refresh_bookings();
-    let step = StepContext {
-        log: node.log,
-        calendars: node.calendars,
-        gossip: node.gossip,
-        now: node.now,
-    };
+    let state = State::new(node.log, node.calendars);
+    let step = StepContext { state, gossip: node.gossip, now: node.now };
     node.outbox.redeliver(step, id, uid, is_forgotten)
 }

@@ -43,7 +43,7 @@ impl Handler<HistoryErasureWarnings> for Dispatcher<'_> {
         _: &Actor,
         query: HistoryErasureWarnings,
     ) -> Handled<HistoryErasureWarnings> {
-        Ok(rewrite::warnings(self.log, self.calendars, &query.uids))
+        Ok(rewrite::warnings(self.state(), &query.uids))
     }
 }
 
@@ -118,7 +118,7 @@ impl Handler<ReleaseHold> for Dispatcher<'_> {
 
 impl Handler<CheckCalendarHold> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: CheckCalendarHold) -> Handled<CheckCalendarHold> {
-        holds::check_calendar(&holds::rules(self.log, self.calendars), &query.calendar)
+        holds::check_calendar(&holds::rules(self.state()), &query.calendar)
     }
 }
 

@@ -117,12 +117,12 @@ impl Handler<OtherEditingOffices> for Dispatcher<'_> {
 
 impl Handler<Event> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: Event) -> Handled<Event> {
-        views::event(self.log, self.calendars, actor, &query.uid)
+        views::event(self.state(), actor, &query.uid)
     }
 }
 
 impl Handler<AuthorTimes> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: AuthorTimes) -> Handled<AuthorTimes> {
-        Ok(views::author_times(self.log, self.calendars, &query.entries))
+        Ok(views::author_times(self.state(), &query.entries))
     }
 }

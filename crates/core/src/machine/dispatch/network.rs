@@ -132,10 +132,9 @@ impl Handler<StatusWithoutConflicts> for Dispatcher<'_> {
         _: StatusWithoutConflicts,
     ) -> Handled<StatusWithoutConflicts> {
         let deliveries = unconfirmed::count(self.outbox);
-        let retention = self.upkeep.retention_status(self.log, self.calendars);
+        let retention = self.upkeep.retention_status(self.state());
         let local = (deliveries, retention);
-        let mut status =
-            views::status(self.log, self.calendars, self.gossip, actor, self.now.wall, local);
+        let mut status = views::status(self.state(), self.gossip, actor, self.now.wall, local);
         status.disputes = self.introductions.disputes.view(self.log, self.gossip, self.now.wall);
         if status.name.is_empty() {
             status.name = self.configured_name.to_owned();

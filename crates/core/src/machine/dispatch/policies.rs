@@ -40,63 +40,63 @@ impl Handler<EditTerms> for Dispatcher<'_> {
 
 impl Handler<FindDraftEntries> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, request: FindDraftEntries) -> Handled<FindDraftEntries> {
-        Ok(drafts::entries::describe(self.log, self.calendars, &request.policy, &request.search))
+        Ok(drafts::entries::describe(self.state(), &request.policy, &request.search))
     }
 }
 
 impl Handler<Propose> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: Propose) -> Handled<Propose> {
         approvals::propose(&mut self.transaction(actor), &request.policy, &request.condition)?;
-        views::policies::one(self.log, self.calendars, actor, &request.policy)
+        views::policies::one(self.state(), actor, &request.policy)
     }
 }
 
 impl Handler<Approve> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: Approve) -> Handled<Approve> {
         approvals::approve(&mut self.transaction(actor), &request, None)?;
-        views::policies::one(self.log, self.calendars, actor, &request.policy)
+        views::policies::one(self.state(), actor, &request.policy)
     }
 }
 
 impl Handler<ApproveChanges> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: ApproveChanges) -> Handled<ApproveChanges> {
         approvals::approve(&mut self.transaction(actor), &request.approve, Some(&request.only))?;
-        views::policies::one(self.log, self.calendars, actor, &request.approve.policy)
+        views::policies::one(self.state(), actor, &request.approve.policy)
     }
 }
 
 impl Handler<Reject> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: Reject) -> Handled<Reject> {
         approvals::reject(&mut self.transaction(actor), &request, None)?;
-        views::policies::one(self.log, self.calendars, actor, &request.policy)
+        views::policies::one(self.state(), actor, &request.policy)
     }
 }
 
 impl Handler<RejectChanges> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: RejectChanges) -> Handled<RejectChanges> {
         approvals::reject(&mut self.transaction(actor), &request.reject, Some(&request.only))?;
-        views::policies::one(self.log, self.calendars, actor, &request.reject.policy)
+        views::policies::one(self.state(), actor, &request.reject.policy)
     }
 }
 
 impl Handler<RetractProposal> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: RetractProposal) -> Handled<RetractProposal> {
         approvals::retract(&mut self.transaction(actor), &request.policy)?;
-        views::policies::one(self.log, self.calendars, actor, &request.policy)
+        views::policies::one(self.state(), actor, &request.policy)
     }
 }
 
 impl Handler<Revoke> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: Revoke) -> Handled<Revoke> {
         approvals::revoke(&mut self.transaction(actor), &request.policy)?;
-        views::policies::one(self.log, self.calendars, actor, &request.policy)
+        views::policies::one(self.state(), actor, &request.policy)
     }
 }
 
 impl Handler<Reinstate> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: Reinstate) -> Handled<Reinstate> {
         reinstate::reinstate(&mut self.transaction(actor), &request.policy)?;
-        views::policies::one(self.log, self.calendars, actor, &request.policy)
+        views::policies::one(self.state(), actor, &request.policy)
     }
 }
 
@@ -138,22 +138,21 @@ impl Handler<EditPolicySettings> for Dispatcher<'_> {
 
 impl Handler<PolicySettings> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, _: PolicySettings) -> Handled<PolicySettings> {
-        let scope = rules::adoption::Scope::now(self.log, self.calendars);
+        let scope = rules::adoption::Scope::now(self.state());
         Ok(views::terms::settings(scope, self.now.wall))
     }
 }
 
 impl Handler<Policy> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: Policy) -> Handled<Policy> {
-        views::policies::one(self.log, self.calendars, actor, &query.policy)
+        views::policies::one(self.state(), actor, &query.policy)
     }
 }
 
 impl Handler<AwaitsApproval> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: AwaitsApproval) -> Handled<AwaitsApproval> {
-        let working_copy =
-            rules::meetings::find_policy(self.log, self.calendars, actor, &query.policy)?;
-        let record = rules::record::PolicyRecord::of(self.log, self.calendars, working_copy);
+        let working_copy = rules::meetings::find_policy(self.state(), actor, &query.policy)?;
+        let record = rules::record::PolicyRecord::of(self.state(), working_copy);
         Ok(record.awaits_approval())
     }
 }
@@ -166,14 +165,14 @@ impl Handler<MayApprove> for Dispatcher<'_> {
 
 impl Handler<IsDeadlocked> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: IsDeadlocked) -> Handled<IsDeadlocked> {
-        let record = views::policies::find(self.log, self.calendars, actor, &query.policy)?;
+        let record = views::policies::find(self.state(), actor, &query.policy)?;
         Ok(rules::four_eyes::deadlock::exists(&record))
     }
 }
 
 impl Handler<RetractedBy> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: RetractedBy) -> Handled<RetractedBy> {
-        let record = views::policies::find(self.log, self.calendars, actor, &query.policy)?;
+        let record = views::policies::find(self.state(), actor, &query.policy)?;
         Ok(rules::record::approval::retraction(&record))
     }
 }

@@ -51,7 +51,7 @@ impl Handler<JoinEntries> for Dispatcher<'_> {
 
 impl Handler<ReportQuery> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: ReportQuery) -> Handled<ReportQuery> {
-        report::report(self.log, self.calendars, query, self.now.wall)
+        report::report(self.state(), query, self.now.wall)
     }
 }
 
@@ -59,7 +59,7 @@ impl Handler<EvidenceQuery> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: EvidenceQuery) -> Handled<EvidenceQuery> {
         self.context(actor).check_evidence(query.policy.as_deref())?;
         self.log.levels().require(self.log.graph(), BUNDLES)?;
-        report::evidence(self.log, self.calendars, query, self.now.wall)
+        report::evidence(self.state(), query, self.now.wall)
     }
 }
 
@@ -67,6 +67,6 @@ impl Handler<ReceiptProofQuery> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: ReceiptProofQuery) -> Handled<ReceiptProofQuery> {
         self.context(actor).check_evidence(Some(&query.policy))?;
         self.log.sign_pending();
-        report::receipt_proof(self.log, self.calendars, query, self.now.wall)
+        report::receipt_proof(self.state(), query, self.now.wall)
     }
 }

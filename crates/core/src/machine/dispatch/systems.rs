@@ -16,6 +16,7 @@ use crate::outbox::refresh_tokens::RefreshTokens;
 use crate::outbox::{
     StepContext, backlog, preview, reach, readiness, skipped, status, unconfirmed,
 };
+use crate::state::State;
 use crate::state::rules::meetings;
 
 impl Handler<NewSubscription> for Dispatcher<'_> {
@@ -87,24 +88,16 @@ impl Handler<SaveRefreshToken> for Dispatcher<'_> {
 
 impl Handler<Replay> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, request: Replay) -> Handled<Replay> {
-        let step = StepContext {
-            log: self.log,
-            calendars: self.calendars,
-            gossip: self.gossip,
-            now: self.now,
-        };
+        let state = State::new(self.log, self.calendars);
+        let step = StepContext { state, gossip: self.gossip, now: self.now };
         self.outbox.replay(step, request)
     }
 }
 
 impl Handler<CancelUnknown> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, request: CancelUnknown) -> Handled<CancelUnknown> {
-        let step = StepContext {
-            log: self.log,
-            calendars: self.calendars,
-            gossip: self.gossip,
-            now: self.now,
-        };
+        let state = State::new(self.log, self.calendars);
+        let step = StepContext { state, gossip: self.gossip, now: self.now };
         self.outbox.cancel_unknown(step, &request.system, &request.uid)
     }
 }
@@ -128,9 +121,8 @@ impl Handler<FirstDeliveries> for Dispatcher<'_> {
 
 impl Handler<Delivery> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: Delivery) -> Handled<Delivery> {
-        let tried =
-            unconfirmed::as_tried(self.outbox, self.log, self.calendars, &query.system, &query.uid);
-        match meetings::check_visible(self.log, self.calendars, actor, &query.uid) {
+        let tried = unconfirmed::as_tried(self.outbox, self.state(), &query.system, &query.uid);
+        match meetings::check_visible(self.state(), actor, &query.uid) {
             // A hidden event gets the same answer as an unknown one.
             Err(CommandError::UnknownEvent(uid)) => {
                 tried.and(Err(CommandError::NotOwed { system: query.system, uid }))
@@ -143,7 +135,7 @@ impl Handler<Delivery> for Dispatcher<'_> {
 
 impl Handler<Reach> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: Reach) -> Handled<Reach> {
-        let uid = meetings::find_policy(self.log, self.calendars, actor, &query.policy)?.uid;
+        let uid = meetings::find_policy(self.state(), actor, &query.policy)?.uid;
         reach::reach(self.context(actor), self.gossip, self.outbox, &uid)
             .ok_or(CommandError::UnknownPolicy(query.policy))
     }
@@ -157,21 +149,21 @@ impl Handler<Unconfirmed> for Dispatcher<'_> {
 
 impl Handler<DeadSystems> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: DeadSystems) -> Handled<DeadSystems> {
-        meetings::check_visible(self.log, self.calendars, actor, &query.uid)?;
+        meetings::check_visible(self.state(), actor, &query.uid)?;
         Ok(status::dead_systems(self.outbox, &query.uid))
     }
 }
 
 impl Handler<SkippedSystems> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: SkippedSystems) -> Handled<SkippedSystems> {
-        meetings::check_visible(self.log, self.calendars, actor, &query.uid)?;
+        meetings::check_visible(self.state(), actor, &query.uid)?;
         Ok(skipped::systems(self.step_context(), &query.uid))
     }
 }
 
 impl Handler<MissingSystems> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: MissingSystems) -> Handled<MissingSystems> {
-        meetings::check_visible(self.log, self.calendars, actor, &query.uid)?;
+        meetings::check_visible(self.state(), actor, &query.uid)?;
         Ok(reach::missing(self.step_context(), self.outbox, &query.uid))
     }
 }

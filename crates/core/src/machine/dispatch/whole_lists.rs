@@ -134,9 +134,8 @@ fn policies(cx: Context<'_>, Policies { after, proposed, approved }: Policies) -
         let plan = ReadPlan::new(cx, ReadScope::Range(range));
         // The plan may have lowered the limit.
         let ReadScope::Range(range) = &plan.scope else { break };
-        let (batch, rest) = plan.policies_in(cx.log, cx.calendars, range, |record| {
-            views::policies::view(record, cx.actor)
-        });
+        let (batch, rest) =
+            plan.policies_in(cx.state, range, |record| views::policies::view(record, cx.actor));
         page.extend(batch);
         next = rest;
     }

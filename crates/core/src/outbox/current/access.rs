@@ -81,7 +81,7 @@ impl Current<'_> {
         if interest.is_calendar {
             !timeline.ever_covers(&self.own_office)
         } else {
-            !timeline.covers_nearest(&self.own_office, self.calendars.today())
+            !timeline.covers_nearest(&self.own_office, self.state.calendars.today())
         }
     }
 
@@ -91,7 +91,7 @@ impl Current<'_> {
         // Approved content comes from the log, so it has no private details.
         interest.has_token
             && !interest.filter.approved
-            && self.calendars.private().contains(&self.uid)
+            && self.state.calendars.private().contains(&self.uid)
     }
 
     /// Whether the subscription may not read a user's private event.

@@ -34,7 +34,7 @@ impl Current<'_> {
             kind: self.kind_for(interest),
             calendar,
             office: self.office_for(interest.filter),
-            roster: self.log.roster(),
+            roster: self.state.log.roster(),
             approved: self.was_approved,
             gone: self.is_gone,
             rooms: &self.rooms,
@@ -53,8 +53,8 @@ impl Current<'_> {
         }
         let Some(decision) = self.last_decision() else { return self.last_editor };
 
-        let graph = self.log.graph();
-        let edits = history::edits(self.log, self.calendars, &self.source);
+        let graph = self.state.log.graph();
+        let edits = history::edits(self.state, &self.source);
         let decided = edits.into_iter().rfind(|at| graph.is_ancestor(*at, &[decision]));
         decided.map_or(self.last_editor, |at| graph.author(at))
     }
@@ -88,8 +88,7 @@ impl Current<'_> {
         interest: Interest<'b>,
     ) -> impl Iterator<Item = &'b Transition> {
         let Transitions { working, effective, approved } = &self.derived.transitions;
-        let edits =
-            working.get_or_init(|| transitions::of_edits(self.log, self.calendars, &self.uid));
+        let edits = working.get_or_init(|| transitions::of_edits(self.state, &self.uid));
         let all = match (&self.record, interest.version()) {
             (None, _) | (_, VersionKind::Working) => edits,
             (Some(record), VersionKind::Effective) => {
@@ -112,16 +111,16 @@ impl Current<'_> {
 
     /// The event's first entry from this time on, by its author's clock, or else the end of the log.
     pub(in crate::outbox) fn cursor_at(&self, time: i64) -> Index {
-        let graph = self.log.graph();
-        let entries = history::entries(self.calendars, &self.uid);
+        let graph = self.state.log.graph();
+        let entries = history::entries(self.state.calendars, &self.uid);
         entries.into_iter().find(|at| graph.node(*at).time >= time).unwrap_or_else(|| graph.len())
     }
 
     /// The time of the last edit or, for approved content, of a later decision.
     pub(in crate::outbox) fn changed_at(&self, filter: &Filter) -> i64 {
-        match self.calendars.approvals().last(&self.source) {
+        match self.state.calendars.approvals().last(&self.source) {
             Some(decision) if filter.approved => {
-                self.log.graph().node(decision).time.max(self.last_edit_time)
+                self.state.log.graph().node(decision).time.max(self.last_edit_time)
             }
             _ => self.last_edit_time,
         }
@@ -131,12 +130,13 @@ impl Current<'_> {
     pub(in crate::outbox) fn may_have_changed_without_entry(&self) -> bool {
         let Some(record) = &self.record else { return false };
         let timeline = record.shown_timeline();
-        timeline.amended_on(self.calendars.today()).is_some() || !timeline.successors.is_empty()
+        timeline.amended_on(self.state.calendars.today()).is_some()
+            || !timeline.successors.is_empty()
     }
 
     /// The time of the last approval, withdrawal or supersession.
     pub(in crate::outbox) fn decided_at(&self) -> Option<i64> {
-        Some(self.log.graph().node(self.last_decision()?).time)
+        Some(self.state.log.graph().node(self.last_decision()?).time)
     }
 
     /// The time of the last change or decision, by its author's clock.
@@ -151,23 +151,23 @@ impl Current<'_> {
             return None;
         }
 
-        let graph = self.log.graph();
-        let rules = self.calendars.documents().rules(graph);
+        let graph = self.state.log.graph();
+        let rules = self.state.calendars.documents().rules(graph);
         let time_of = |at| match is(Mutation::DeliverEntryTime) {
             true => graph.node(at).time.saturating_mul(1000),
             false => rules.authorship(at).time,
         };
 
         // Private details have no entries.
-        let details = self.calendars.private().get(&self.uid);
+        let details = self.state.calendars.private().get(&self.uid);
         let private_time = details.map(|details| details.updated().saturating_mul(1000));
         self.last_changes(interest).into_iter().map(time_of).chain(private_time).max()
     }
 
     /// The last edits of the version that a system gets, or the decisions that ended it.
     fn last_changes(&self, interest: Interest<'_>) -> Vec<Index> {
-        let graph = self.log.graph();
-        let documents = self.calendars.documents();
+        let graph = self.state.log.graph();
+        let documents = self.state.calendars.documents();
         let Some(record) = &self.record else { return documents.latest(graph, &self.source) };
 
         let has_all_edits = self.delivers_working_copy(interest);
@@ -184,7 +184,7 @@ impl Current<'_> {
         }
 
         let adopted_edits = if record.lifecycle.was_approved() {
-            let mut edits = history::edits(self.log, self.calendars, &self.source);
+            let mut edits = history::edits(self.state, &self.source);
             edits.retain(|at| graph.is_ancestor(*at, &record.entries().adopted));
             edits
         } else {

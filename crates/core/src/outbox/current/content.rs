@@ -54,8 +54,8 @@ impl Current<'_> {
                     effective::with_working(effective::of_record(record), record.working().clone())
                 }
                 None => {
-                    let copy = self.calendars.event(self.log, &self.uid)?;
-                    effective::versions(self.log, self.calendars, copy)
+                    let copy = self.state.event(&self.uid)?;
+                    effective::versions(self.state, copy)
                 }
             };
             Some(Event::new(present(versions, Outlet::Agenda)?.into_object()))
@@ -83,7 +83,7 @@ impl Current<'_> {
 /// A version with today's terms, ending before a successor starts at this office.
 fn with_todays_terms(record: &PolicyRecord<'_>, content: &Object, timeline: &Timeline) -> Object {
     let mut event = amendments::on(content, record.today);
-    if let Some(last) = timeline.cutoff(&record.scope.log.origin(), record.today) {
+    if let Some(last) = timeline.cutoff(&record.scope.state.log.origin(), record.today) {
         policy::end_by(&mut event, last);
     }
     event

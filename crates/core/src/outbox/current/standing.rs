@@ -22,7 +22,8 @@ impl Current<'_> {
     /// The state in a system's delivery. A room's calendar sees an event as canceled when the event releases the room.
     pub(in crate::outbox) fn state_for(&self, interest: Interest<'_>) -> DeliveryState {
         let room = interest.filter.room.filter(|room| self.rooms.contains(room));
-        let has_left = room.is_some_and(|id| !self.calendars.bookings().is_booked(&id, &self.uid));
+        let has_left =
+            room.is_some_and(|id| !self.state.calendars.bookings().is_booked(&id, &self.uid));
         if has_left || self.is_ended(interest) || is_canceled(self.event_for(interest)) {
             DeliveryState::Cancelled
         } else {
@@ -57,7 +58,7 @@ impl Current<'_> {
         } else {
             None
         };
-        let today = self.calendars.today();
+        let today = self.state.calendars.today();
 
         match timeline.map(|timeline| timeline.nearest_standing(&self.own_office, today)) {
             Some(policy::Standing::Superseded) => Some(NotBinding::Superseded),
@@ -74,7 +75,7 @@ impl Current<'_> {
             return None;
         }
         let timeline = self.own_record()?.shown_timeline();
-        match timeline.nearest_standing(&self.own_office, self.calendars.today()) {
+        match timeline.nearest_standing(&self.own_office, self.state.calendars.today()) {
             policy::Standing::Superseded => Some(NotBinding::Superseded),
             policy::Standing::Suspended => Some(NotBinding::Suspended),
             _ => None,
@@ -101,7 +102,7 @@ impl Current<'_> {
 
     /// The policy's last day at this office before a successor starts, in the version that a system gets.
     pub(in crate::outbox) fn cutoff(&self, interest: Interest<'_>) -> Option<Date> {
-        self.followed_timeline(interest)?.cutoff(&self.own_office, self.calendars.today())
+        self.followed_timeline(interest)?.cutoff(&self.own_office, self.state.calendars.today())
     }
 
     /// Whether the policy first reaches this office later than its publication: as a former draft or proposal, or by
@@ -115,7 +116,7 @@ impl Current<'_> {
     }
 
     fn began_as_draft(&self) -> bool {
-        self.calendars.dated().notable(&self.uid).values().any(|edit| *edit == Notable::Draft)
+        self.state.calendars.dated().notable(&self.uid).values().any(|edit| *edit == Notable::Draft)
     }
 
     /// Whether a policy's delivery says that its meeting lacks its room. Calendars get a label on the meeting instead.
@@ -123,9 +124,8 @@ impl Current<'_> {
         if self.own_record().is_none() || interest.is_calendar {
             return false;
         }
-        let lacks_room = self
-            .lacks_room
-            .get_or_init(|| room_status::meeting_lacks_room(self.log, self.calendars, &self.uid));
+        let lacks_room =
+            self.lacks_room.get_or_init(|| room_status::meeting_lacks_room(self.state, &self.uid));
         *lacks_room && !self.is_ended(interest)
     }
 }

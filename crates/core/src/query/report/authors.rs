@@ -24,7 +24,6 @@ use fasti_replication::statement::annotation::Cause;
 use crate::model::WrittenView;
 use crate::state::approvals::{StatementKind, substance};
 use crate::state::calendars::documents::edit_of;
-use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
 use crate::state::rules::record::PolicyRecord;
 
@@ -56,8 +55,8 @@ pub(super) fn written(
     content: &Object,
     is_approved: bool,
 ) -> Vec<WrittenView> {
-    let Scope { log, calendars, .. } = record.scope;
-    let mut values = history::values_at(log, calendars, &record.uid, includes).unwrap_or_default();
+    let state = record.scope.state;
+    let mut values = history::values_at(state, &record.uid, includes).unwrap_or_default();
 
     // The rules of a bundle from an earlier release lack these steps, and its report must come out as it did then.
     let mut approved_values = Flat::new();
@@ -73,8 +72,11 @@ pub(super) fn written(
     let edits = VersionEdits { record, includes, reverts };
     let reported = edits.reported_fields(approved_values, values);
     let by_edit = with_coauthors(&edits, &reported);
-    let view =
-        |(at, fields)| WrittenView { by: history::signature(log, at), fields, decision: None };
+    let view = |(at, fields)| WrittenView {
+        by: history::signature(state.log, at),
+        fields,
+        decision: None,
+    };
     let mut written: Vec<WrittenView> = by_edit.into_iter().map(view).collect();
     // The order of arrival differs between nodes.
     written.sort_by_key(|edit| (edit.by.time, edit.by.entry));
@@ -91,7 +93,8 @@ impl VersionEdits<'_, '_> {
         }
 
         for (path, value) in merged {
-            let Some(mut at) = self.record.scope.log.graph().index_by_prefix(&value.by) else {
+            let Some(mut at) = self.record.scope.state.log.graph().index_by_prefix(&value.by)
+            else {
                 continue;
             };
             if self.reverts.contains(&at) {
@@ -109,8 +112,8 @@ impl VersionEdits<'_, '_> {
 
     /// The last edit that set a field to a value, up to the edit `until`. Reverts do not count.
     fn original_edit(&self, path: &str, value: &Leaf, until: Option<Index>) -> Option<Index> {
-        let Scope { log, calendars, .. } = self.record.scope;
-        let graph = log.graph();
+        let state = self.record.scope.state;
+        let graph = state.log.graph();
         let field = (path.to_owned(), Some(value.clone()));
         let wrote_it = |at: &Index| {
             !self.reverts.contains(at)
@@ -119,7 +122,7 @@ impl VersionEdits<'_, '_> {
                 && edit_of(graph, *at).is_some_and(|edit| edit.fields.contains(&field))
         };
 
-        let writers = history::edits(log, calendars, &self.record.uid).into_iter().filter(wrote_it);
+        let writers = history::edits(state, &self.record.uid).into_iter().filter(wrote_it);
         writers.max_by_key(|at| (graph.node(*at).counter, graph.node(*at).hash))
     }
 }
@@ -167,10 +170,10 @@ fn with_coauthors(
     fields: &[Field],
 ) -> BTreeMap<Index, Vec<String>> {
     let VersionEdits { record, includes, reverts } = version;
-    let Scope { log, calendars, .. } = record.scope;
-    let graph = log.graph();
-    let rules = calendars.documents().rules(graph);
-    let mut edits = history::edits(log, calendars, &record.uid);
+    let state = record.scope.state;
+    let graph = state.log.graph();
+    let rules = state.calendars.documents().rules(graph);
+    let mut edits = history::edits(state, &record.uid);
     edits.retain(|at| includes(*at));
     let has_level_4 = edits.len() > 1 && edits.iter().any(|at| rules.is_level_4(*at));
 
@@ -200,14 +203,14 @@ fn with_coauthors(
 
 /// The edits by which rejections restored earlier values.
 fn rejection_reverts(record: &PolicyRecord<'_>) -> Vec<Index> {
-    let Scope { log, calendars, .. } = record.scope;
-    let graph = log.graph();
+    let state = record.scope.state;
+    let graph = state.log.graph();
     let statements = record.statements.accepted.iter();
     let rejections = statements
         .filter(|(_, statement)| matches!(statement.kind, StatementKind::Rejected { .. }));
 
     let revert = |rejection: Index| {
-        let mut edits = history::edits(log, calendars, &record.uid).into_iter();
+        let mut edits = history::edits(state, &record.uid).into_iter();
         edits.rfind(|edit| {
             graph.is_same_transaction(*edit, rejection)
                 && graph.is_ancestor(*edit, &[rejection])

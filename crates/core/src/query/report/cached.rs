@@ -16,7 +16,6 @@ use std::sync::Arc;
 use fasti_base::disk::Disk;
 use fasti_base::error::CommandError;
 use fasti_base::ids::EntryHash;
-use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
 use self::list::List;
@@ -34,7 +33,7 @@ use crate::model::{
     Act, AsOf, Compliance, DatedPolicy, DatedReport, PolicyReport, ReportDetail, ReportView,
     Viewpoint,
 };
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::adoption::Scope;
 
 /// How a reader turns policies into text, and where it keeps the results.
@@ -80,13 +79,12 @@ impl ReadPlan {
             && let Some(opened) = self.open_current(disk, slots)?
         {
             let cache = &**slots.list.get_or_init(new_cache);
-            return opened.finish(|log, calendars| {
-                let scope = Scope::now(log, calendars);
-                let stored = stored_policies(log, calendars, index, range);
+            return opened.finish(|state| {
+                let scope = Scope::now(state);
+                let stored = stored_policies(state, index, range);
                 let list =
                     List { scope, stored, actor: &self.actor, range, cache, render: &render };
-                let Batch { uids, next } =
-                    self.batch(log, calendars, stored, range, &BTreeSet::new());
+                let Batch { uids, next } = self.batch(state, stored, range, &BTreeSet::new());
                 Ok(Page { items: uids.iter().filter_map(|uid| list.item(uid)).collect(), next })
             });
         }
@@ -148,31 +146,32 @@ impl ReadPlan {
         let Some((range, Caches { slots, index })) = self.cached_range() else { return Ok(None) };
         let Some(opened) = self.open_current(disk, slots)? else { return Ok(None) };
 
-        opened.finish(|log, calendars| {
+        opened.finish(|state| {
             let query = EvidenceQuery { policy: None, as_of: AsOf::Now };
-            let (mut cut, question) = look(log, calendars, query, self.time)?;
+            let (mut cut, question) = look(state, query, self.time)?;
             if let Some(heads) = heads {
-                cut = cut.again(log.graph(), heads);
+                cut = cut.again(state.log.graph(), heads);
             }
-            let proofs = Proofs::new(log, calendars, &cut);
+            let proofs = Proofs::new(state, &cut);
             let predates_cache = proofs.length < slots.since;
-            if predates_cache || !stands_alone(log, &cut) {
+            if predates_cache || !stands_alone(state.log, &cut) {
                 return Ok(None);
             }
 
             let cache = &**slots.schedule.get_or_init(new_cache);
-            let stored = stored_policies(log, calendars, index, range);
-            let Batch { uids, next } = self.batch(log, calendars, stored, range, &BTreeSet::new());
+            let stored = stored_policies(state, index, range);
+            let Batch { uids, next } = self.batch(state, stored, range, &BTreeSet::new());
 
             // Take the current rows from the cache. An outdated policy without a stamp must not be cached.
             let mut rows = BTreeMap::new();
             let mut outdated = BTreeMap::new();
             for uid in uids {
-                let stamp = calendars.stamp(log, &uid, proofs.length, |uid| stored.extent(uid));
+                let stamp =
+                    state.calendars.stamp(state.log, &uid, proofs.length, |uid| stored.extent(uid));
                 if let Some(text) = stamp.and_then(|stamp| current_row(cache, &proofs, &uid, stamp))
                 {
                     rows.insert(uid, text);
-                } else if is_policy(log, calendars, &cut, &uid) {
+                } else if is_policy(state, &cut, &uid) {
                     outdated.insert(uid, stamp);
                 }
             }
@@ -181,14 +180,14 @@ impl ReadPlan {
             let uids = Vec::from_iter(outdated.keys().cloned());
             let selection = Selection::of(&uids, ReportDetail::Schedule);
             let Described { mut dated, mut sources } =
-                describe(log, calendars, &cut, &question, &selection, None)?;
+                describe(state, &cut, &question, &selection, None)?;
             let mut fresh = take_rows(&mut dated, render);
             for (uid, stamp) in outdated {
                 let mut text = fresh.remove(&uid).unwrap_or_default();
                 if let Some(stamp) = stamp {
                     let receipts = proofs.of_entries(sources.remove(&uid).unwrap_or_default());
                     let basis = Basis { stamp, facts: Facts::Row(receipts) };
-                    text = keep(Scope::now(log, calendars), cache, &uid, basis, text);
+                    text = keep(Scope::now(state), cache, &uid, basis, text);
                 }
                 rows.insert(uid, text);
             }
@@ -214,25 +213,24 @@ fn current_row(
 
 /// The first read of whole batches fills the index. A shorter page would cost less than that scan.
 fn stored_policies<'a>(
-    log: &Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     index: &'a PolicyIndex,
     range: &PolicyRange,
 ) -> StoredPolicies<'a> {
     if range.limit == PLANNED_POLICIES_MAX && index.scan.get().is_none() {
         // Other readers do not wait for this scan. If one of them finishes its own first, that one stays.
-        let scan = stored::scan(log, calendars);
-        if !calendars.has_read_failed(log) {
+        let scan = stored::scan(state);
+        if !state.calendars.has_read_failed(state.log) {
             index.scan.get_or_init(|| scan);
         }
     }
-    StoredPolicies::indexed(log, calendars, index)
+    StoredPolicies::indexed(state, index)
 }
 
 /// Caches a text and returns it.
 fn keep(scope: Scope<'_>, cache: &dyn TextCache, uid: &str, basis: Basis, text: String) -> String {
     let cached = CachedText { basis: Arc::new(basis), text };
-    if !scope.calendars.has_read_failed(scope.log) {
+    if !scope.state.calendars.has_read_failed(scope.state.log) {
         cache.insert(uid, &cached);
     }
     cached.text

@@ -114,7 +114,8 @@ pub(super) fn add_adoption(compliance: &mut Compliance, record: &PolicyRecord<'_
     compliance.basis = Some(released::basis(&record.lifecycle));
     let version = record.adopted().and_then(Adopted::version);
     compliance.adopted_version = version.map(|version| version.digest.clone());
-    compliance.revoked = record.revocations().first().map(|at| signature(record.scope.log, *at));
+    compliance.revoked =
+        record.revocations().first().map(|at| signature(record.scope.state.log, *at));
 }
 
 fn add_history(compliance: &mut Compliance, record: &PolicyRecord<'_>, day: Date) {

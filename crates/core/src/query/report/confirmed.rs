@@ -14,16 +14,14 @@ use fasti_base::ids::OfficeId;
 use fasti_events::event;
 use fasti_replication::bodies::receipts::Claim;
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 
 use crate::state::rules::history;
 use crate::state::rules::record::versions::{PolicyVersion, VersionSource};
-use crate::state::{CalendarState, approvals};
+use crate::state::{State, approvals};
 
 /// The edits that are concurrent with one source of a version.
 pub(super) struct ConfirmedEdits<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     uid: &'a str,
     version: &'a PolicyVersion,
     source: &'a VersionSource,
@@ -41,13 +39,12 @@ struct ConfirmedEdit {
 impl<'a> ConfirmedEdits<'a> {
     /// Finds the rivals among the `edits` of the policy `uid`. An approved version has none, because an approval signs one content.
     pub(super) fn among(
-        log: &'a Replica,
-        calendars: &'a CalendarState,
+        state: State<'a>,
         (uid, edits): (&'a str, &[Index]),
         version: &'a PolicyVersion,
         source: &'a VersionSource,
     ) -> Self {
-        let graph = log.graph();
+        let graph = state.log.graph();
         let is_concurrent = |edit: &&Index| {
             !version.is_approved
                 && !graph.is_ancestor(**edit, source)
@@ -55,15 +52,15 @@ impl<'a> ConfirmedEdits<'a> {
         };
         let with_receipts = |&edit: &Index| ConfirmedEdit {
             edit,
-            receipts: calendars.receipts().naming(edit, Claim::Confirmed),
+            receipts: state.calendars.receipts().naming(edit, Claim::Confirmed),
         };
         let edits = edits.iter().filter(is_concurrent).map(with_receipts).collect();
-        Self { log, calendars, uid, version, source, edits, merges: BTreeMap::new() }
+        Self { state, uid, version, source, edits, merges: BTreeMap::new() }
     }
 
     /// Whether the office with these keys was sent the version, given the receipt with which it completed the source.
     pub(super) fn was_sent(&mut self, keys: &[OfficeId], receipt: Index) -> bool {
-        let graph = self.log.graph();
+        let graph = self.state.log.graph();
         let is_own_earlier = |other: &Index| {
             keys.contains(&graph.author(*other)) && graph.is_ancestor(*other, &[receipt])
         };
@@ -78,7 +75,7 @@ impl<'a> ConfirmedEdits<'a> {
         // Merge them again, as that office did. Most offices were sent the same merge.
         *self.merges.entry(heads).or_insert_with_key(|heads| {
             let includes = |at| graph.is_ancestor(at, heads);
-            let fields = history::fields_at(self.log, self.calendars, self.uid, includes);
+            let fields = history::fields_at(self.state, self.uid, includes);
             let merge = approvals::content(&event::unflatten(&fields.unwrap_or_default()));
             let version = approvals::content(&self.version.content);
             approvals::is_same_substance(&merge, &version, approvals::Ignoring::ResponsesAndForm)

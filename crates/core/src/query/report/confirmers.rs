@@ -36,15 +36,16 @@ impl ReadPlan {
         as_of: &AsOf,
         last_day: Date,
     ) -> Result<Confirmers, CommandError> {
-        self.open(disk)?.finish(|log, calendars| {
+        self.open(disk)?.finish(|state| {
+            let log = state.log;
             let graph = log.graph();
             let cut = Cut::new(log, as_of, self.time)?;
             let includes = |at| cut.has(graph, at);
-            let scope = Scope { includes: &includes, ..Scope::now(log, calendars) };
+            let scope = Scope { includes: &includes, ..Scope::now(state) };
 
             let mut ever = BTreeSet::new();
             let mut by_last_day = BTreeSet::new();
-            for receipt in calendars.receipts().confirming() {
+            for receipt in state.calendars.receipts().confirming() {
                 let author = graph.author(receipt);
                 if by_last_day.contains(&author) || !includes(receipt) {
                     continue;
@@ -56,7 +57,7 @@ impl ReadPlan {
                 }
             }
 
-            let offices = Offices::new(log, calendars, &cut, last_day);
+            let offices = Offices::new(state, &cut, last_day);
             let had_joined = |office: &Office| office.joined(scope) <= last_day;
             // The days of an imported policy can precede every admission. Its row then has all offices.
             let precedes_network = !offices.all().iter().any(had_joined);

@@ -15,7 +15,6 @@ use fasti_base::ids::{OfficeId, OfficeIdentity};
 use fasti_events::status::Status;
 use fasti_policy::{self as policy, Standing};
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
 use super::dates::{Bounds, Writers};
@@ -30,7 +29,7 @@ use crate::model::{
     PolicyReport, PolicyState, PolicyView, ReportDetail, ReportView, SignatureView, VersionReport,
     WrittenView,
 };
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
 use crate::state::rules::record::PolicyRecord;
@@ -64,20 +63,19 @@ pub(super) struct Described {
 
 /// The report on the selected policies, as of a cut.
 pub(super) fn describe(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     cut: &Cut,
     question: &Question,
     selection: &Selection<'_>,
     bundle: Option<BundleInputs<'_>>,
 ) -> Result<Described, CommandError> {
-    let is_whole_log = cut.inside == log.graph().now();
-    let includes = |at| is_whole_log || cut.has(log.graph(), at);
+    let is_whole_log = cut.inside == state.log.graph().now();
+    let includes = |at| is_whole_log || cut.has(state.log.graph(), at);
     let rules = match bundle {
         Some(bundle) => bundle.rules,
         None => ReportRules::CURRENT,
     };
-    let scope = Scope { includes: &includes, rules, ..Scope::now(log, calendars) };
+    let scope = Scope { includes: &includes, rules, ..Scope::now(state) };
     let mut builder = Builder::new(scope, cut, question, selection, bundle);
 
     let mut policies = Vec::new();
@@ -88,7 +86,7 @@ pub(super) fn describe(
         if policies.len() == selection.limit {
             break;
         }
-        let edits = history::edits(log, calendars, uid);
+        let edits = history::edits(state, uid);
         let Some(record) = builder.record(uid, &edits) else { continue };
         if record.lifecycle.is_hidden() {
             drafts.extend(builder.draft_summary(record));
@@ -107,7 +105,7 @@ pub(super) fn describe(
         name: question.name.clone(),
         made: question.made,
         as_of: question.as_of.clone(),
-        heads: cut.hashes(log.graph()),
+        heads: cut.hashes(state.log.graph()),
         // The caller adds these, once for all parts of a report.
         unheard: Vec::new(),
         never_confirmed: Vec::new(),
@@ -173,11 +171,11 @@ impl<'a> Builder<'a> {
         selection: &'a Selection<'a>,
         bundle: Option<BundleInputs<'a>>,
     ) -> Self {
-        let Scope { log, calendars, .. } = scope;
-        let today = scope.day_at(cut.time(log.graph(), question));
+        let state = scope.state;
+        let today = scope.day_at(cut.time(state.log.graph(), question));
         let day = selection.on.unwrap_or(today);
 
-        let mut offices = Offices::new(log, calendars, cut, day).only(selection.office);
+        let mut offices = Offices::new(state, cut, day).only(selection.office);
         if scope.rules.has_adopted_facts {
             offices.find_closures(scope, today);
         }
@@ -190,9 +188,9 @@ impl<'a> Builder<'a> {
             made: question.made,
             today,
             day,
-            member_keys: cut.member_keys(log),
+            member_keys: cut.member_keys(state.log),
             offices,
-            writers: Writers::of(log),
+            writers: Writers::of(state.log),
             receipts: DecodedReceipts::default(),
             pairs: 0,
         }
@@ -207,7 +205,7 @@ impl<'a> Builder<'a> {
         let mut record = PolicyRecord::at(self.scope, uid, self.today);
 
         if self.can_use_stored_copy(uid, edits)
-            && let Some(copy) = self.scope.calendars.projection().working_copy(uid)
+            && let Some(copy) = self.scope.state.calendars.projection().working_copy(uid)
         {
             record = record.with_working(copy);
         }
@@ -232,7 +230,8 @@ impl<'a> Builder<'a> {
 
     /// Whether the stored working copy can stand for a merge of the edits inside the cut. A full report always merges them.
     fn can_use_stored_copy(&self, uid: &str, edits: &[Index]) -> bool {
-        let Scope { log, calendars, includes, .. } = self.scope;
+        let includes = self.scope.includes;
+        let State { log, calendars } = self.scope.state;
         !self.is_full()
             && !edits.is_empty()
             && edits.iter().all(|at| includes(*at))
@@ -243,7 +242,7 @@ impl<'a> Builder<'a> {
     /// Only an overview lists drafts. It omits private ones, and those that their authors discarded by canceling them.
     fn draft_summary(&self, record: PolicyRecord<'_>) -> Option<DraftSummary> {
         let is_overview = self.selection.detail == ReportDetail::Overview;
-        if !is_overview || self.scope.calendars.private().contains(&record.uid) {
+        if !is_overview || self.scope.state.calendars.private().contains(&record.uid) {
             return None;
         }
         let content = &record.view().content;
@@ -291,7 +290,8 @@ impl<'a> Builder<'a> {
     }
 
     fn subject(&self, record: &PolicyRecord<'_>) -> SubjectPart {
-        let Scope { log, rules, .. } = self.scope;
+        let rules = self.scope.rules;
+        let log = self.scope.state.log;
         let subject = if rules.has_adopted_facts {
             ReportedVersion::of(record)
         } else {
@@ -430,7 +430,7 @@ impl<'a> Builder<'a> {
         if self.selection.detail == ReportDetail::Schedule {
             return;
         }
-        let graph = self.scope.log.graph();
+        let graph = self.scope.state.log.graph();
         let Some(at) = graph.index(&by.entry) else { return };
 
         let bounds = Bounds::of(graph, &self.writers, &self.cut.inside, self.made, at);
@@ -440,7 +440,7 @@ impl<'a> Builder<'a> {
 
     /// The accepted erasures inside the cut, oldest first.
     fn erasures(&self) -> Vec<ErasedView> {
-        let log = self.scope.log;
+        let log = self.scope.state.log;
         let mut all = Vec::new();
         for &at in log.erasures().all() {
             if log.is_accepted(at) && self.cut.has(log.graph(), at) {

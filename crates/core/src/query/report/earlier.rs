@@ -10,11 +10,10 @@ use fasti_base::error::{CommandError, invalid};
 use fasti_base::person::PersonRole;
 use fasti_events::event;
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 
 use crate::model::read_plan::{ReadPlan, ReadScope};
 use crate::model::{AsOf, EventView};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived, utc};
 use crate::state::present::{Access, Outlet, Presented, present};
 use crate::state::rules::adoption::Scope;
@@ -36,12 +35,12 @@ impl ReadPlan {
             return Err(CommandError::UnknownEvent(String::new()));
         };
         let unknown = || CommandError::UnknownEvent(uid.clone());
-        self.open(disk)?.finish(|log, calendars| {
-            let current = calendars.event(log, uid).ok_or_else(unknown)?;
-            self.check_history_is_visible(log, calendars, uid)?;
+        self.open(disk)?.finish(|state| {
+            let current = state.event(uid).ok_or_else(unknown)?;
+            self.check_history_is_visible(state, uid)?;
 
-            let (fields, edits) = history::fields_as_of(log, calendars, uid, as_of)?;
-            let time = |at: &Index| log.graph().node(*at).time;
+            let (fields, edits) = history::fields_as_of(state, uid, as_of)?;
+            let time = |at: &Index| state.log.graph().node(*at).time;
             let created = edits.iter().map(time).min();
             let updated = edits.iter().map(time).max().unwrap_or_default();
             let mut content = event::unflatten(&fields);
@@ -50,7 +49,7 @@ impl ReadPlan {
 
             // Only editors may learn of a draft.
             if !self.actor.has_role(PersonRole::Editor)
-                && was_draft(Scope::now(log, calendars), &copy, &edits, as_of)
+                && was_draft(Scope::now(state), &copy, &edits, as_of)
             {
                 let problem = format!("event {uid:?} did not exist at that time");
                 return Err(invalid("as_of", problem));
@@ -62,26 +61,21 @@ impl ReadPlan {
     }
 
     /// The text that an event had while it was public is as private as the event is now.
-    fn check_history_is_visible(
-        &self,
-        log: &Replica,
-        calendars: &CalendarState,
-        uid: &str,
-    ) -> Result<(), CommandError> {
-        match meetings::access(log, calendars, &self.actor, uid) {
+    fn check_history_is_visible(&self, state: State<'_>, uid: &str) -> Result<(), CommandError> {
+        match meetings::access(state, &self.actor, uid) {
             Access::None => return Err(CommandError::UnknownEvent(uid.to_owned())),
             Access::Busy => {
                 let reason = format!("event {uid:?} is private to another user");
                 return Err(CommandError::NotAllowed(reason));
             }
-            Access::Full if privacy::other_owners(log, calendars, uid).is_empty() => {}
+            Access::Full if privacy::other_owners(state, uid).is_empty() => {}
             Access::Full => self.actor.require(
                 PersonRole::Operator,
                 "read earlier versions of another office's private event",
             )?,
         }
 
-        if calendars.private().contains(uid) && history::edits(log, calendars, uid).is_empty() {
+        if state.calendars.private().contains(uid) && history::edits(state, uid).is_empty() {
             let reason = format!("event {uid:?} is private and has no history");
             return Err(CommandError::NotAllowed(reason));
         }
@@ -91,7 +85,7 @@ impl ReadPlan {
 
 /// Whether the version that these edits merge to was a draft, given the proposals and decisions up to `as_of`.
 fn was_draft(scope: Scope<'_>, copy: &WorkingCopy, edits: &[Index], as_of: &AsOf) -> bool {
-    let graph = scope.log.graph();
+    let graph = scope.state.log.graph();
     let includes = |at: Index| match as_of {
         AsOf::Now => true,
         AsOf::Time(until) => graph.node(at).time <= *until,

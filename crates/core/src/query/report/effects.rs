@@ -205,7 +205,7 @@ pub(super) fn of_versions(record: &PolicyRecord<'_>) -> Vec<Effects> {
 /// Gives the latest rejections the effects that the refused content would have had on their day.
 pub(super) fn add_to_refusals(record: &PolicyRecord<'_>, refusals: &mut [PolicyRefusal]) {
     for refusal in refusals.iter_mut().rev().take(REFUSALS_MAX) {
-        let at = record.scope.log.graph().index(&refusal.by.entry);
+        let at = record.scope.state.log.graph().index(&refusal.by.entry);
         refusal.effects =
             at.and_then(|at| of_submitted(record, at, Detail::Text)).unwrap_or_default();
     }
@@ -223,6 +223,6 @@ fn of_submitted(record: &PolicyRecord<'_>, at: Index, detail: Detail) -> Option<
     let uid = &record.uid;
     let includes = |other| other != at && scope.precedes(other, at);
     let before = Scope { includes: &includes, ..scope };
-    let submitted = WorkingCopy::new(uid, None, content.object(scope.log.graph()));
+    let submitted = WorkingCopy::new(uid, None, content.object(scope.state.log.graph()));
     of_approval(&PolicyRecord::at(before, uid, scope.day_of(at)).with_working(submitted), detail)
 }

@@ -20,7 +20,7 @@ use fasti_replication::statement::Statement;
 use super::{look, uids};
 use crate::model::command::{EvidenceQuery, ReceiptProofQuery};
 use crate::model::receipt_proof::{RECEIPT_PROOF_BYTES_MAX, ReceiptProof};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::versions::PolicyVersion;
@@ -30,21 +30,21 @@ const HEADER_BYTES: usize = 256;
 
 /// The proof for the version that was last adopted or proposed, and for its revocation. All local entries must be signed.
 pub(crate) fn receipt_proof(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     ReceiptProofQuery { policy: id, as_of }: ReceiptProofQuery,
     now: i64,
 ) -> Result<ReceiptProof, CommandError> {
+    let log = state.log;
     let graph = log.graph();
     log.levels().require(graph, RECEIPTS)?;
-    let (cut, _) = look(log, calendars, EvidenceQuery { policy: Some(id.clone()), as_of }, now)?;
+    let (cut, _) = look(state, EvidenceQuery { policy: Some(id.clone()), as_of }, now)?;
 
     // Find the version.
     let has = |at| cut.has(graph, at);
     let unpublished = || invalid("as_of", format!("policy {id:?} had no version at that point"));
-    let uid = uids(log, calendars, &cut, Some(&id)).pop_first().ok_or_else(unpublished)?;
-    let scope = Scope { includes: &has, ..Scope::now(log, calendars) };
-    let record = PolicyRecord::at(scope, &uid, calendars.today());
+    let uid = uids(state, &cut, Some(&id)).pop_first().ok_or_else(unpublished)?;
+    let scope = Scope { includes: &has, ..Scope::now(state) };
+    let record = PolicyRecord::at(scope, &uid, state.calendars.today());
     if record.lifecycle.is_hidden() {
         return Err(unpublished());
     }
@@ -70,7 +70,8 @@ fn claims_about(
     version: &PolicyVersion,
     entries: &BTreeSet<Index>,
 ) -> Vec<Index> {
-    let Scope { log, calendars, includes, .. } = scope;
+    let includes = scope.includes;
+    let State { log, calendars } = scope.state;
     let mut claims = Vec::new();
     for &at in entries {
         // An office's later receipts for the same entry are about its periods.

@@ -7,28 +7,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_base::error::{CommandError, invalid};
 use fasti_replication::log::graph::Index;
 use fasti_replication::notice::SignedNotice;
-use fasti_replication::replica::Replica;
 use fasti_replication::statement::{Statement, is_about_policy};
 
 use super::Cut;
 use super::subject::ReportedVersion;
 use crate::model::evidence::{Bodies, Evidence, Question, Selection};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::acknowledgments::notice_time;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
 use crate::state::rules::record::PolicyRecord;
 
 /// Selects the entries, bodies and acknowledgments for a question, and signs the question with this office's key.
-pub(super) fn gather(
-    log: &Replica,
-    calendars: &CalendarState,
-    cut: Cut,
-    question: Question,
-) -> Evidence {
+pub(super) fn gather(state: State<'_>, cut: Cut, question: Question) -> Evidence {
+    let State { log, calendars } = state;
+
     // `None` for a report on all policies.
     let uids = question.policy.as_deref().map(|id| {
-        let found = super::uids(log, calendars, &cut, Some(id));
+        let found = super::uids(state, &cut, Some(id));
         // A later removal may have cut off every edit that the policy had.
         if found.is_empty() { super::uid_candidates(id).to_vec() } else { Vec::from_iter(found) }
     });
@@ -56,17 +52,14 @@ pub(super) fn gather(
         .chain(decisions)
         .collect();
 
-    let notices = acknowledgments(log, calendars, &cut, uids.as_deref());
+    let notices = acknowledgments(state, &cut, uids.as_deref());
     let selection = Selection { inside: cut.inside, length: log.graph().len(), bodies, statements };
     Evidence::new(question, selection, notices, &log.writer().signer)
 }
 
 /// Refuses a bundle that would lack a body for which it contains no erasure.
-pub(super) fn check_bodies(
-    log: &Replica,
-    calendars: &CalendarState,
-    evidence: &Evidence,
-) -> Result<(), CommandError> {
+pub(super) fn check_bodies(state: State<'_>, evidence: &Evidence) -> Result<(), CommandError> {
+    let State { log, calendars } = state;
     let graph = log.graph();
     let Selection { inside, bodies, .. } = &evidence.selection;
     let is_needed = |at: &Index| match bodies {
@@ -110,21 +103,16 @@ pub(super) fn check_bodies(
 }
 
 /// Sorted by office and time.
-fn acknowledgments(
-    log: &Replica,
-    calendars: &CalendarState,
-    cut: &Cut,
-    uids: Option<&[String]>,
-) -> Vec<SignedNotice> {
+fn acknowledgments(state: State<'_>, cut: &Cut, uids: Option<&[String]>) -> Vec<SignedNotice> {
     let Some(until) = cut.until else { return Vec::new() };
-    let graph = log.graph();
-    let kept = calendars.acknowledgments();
-    let keys = log.roster().offices();
+    let graph = state.log.graph();
+    let kept = state.calendars.acknowledgments();
+    let keys = state.log.roster().offices();
     let notices: Vec<SignedNotice> = match uids {
         None => keys.flat_map(|key| kept.until(key, until)).collect(),
         Some(uids) => {
             // Each office's first acknowledgment of each reported entry.
-            let entries = reported_entries(log, calendars, cut, uids);
+            let entries = reported_entries(state, cut, uids);
             let first =
                 |key| entries.iter().filter_map(move |at| kept.first_covering(graph, key, *at));
             keys.flat_map(first).filter(|notice| notice_time(notice) <= until).collect()
@@ -137,17 +125,12 @@ fn acknowledgments(
 }
 
 /// The entries of these policies for which a report shows who received them.
-fn reported_entries(
-    log: &Replica,
-    calendars: &CalendarState,
-    cut: &Cut,
-    uids: &[String],
-) -> BTreeSet<Index> {
-    let is_inside = |at| cut.has(log.graph(), at);
+fn reported_entries(state: State<'_>, cut: &Cut, uids: &[String]) -> BTreeSet<Index> {
+    let is_inside = |at| cut.has(state.log.graph(), at);
     let mut entries = BTreeSet::new();
     for uid in uids {
-        let scope = Scope { includes: &is_inside, ..Scope::now(log, calendars) };
-        let record = PolicyRecord::at(scope, uid, calendars.today());
+        let scope = Scope { includes: &is_inside, ..Scope::now(state) };
+        let record = PolicyRecord::at(scope, uid, state.calendars.today());
         let versions = record.versions().listed.iter();
         entries.extend(versions.flat_map(|version| version.sources.concat()));
         entries.extend(ReportedVersion::of(&record).sources.concat());

@@ -7,8 +7,8 @@
 use fasti_replication::log::graph::SharedBlocks;
 use fasti_replication::replica::Replica;
 
-use crate::state::CalendarState;
 use crate::state::calendars::documents::listings::LentListings;
+use crate::state::{CalendarState, State};
 
 pub(super) struct HeadStart {
     /// The sorted entries and decoded sign-offs of the policies with long histories.
@@ -22,9 +22,9 @@ pub(super) struct HeadStart {
 
 impl HeadStart {
     /// `None` unless the engine has recently read a long history.
-    pub(super) fn of(log: &Replica, calendars: &CalendarState) -> Option<Self> {
-        let graph = log.graph();
-        let listings = calendars.documents().lend_listings(graph)?;
+    pub(super) fn of(state: State<'_>) -> Option<Self> {
+        let graph = state.log.graph();
+        let listings = state.calendars.documents().lend_listings(graph)?;
         Some(Self { listings, blocks: graph.shared_blocks(), rejected: graph.rejected })
     }
 

@@ -16,14 +16,13 @@ use fasti_policy as policy;
 use fasti_replication::log::block::At;
 use fasti_replication::log::graph::{Clock, Index};
 use fasti_replication::log::row::Verdict;
-use fasti_replication::replica::Replica;
 use fasti_replication::statement::annotation::Annotation;
 use fasti_replication::statement::{EDIT, RECEIPT, Statement};
 
 pub use self::generation::Generation;
 use crate::model::network_document::NetworkPlan;
 use crate::query::views::adopted::{AdoptedPolicy, adopted};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::approvals::Approval;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::{PolicyRecord, approval};
@@ -31,8 +30,7 @@ use crate::state::rules::record::{PolicyRecord, approval};
 /// One snapshot of the log.
 #[derive(Clone, Copy)]
 pub struct NetworkLog<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     plan: &'a NetworkPlan,
 }
 
@@ -61,19 +59,19 @@ impl NetworkPlan {
         read: impl FnOnce(NetworkLog<'_>) -> T,
     ) -> Result<T, CommandError> {
         let opened = self.plan.open(disk)?;
-        opened.finish(|log, calendars| Ok(read(NetworkLog { log, calendars, plan: self })))
+        opened.finish(|state| Ok(read(NetworkLog { state, plan: self })))
     }
 }
 
 impl NetworkLog<'_> {
     /// Whether events await merging. Until they are merged, an erased or removed edit can still count as accepted.
     pub fn is_merging(self) -> bool {
-        self.calendars.merge_queue().has_work()
+        self.state.calendars.merge_queue().has_work()
     }
 
     /// An entry's vertex in the causal graph.
     pub fn node(self, at: Index) -> At {
-        self.log.graph().node(at)
+        self.state.log.graph().node(at)
     }
 
     /// Whether this release does not understand an entry, or one of its ancestors.
@@ -83,27 +81,27 @@ impl NetworkLog<'_> {
 
     /// The clock of an entry and its ancestors.
     pub fn clock(self, at: Index) -> Clock {
-        self.log.graph().clock([at])
+        self.state.log.graph().clock([at])
     }
 
     /// The digest by which entries and erasures name a policy.
     pub fn subject(self, policy_id: &str) -> [u8; 16] {
-        self.calendars.documents().about(&policy::uid(policy_id)).0
+        self.state.calendars.documents().about(&policy::uid(policy_id)).0
     }
 
     /// The ID of the policy that an accepted entry edits, proposes or decides on.
     pub fn policy_of(self, at: Index) -> Option<String> {
         let kind = self.node(at).kind;
-        if kind == RECEIPT || !self.log.is_accepted(at) {
+        if kind == RECEIPT || !self.state.log.is_accepted(at) {
             return None;
         }
 
         let uid = if kind == EDIT {
             // The UID comes first, which spares decoding the fields of every ordinary event.
-            let body = self.log.graph().body(at)?;
+            let body = self.state.log.graph().body(at)?;
             postcard::take_from_bytes::<String>(&body.statement).ok()?.0
         } else {
-            let Statement::Approval(approval) = self.log.statement(at)? else { return None };
+            let Statement::Approval(approval) = self.state.log.statement(at)? else { return None };
             approval.uid().to_owned()
         };
         policy::candidate_id(&uid).map(str::to_owned)
@@ -111,15 +109,18 @@ impl NetworkLog<'_> {
 
     /// The author of an entry about a policy.
     pub fn author(self, at: Index) -> EntryAuthor {
-        let graph = self.log.graph();
-        let member = self.log.roster().known(&graph.author(at));
+        let graph = self.state.log.graph();
+        let member = self.state.log.roster().known(&graph.author(at));
         let is_approval = self.node(at).kind != EDIT
-            && matches!(self.log.statement(at), Some(Statement::Approval(Approval::Approve(_))));
+            && matches!(
+                self.state.log.statement(at),
+                Some(Statement::Approval(Approval::Approve(_)))
+            );
 
         EntryAuthor {
             chain: self.chain(at),
             office: member.map(|member| member.name_at(graph, at)).unwrap_or_default().to_owned(),
-            person: self.log.person_of(at),
+            person: self.state.log.person_of(at),
             reason: self.reason(at),
             is_approval,
         }
@@ -130,13 +131,13 @@ impl NetworkLog<'_> {
         let Some(policy_id) = self.policy_of(approval) else { return Vec::new() };
         let uid = policy::uid(&policy_id);
 
-        let graph = self.log.graph();
+        let graph = self.state.log.graph();
         let clock = self.clock(approval);
         let is_up_to = |at| graph.is_in(at, &clock);
         let is_before = |at| at != approval && is_up_to(at);
 
-        let scope = Scope::now(self.log, self.calendars);
-        let today = self.calendars.today();
+        let scope = Scope::now(self.state);
+        let today = self.state.calendars.today();
         let before = PolicyRecord::at(Scope { includes: &is_before, ..scope }, &uid, today);
         let after = PolicyRecord::at(Scope { includes: &is_up_to, ..scope }, &uid, today);
 
@@ -147,21 +148,21 @@ impl NetworkLog<'_> {
 
     /// A planned policy's adopted content among these entries and their ancestors. `None` if nothing is adopted there.
     pub fn adopted(self, policy_id: &str, heads: &[Index]) -> Option<AdoptedPolicy> {
-        let graph = self.log.graph();
+        let graph = self.state.log.graph();
         let clock = graph.clock(heads.iter().copied());
         let includes = |at| graph.is_in(at, &clock);
-        let scope = Scope { includes: &includes, ..Scope::now(self.log, self.calendars) };
+        let scope = Scope { includes: &includes, ..Scope::now(self.state) };
         adopted(scope, &policy::uid(policy_id))
     }
 
     /// A command's reason is in its first entry, such as the edit before a publisher's approval.
     fn reason(self, at: Index) -> Option<String> {
-        let graph = self.log.graph();
+        let graph = self.state.log.graph();
         let node = self.node(at);
 
         let mut entries = vec![at];
         if node.kind != EDIT {
-            let scope = Scope::now(self.log, self.calendars);
+            let scope = Scope::now(self.state);
             let is_own_edit = |parent: &Index| {
                 self.node(*parent).kind == EDIT
                     && scope.is_written_with(*parent, at)
@@ -176,7 +177,7 @@ impl NetworkLog<'_> {
 
     /// An Automerge actor's changes must form a chain, so each side of a fork is named by its first entry.
     fn chain(self, at: Index) -> Vec<u8> {
-        let graph = self.log.graph();
+        let graph = self.state.log.graph();
         let node = self.node(at);
         let log = graph.log_of(&node);
 

@@ -26,7 +26,7 @@ use crate::model::{
     Compliance, EvidenceView, HolderView, OfficeEvidence, PeriodConfirmation, VersionReport,
     VersionTotals,
 };
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::acknowledgments::notice_time;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
@@ -34,8 +34,7 @@ use crate::state::rules::record::versions::{PolicyVersion, VersionSource};
 
 /// The offices that had been admitted as of a report.
 pub(super) struct Offices<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     cut: &'a Cut,
     /// The report's day.
     day: Date,
@@ -122,12 +121,8 @@ impl Office {
 }
 
 impl<'a> Offices<'a> {
-    pub(super) fn new(
-        log: &'a Replica,
-        calendars: &'a CalendarState,
-        cut: &'a Cut,
-        day: Date,
-    ) -> Self {
+    pub(super) fn new(state: State<'a>, cut: &'a Cut, day: Date) -> Self {
+        let log = state.log;
         let graph = log.graph();
         let roster = log.roster();
         let mut by_origin: BTreeMap<OfficeIdentity, Vec<OfficeId>> = BTreeMap::new();
@@ -141,7 +136,7 @@ impl<'a> Offices<'a> {
         let office = |(origin, keys)| Office::new(log, origin, keys, &members);
         let mut all: Vec<Office> = by_origin.into_iter().map(office).collect();
         all.sort_by_cached_key(|office| (log.name_of(&office.newest_key), office.origin));
-        Self { log, calendars, cut, day, all, is_named: false, closures: BTreeMap::new() }
+        Self { state, cut, day, all, is_named: false, closures: BTreeMap::new() }
     }
 
     /// Keeps only the office that a request named, if it named one.
@@ -156,7 +151,7 @@ impl<'a> Offices<'a> {
             return;
         }
 
-        let roster = self.log.roster();
+        let roster = self.state.log.roster();
         for office in self.all.iter_mut().filter(|office| office.is_removed()) {
             let removals = office.keys.iter().filter_map(|key| roster.known(key)?.removal());
             office.removal = removals.max_by_key(|removal| removal.time).map(|removal| removal.at);
@@ -208,7 +203,7 @@ impl<'a> Offices<'a> {
             });
             holders.extend(keys.map(|key| HolderView {
                 office: *key,
-                name: self.log.name_of(key),
+                name: self.state.log.name_of(key),
                 since,
                 entry,
             }));
@@ -225,7 +220,7 @@ impl<'a> Offices<'a> {
         is_current: bool,
         compliance: Option<&Compliance>,
     ) -> VersionReport {
-        let log = self.log;
+        let log = self.state.log;
         let graph = log.graph();
         let implement_by = self.implement_by(version, is_current);
         let overdue = compliance.map(overdue_offices).unwrap_or_default();
@@ -284,14 +279,13 @@ impl<'a> Offices<'a> {
     ) -> VersionEvidence<'v> {
         let mut confirmations = BTreeMap::new();
         for &at in version.sources.iter().flatten() {
-            let receipts = self.calendars.receipts().naming(at, Claim::Confirmed);
+            let receipts = self.state.calendars.receipts().naming(at, Claim::Confirmed);
             confirmations.insert(at, self.by_author(receipts));
         }
 
         let sign_offs = self.by_author(version.sign_offs.clone());
-        let with_rivals = |source| {
-            (source, ConfirmedEdits::among(self.log, self.calendars, edits, version, source))
-        };
+        let with_rivals =
+            |source| (source, ConfirmedEdits::among(self.state, edits, version, source));
         let sources = version.sources.iter().map(with_rivals).collect();
         VersionEvidence { confirmations, sign_offs, sources }
     }
@@ -305,7 +299,7 @@ impl<'a> Offices<'a> {
         let VersionEvidence { confirmations, sources, .. } = version;
         let of_each_source = sources.iter_mut().filter_map(|(source, rivals)| {
             let evidence = completed(source, |at| self.first_by(office, &confirmations[&at]))?;
-            let receipt = self.log.graph().index(&evidence.entry?)?;
+            let receipt = self.state.log.graph().index(&evidence.entry?)?;
             rivals.was_sent(&office.keys, receipt).then_some(evidence)
         });
         of_each_source.min_by_key(rank)
@@ -331,7 +325,7 @@ impl<'a> Offices<'a> {
         versions: &[VersionReport],
         periods: &[PeriodConfirmation],
     ) -> BTreeMap<EntryHash, OfficeId> {
-        let graph = self.log.graph();
+        let graph = self.state.log.graph();
         let rekeyed = self.all.iter().filter(|office| office.keys.len() > 1);
         let rekeyed = BTreeSet::from_iter(rekeyed.flat_map(|office| &office.keys));
 
@@ -362,7 +356,7 @@ impl<'a> Offices<'a> {
     /// Whether an office's removal followed one of these sources, so that it should have received it.
     fn closed_after(&self, office: &Office, sources: &[VersionSource]) -> bool {
         office.removal.is_some_and(|removal| {
-            let precedes = |at: &Index| self.log.graph().is_ancestor(*at, &[removal]);
+            let precedes = |at: &Index| self.state.log.graph().is_ancestor(*at, &[removal]);
             sources.iter().any(|source| source.iter().all(precedes))
         })
     }
@@ -384,17 +378,17 @@ impl<'a> Offices<'a> {
     }
 
     fn first_descendant(&self, office: &Office, entry: Index) -> Option<EvidenceView> {
-        let graph = self.log.graph();
+        let graph = self.state.log.graph();
         self.earliest(office.keys.iter().flat_map(|key| graph.first_descendant(*key, entry)))
     }
 
     /// An *acknowledgment* is a signed notice outside the log. Nodes keep different ones, so one counts only if its office could
     /// not write a receipt.
     fn acknowledged(&self, key: &OfficeId, entry: Index) -> Option<EvidenceView> {
-        let graph = self.log.graph();
-        let notice = self.calendars.acknowledgments().first_covering(graph, key, entry)?;
+        let graph = self.state.log.graph();
+        let notice = self.state.calendars.acknowledgments().first_covering(graph, key, entry)?;
         let has_receipts = notice.acknowledgement()?.understands
-            && self.log.levels().at(graph, &[entry]) >= RECEIPTS.level;
+            && self.state.log.levels().at(graph, &[entry]) >= RECEIPTS.level;
         if has_receipts {
             return None;
         }
@@ -407,14 +401,14 @@ impl<'a> Offices<'a> {
     fn by_author(&self, entries: Vec<Index>) -> ByAuthor {
         let mut by_author = ByAuthor::new();
         for at in entries {
-            by_author.entry(self.log.graph().author(at)).or_default().push(at);
+            by_author.entry(self.state.log.graph().author(at)).or_default().push(at);
         }
         by_author
     }
 
     /// The earliest of these entries inside the cut. One that a removal cut off comes last.
     pub(super) fn earliest(&self, entries: impl Iterator<Item = Index>) -> Option<EvidenceView> {
-        let log = self.log;
+        let log = self.state.log;
         let graph = log.graph();
         let ranked = entries.filter(|at| self.cut.has(graph, *at)).map(|at| {
             let node = graph.node(at);
@@ -426,10 +420,10 @@ impl<'a> Offices<'a> {
 
     /// Adds a sign-off's user and note.
     fn with_details(&self, evidence: EvidenceView) -> EvidenceView {
-        let Some(at) = evidence.entry.and_then(|hash| self.log.graph().index(&hash)) else {
+        let Some(at) = evidence.entry.and_then(|hash| self.state.log.graph().index(&hash)) else {
             return evidence;
         };
-        let note = match self.log.statement(at) {
+        let note = match self.state.log.statement(at) {
             Some(Statement::SignOff(sign_off) | Statement::SignOffRequests(sign_off, _))
                 if !sign_off.note.is_empty() =>
             {
@@ -437,7 +431,7 @@ impl<'a> Offices<'a> {
             }
             _ => None,
         };
-        EvidenceView { person: self.log.person_of(at), note, ..evidence }
+        EvidenceView { person: self.state.log.person_of(at), note, ..evidence }
     }
 }
 

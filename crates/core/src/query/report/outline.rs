@@ -63,8 +63,8 @@ impl PolicyCalendarPlan {
         disk: &Arc<dyn Disk>,
         depth: Depth,
     ) -> Result<Vec<(String, Option<PolicyOutline>)>, CommandError> {
-        self.plan.open(disk)?.finish(|log, calendars| {
-            let scope = Scope::now(log, calendars);
+        self.plan.open(disk)?.finish(|state| {
+            let scope = Scope::now(state);
             let ids = self.plan.uids.iter().filter_map(|uid| policy::candidate_id(uid));
             Ok(ids.map(|id| (id.to_owned(), outline(scope, &policy::uid(id), depth))).collect())
         })
@@ -72,18 +72,18 @@ impl PolicyCalendarPlan {
 }
 
 fn outline(scope: Scope<'_>, uid: &str, depth: Depth) -> Option<PolicyOutline> {
-    let Scope { log, calendars, .. } = scope;
-    let id = policies::id_of(log, calendars, uid)?;
-    if calendars.private().contains(uid) {
+    let state = scope.state;
+    let id = policies::id_of(state, uid)?;
+    if state.calendars.private().contains(uid) {
         return None;
     }
 
-    let record = PolicyRecord::now(log, calendars, uid).existing()?;
+    let record = PolicyRecord::now(state, uid).existing()?;
     let view = record.reviewed();
     let timeline = record.timeline();
     let today = record.today;
     let requests = if timeline.is_draft { Vec::new() } else { Request::all(stated(&record)) };
-    let duties = requests.iter().map(|request| record.duty(log.origin(), request, today));
+    let duties = requests.iter().map(|request| record.duty(state.log.origin(), request, today));
 
     let rejection = match view {
         // A new first proposal supersedes the rejection of an earlier one.
@@ -92,12 +92,13 @@ fn outline(scope: Scope<'_>, uid: &str, depth: Depth) -> Option<PolicyOutline> {
         // The policy was simply published.
         None => None,
     };
-    let rejection_entry = rejection.and_then(|rejection| log.graph().index(&rejection.by.entry));
+    let rejection_entry =
+        rejection.and_then(|rejection| state.log.graph().index(&rejection.by.entry));
 
     let mut outline = PolicyOutline {
         title: record.title_in(stated(&record), today).unwrap_or(id).to_owned(),
         disputed: view.is_some_and(|view| view.disputed),
-        spans: spans(&timeline.periods(&log.origin())),
+        spans: spans(&timeline.periods(&state.log.origin())),
         duties: duties.collect(),
         changed: view.is_some_and(|view| view.changed),
         discarded: !approval::discarded(&record).is_empty(),
@@ -122,7 +123,7 @@ fn outline(scope: Scope<'_>, uid: &str, depth: Depth) -> Option<PolicyOutline> {
 
 /// Everyone who edited, proposed or refused the policy. Empty if none of them can have lost work to another.
 fn contributors(record: &PolicyRecord<'_>) -> BTreeSet<(OfficeId, Option<String>)> {
-    let graph = record.scope.log.graph();
+    let graph = record.scope.state.log.graph();
     let statements = &record.statements.accepted;
     let has_rejection = statements
         .values()
@@ -150,7 +151,7 @@ fn contributors(record: &PolicyRecord<'_>) -> BTreeSet<(OfficeId, Option<String>
 
 /// The drafts, proposals and pending changes that another user retracted or discarded.
 fn ended_work(record: &PolicyRecord<'_>) -> Vec<EndedWork> {
-    let log = record.scope.log;
+    let log = record.scope.state.log;
     let view = |ending: endings::Ending| EndedWork {
         by: history::signature(log, ending.entry),
         is_discarded: !ending.loss.parts.is_empty(),
@@ -171,7 +172,7 @@ fn separate_rejections(record: &PolicyRecord<'_>, last: Option<Index>) -> Vec<Se
     let mut separate = Vec::new();
     for (at, reason) in rejections.take(REJECTIONS_MAX) {
         let approval::Refused { authors, is_partial } = approval::refused(record, at);
-        let by = history::signature(record.scope.log, at);
+        let by = history::signature(record.scope.state.log, at);
         if is_partial {
             separate.push(SeparateRejection { by, reason: reason.clone(), authors });
         }

@@ -18,8 +18,8 @@ use super::proof::ProofError;
 use super::{Cut, PolicyPage, full_report, uid_candidates};
 use crate::model::evidence::Evidence;
 use crate::model::{DatedReport, ReportView};
-use crate::state::CalendarState;
 use crate::state::rules::{history, policies};
+use crate::state::{CalendarState, State};
 
 impl Evidence {
     /// Builds the report from a snapshot of the exporting node's disk. Later removals do not affect it.
@@ -56,7 +56,7 @@ impl Evidence {
             Some(id) => uid_candidates(id).into(),
             None => {
                 cut.vanished = cut_off_policies(&log, &cut);
-                &policies::uids(&log, &calendars, &|_| true) | &cut.vanished
+                &policies::uids(State::new(&log, &calendars), &|_| true) | &cut.vanished
             }
         };
         for at in uids.iter().flat_map(|uid| history::entries(&calendars, uid)) {
@@ -65,7 +65,8 @@ impl Evidence {
             }
         }
 
-        let report = full_report(&log, &calendars, &cut, question, &PolicyPage::ALL, None);
+        let report =
+            full_report(State::new(&log, &calendars), &cut, question, &PolicyPage::ALL, None);
         // A failed read looks like missing data until the write buffers are taken.
         log.take_writes()?;
         calendars.take_writes()?;

@@ -138,7 +138,7 @@ impl PeriodEvidence<'_, '_> {
 
         Some(PeriodConfirmation {
             office: office.newest_key,
-            name: self.record.scope.log.name_of(&office.newest_key),
+            name: self.record.scope.state.log.name_of(&office.newest_key),
             subject: period.subject,
             from: period.from.map(|day| day.to_string()),
             until: period.until.map(|day| day.to_string()),
@@ -200,7 +200,7 @@ impl PeriodEvidence<'_, '_> {
         findings: &mut Findings,
     ) {
         let scope = self.record.scope;
-        let graph = scope.log.graph();
+        let graph = scope.state.log.graph();
         let version = &self.record.versions().listed[position];
         let is_in_time = |evidence: &&EvidenceView| scope.day_at(evidence.time) <= deadline;
 
@@ -217,7 +217,8 @@ impl PeriodEvidence<'_, '_> {
         findings.may_be_unrecorded |= of_version.is_some() || is_revocation;
 
         let marker = periods::marker();
-        let confirms = |receipt, hash: &EntryHash| self.receipts.confirms(scope.log, receipt, hash);
+        let confirms =
+            |receipt, hash: &EntryHash| self.receipts.confirms(scope.state.log, receipt, hash);
         if let Some(evidence) = of_version {
             let receipt = evidence.entry.and_then(|hash| graph.index(&hash));
             let is_marked = receipt.is_some_and(|receipt| confirms(receipt, &marker));
@@ -230,7 +231,7 @@ impl PeriodEvidence<'_, '_> {
         }
 
         let receipts_for = |entry: Index| {
-            let mut receipts = scope.calendars.receipts().naming(entry, Claim::Stored);
+            let mut receipts = scope.state.calendars.receipts().naming(entry, Claim::Stored);
             receipts.retain(|at| {
                 office.has_key(&graph.author(*at))
                     && (scope.includes)(*at)

@@ -38,7 +38,7 @@ use crate::model::{
 };
 use crate::query::viewer::Context;
 use crate::query::views;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
@@ -53,10 +53,8 @@ impl ReadPlan {
         &self,
         disk: &Arc<dyn Disk>,
     ) -> Result<(Vec<PolicyView>, Option<String>), CommandError> {
-        self.open(disk)?.finish(|log, calendars| {
-            self.policies_in_scope(log, calendars, |record| {
-                views::policies::view(record, &self.actor)
-            })
+        self.open(disk)?.finish(|state| {
+            self.policies_in_scope(state, |record| views::policies::view(record, &self.actor))
         })
     }
 
@@ -80,10 +78,11 @@ impl ReadPlan {
         disk: &Arc<dyn Disk>,
         viewpoint: &Viewpoint,
     ) -> Result<(Vec<DatedPolicy>, Option<String>), CommandError> {
-        self.open(disk)?.finish(|log, calendars| {
-            let office = named_office(log, viewpoint.office.as_deref())?.unwrap_or(log.origin());
-            let day = viewpoint.on.unwrap_or(calendars.today());
-            self.policies_in_scope(log, calendars, |record| self.dated_policy(record, &office, day))
+        self.open(disk)?.finish(|state| {
+            let office =
+                named_office(state.log, viewpoint.office.as_deref())?.unwrap_or(state.log.origin());
+            let day = viewpoint.on.unwrap_or(state.calendars.today());
+            self.policies_in_scope(state, |record| self.dated_policy(record, &office, day))
         })
     }
 
@@ -112,10 +111,10 @@ impl ReadPlan {
             opened.refresh_verdicts(&cut, std::slice::from_ref(&working_copy.uid));
         }
 
-        opened.finish(|log, calendars| {
-            let includes = |at| cut.has(log.graph(), at);
-            let scope = Scope { includes: &includes, ..Scope::now(log, calendars) };
-            let today = scope.day_at(cut.time(log.graph(), &question));
+        opened.finish(|state| {
+            let includes = |at| cut.has(state.log.graph(), at);
+            let scope = Scope { includes: &includes, ..Scope::now(state) };
+            let today = scope.day_at(cut.time(state.log.graph(), &question));
 
             let mut record = PolicyRecord::at(scope, &working_copy.uid, today);
             if question.as_of == AsOf::Now {
@@ -191,9 +190,9 @@ impl ReadPlan {
             (self.rewound_report_batch(&mut opened, &cut), ReportDetail::Full)
         };
 
-        opened.finish(|log, calendars| {
+        opened.finish(|state| {
             let selection = Selection { on: viewpoint.on, office, ..Selection::of(&uids, detail) };
-            let mut dated = describe(log, calendars, &cut, &question, &selection, None)?.dated;
+            let mut dated = describe(state, &cut, &question, &selection, None)?.dated;
             if !is_first_part {
                 dated.report.erased.clear();
             }
@@ -218,8 +217,8 @@ impl ReadPlan {
         let ReadScope::One(uid) = &self.scope else {
             return Err(CommandError::UnknownEvent(String::new()));
         };
-        self.open(disk)?.finish(|log, calendars| {
-            let cx = Context { log, calendars, actor: &self.actor, now: self.time };
+        self.open(disk)?.finish(|state| {
+            let cx = Context { state, actor: &self.actor, now: self.time };
             views::history(cx, uid, before, limit)
                 .ok_or_else(|| CommandError::UnknownEvent(uid.clone()))
         })
@@ -228,18 +227,17 @@ impl ReadPlan {
     /// The policies in one batch of a range that the viewer may see, and the UID after which the list continues.
     pub(crate) fn policies_in<T>(
         &self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         range: &PolicyRange,
         format: impl Fn(PolicyRecord<'_>) -> T,
     ) -> (Vec<T>, Option<String>) {
-        let stored = StoredPolicies::on_disk(calendars);
-        let Batch { uids, next } = self.batch(log, calendars, stored, range, &BTreeSet::new());
+        let stored = StoredPolicies::on_disk(state.calendars);
+        let Batch { uids, next } = self.batch(state, stored, range, &BTreeSet::new());
 
         let mut formatted = Vec::new();
         for uid in &uids {
-            let Some(copy) = calendars.event(log, uid) else { continue };
-            let Some(record) = views::policies::visible(log, calendars, &self.actor, copy) else {
+            let Some(copy) = state.event(uid) else { continue };
+            let Some(record) = views::policies::visible(state, &self.actor, copy) else {
                 continue;
             };
             // The batch has every policy with a proposal, even if an edit has since discarded the proposed change.
@@ -253,16 +251,15 @@ impl ReadPlan {
 
     fn policies_in_scope<T>(
         &self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         format: impl Fn(PolicyRecord<'_>) -> T,
     ) -> Result<(Vec<T>, Option<String>), CommandError> {
         match &self.scope {
             ReadScope::One(id) => {
-                let record = views::policies::find(log, calendars, &self.actor, id)?;
+                let record = views::policies::find(state, &self.actor, id)?;
                 Ok((vec![format(record)], None))
             }
-            ReadScope::Range(range) => Ok(self.policies_in(log, calendars, range, format)),
+            ReadScope::Range(range) => Ok(self.policies_in(state, range, format)),
         }
     }
 
@@ -273,7 +270,7 @@ impl ReadPlan {
         office: &OfficeIdentity,
         day: Date,
     ) -> DatedPolicy {
-        let Scope { log, calendars, .. } = record.scope;
+        let State { log, calendars } = record.scope.state;
         let is_single = matches!(self.scope, ReadScope::One(_));
         if !is_single || calendars.private().contains(&record.uid) {
             return views::terms::dated(record, &self.actor, office, day);
@@ -294,14 +291,14 @@ impl ReadPlan {
         office: Option<&str>,
         as_of: AsOf,
     ) -> Result<TermsRequest, CommandError> {
-        let Opened { log, calendars, .. } = opened;
-        let record = views::policies::find(log, calendars, &self.actor, id)?;
-        let office = named_office(log, office)?.unwrap_or(log.origin());
+        let state = opened.state();
+        let record = views::policies::find(state, &self.actor, id)?;
+        let office = named_office(state.log, office)?.unwrap_or(state.log.origin());
         let policy_id = record.view().policy.clone();
         let working_copy = record.working().clone();
 
         let query = EvidenceQuery { policy: None, as_of };
-        let (cut, question) = look(log, calendars, query, self.time)?;
+        let (cut, question) = look(state, query, self.time)?;
         Ok(TermsRequest { policy_id, working_copy, office, cut, question })
     }
 
@@ -317,32 +314,28 @@ impl ReadPlan {
             ReadScope::Range(_) => None,
         };
         if let Some(id) = &policy {
-            let Opened { log, calendars, .. } = &*opened;
-            let cx = Context { log, calendars, actor: &self.actor, now: self.time };
+            let cx = Context { state: opened.state(), actor: &self.actor, now: self.time };
             let permission = cx.check_evidence(Some(id));
             opened.check_reads()?;
             permission?;
         }
 
-        let found =
-            look(&opened.log, &opened.calendars, EvidenceQuery { policy, as_of }, self.time);
+        let found = look(opened.state(), EvidenceQuery { policy, as_of }, self.time);
         opened.check_reads()?;
         found
     }
 
     /// The policies of this part of the report. `vanished` are policies whose every edit a later removal may have voided.
     fn report_batch(&self, opened: &Opened, cut: &Cut, vanished: &BTreeSet<String>) -> Batch {
-        let Opened { log, calendars, .. } = opened;
+        let state = opened.state();
         match &self.scope {
             ReadScope::One(id) => {
-                Batch { uids: Vec::from_iter(uids(log, calendars, cut, Some(id))), next: None }
+                Batch { uids: Vec::from_iter(uids(state, cut, Some(id))), next: None }
             }
             ReadScope::Range(range) => {
-                let stored = StoredPolicies::on_disk(calendars);
-                let mut batch = self.batch(log, calendars, stored, range, vanished);
-                batch
-                    .uids
-                    .retain(|uid| vanished.contains(uid) || is_policy(log, calendars, cut, uid));
+                let stored = StoredPolicies::on_disk(state.calendars);
+                let mut batch = self.batch(state, stored, range, vanished);
+                batch.uids.retain(|uid| vanished.contains(uid) || is_policy(state, cut, uid));
                 batch
             }
         }
@@ -376,13 +369,13 @@ struct TermsRequest {
 }
 
 /// Whether an event is published as a policy, or was proposed or decided on inside the cut.
-pub(super) fn is_policy(log: &Replica, calendars: &CalendarState, cut: &Cut, uid: &str) -> bool {
-    if let Some(statements) = calendars.approvals().policy(uid)
-        && statements.accepted.keys().any(|at| cut.has(log.graph(), *at))
+pub(super) fn is_policy(state: State<'_>, cut: &Cut, uid: &str) -> bool {
+    if let Some(statements) = state.calendars.approvals().policy(uid)
+        && statements.accepted.keys().any(|at| cut.has(state.log.graph(), *at))
     {
         return true;
     }
-    policies::id_of(log, calendars, uid).is_some() && calendars.projection().row(uid).is_some()
+    policies::id_of(state, uid).is_some() && state.calendars.projection().row(uid).is_some()
 }
 
 /// The office with this name, if the request named one.

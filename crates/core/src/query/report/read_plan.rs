@@ -17,6 +17,7 @@ use crate::model::read_plan::{
     Opaque, PLANNED_POLICIES_MAX, PolicyCalendarPlan, PolicyRange, ReadPlan, ReadScope, full_batch,
 };
 use crate::query::viewer::Context;
+use crate::state::State;
 use crate::state::approvals::{Approvals, Policy};
 use crate::state::caching::is_caching;
 
@@ -26,7 +27,7 @@ impl ReadPlan {
         let uids = match &mut scope {
             // The request can have a policy's ID or an event's UID.
             ReadScope::One(id) => vec![policy::uid(id), id.clone()],
-            ReadScope::Range(range) => plan_batch(cx.calendars.approvals(), range),
+            ReadScope::Range(range) => plan_batch(cx.state.calendars.approvals(), range),
         };
         Self::of_events(cx, scope, uids)
     }
@@ -35,7 +36,7 @@ impl ReadPlan {
     pub(crate) fn of_calendar(cx: Context<'_>, ids: &[String]) -> PolicyCalendarPlan {
         let mut uids: BTreeSet<String> = ids.iter().map(|id| policy::uid(id)).collect();
         // A policy's timeline depends on its successors.
-        let predecessors = cx.calendars.approvals().all_predecessors(&uids);
+        let predecessors = cx.state.calendars.approvals().all_predecessors(&uids);
         uids.extend(predecessors);
 
         let scope = ReadScope::Range(PolicyRange::default());
@@ -44,8 +45,8 @@ impl ReadPlan {
 
     /// Plans a read for the network's Automerge document of adopted policies.
     pub(crate) fn of_network_document(cx: Context<'_>, query: &PlanNetworkDocument) -> NetworkPlan {
-        let graph = cx.log.graph();
-        let erasures = cx.log.erasures();
+        let graph = cx.state.log.graph();
+        let erasures = cx.state.log.erasures();
         let uids = query.policies.iter().map(|id| policy::uid(id)).collect();
 
         NetworkPlan {
@@ -58,7 +59,8 @@ impl ReadPlan {
     }
 
     fn of_events(cx: Context<'_>, scope: ReadScope, uids: Vec<String>) -> Self {
-        let Context { log, calendars, actor, now: time } = cx;
+        let Context { state, actor, now: time } = cx;
+        let State { log, calendars } = state;
         let approvals = calendars.approvals();
         let Decisions { folded, entries } = decisions(approvals, &uids);
         let statements = (log.membership().statements().iter().map(|(at, _)| *at))
@@ -81,7 +83,7 @@ impl ReadPlan {
             erasures: log.erasures().all().iter().copied().collect(),
             uids,
             caches: calendars.reader_caches(log),
-            head_start: HeadStart::of(log, calendars).map(Opaque::new),
+            head_start: HeadStart::of(state).map(Opaque::new),
         }
     }
 }

@@ -16,7 +16,6 @@ use super::offices::Offices;
 use crate::model::read_plan::{ReadPlan, ReadScope};
 use crate::model::{AsOf, DutyView, NumberedVersion, OwedSignOff, PolicyReview};
 use crate::query::views;
-use crate::state::rules::adoption::Scope;
 use crate::state::rules::permissions::check_public;
 use crate::state::rules::record::PolicyRecord;
 
@@ -67,9 +66,9 @@ impl ReadPlan {
         let ReadScope::One(id) = &self.scope else {
             return Err(CommandError::UnknownPolicy(String::new()));
         };
-        self.open(disk)?.finish(|log, calendars| {
-            let record = views::policies::find(log, calendars, &self.actor, id)?;
-            check_public(calendars, &record.uid)?;
+        self.open(disk)?.finish(|state| {
+            let record = views::policies::find(state, &self.actor, id)?;
+            check_public(state, &record.uid)?;
             Ok(read(&record))
         })
     }
@@ -77,9 +76,9 @@ impl ReadPlan {
 
 /// The sign-offs that the adopted version requests, and that offices have not given.
 fn open_sign_offs(record: &PolicyRecord<'_>) -> Vec<OwedSignOff> {
-    let Scope { log, calendars, .. } = record.scope;
-    let cut = Cut::of(log.graph(), log.graph().now(), &AsOf::Now);
-    let offices = Offices::new(log, calendars, &cut, record.today);
+    let state = record.scope.state;
+    let cut = Cut::of(state.log.graph(), state.log.graph().now(), &AsOf::Now);
+    let offices = Offices::new(state, &cut, record.today);
     let Some(adopted) = record.adopted() else { return Vec::new() };
 
     let mut requested = Vec::new();
@@ -88,7 +87,7 @@ fn open_sign_offs(record: &PolicyRecord<'_>) -> Vec<OwedSignOff> {
             let DutyView { request, due, state: duty_state, .. } =
                 record.duty(office.origin, &request, record.today);
             if matches!(duty_state, DutyState::Open | DutyState::Overdue) {
-                let name = log.name_of(&office.newest_key);
+                let name = state.log.name_of(&office.newest_key);
                 let overdue = duty_state == DutyState::Overdue;
                 requested.push(OwedSignOff { name, request, due, overdue });
             }

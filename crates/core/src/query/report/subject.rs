@@ -37,13 +37,13 @@ impl<'r> ReportedVersion<'r> {
     /// The first approval in effect, or else the working copy. Bundles of release 0.5 and earlier use this for every policy.
     pub(super) fn approved_or_latest(record: &'r PolicyRecord<'_>) -> Self {
         let scope = record.scope;
-        let graph = scope.log.graph();
+        let graph = scope.state.log.graph();
         let view = record.view();
 
         let approved = view.approved.first();
         let approval = approved.and_then(|version| graph.index(&version.by.first()?.entry));
         let last_edit = || {
-            let edits = history::edits(scope.log, scope.calendars, &record.uid).into_iter();
+            let edits = history::edits(scope.state, &record.uid).into_iter();
             edits
                 .filter(|at| (scope.includes)(*at))
                 .max_by_key(|at| (graph.node(*at).time, graph.node(*at).hash))

@@ -28,7 +28,7 @@ pub(super) struct Unapproved {
 /// The state at the end of `day`.
 pub(super) fn find(record: &PolicyRecord<'_>, offices: &Offices<'_>, day: Date) -> Unapproved {
     let scope = record.scope;
-    let graph = scope.log.graph();
+    let graph = scope.state.log.graph();
     let Some(adopted) = record.adopted() else { return Unapproved::default() };
     let Some(view) = record.reviewed() else { return Unapproved::default() };
 
@@ -51,7 +51,7 @@ pub(super) fn find(record: &PolicyRecord<'_>, offices: &Offices<'_>, day: Date) 
     };
     let mut confirmations = Vec::new();
     for &edit in &edits {
-        let receipts = scope.calendars.receipts().naming(edit, Claim::Confirmed).into_iter();
+        let receipts = scope.state.calendars.receipts().naming(edit, Claim::Confirmed).into_iter();
         confirmations.extend(receipts.filter(is_known).map(|at| (edit, graph.author(at))));
     }
 
@@ -70,7 +70,7 @@ pub(super) fn find(record: &PolicyRecord<'_>, offices: &Offices<'_>, day: Date) 
         let last_confirmed = confirmations.iter().rfind(|(_, key)| office.has_key(key));
         let Some(&(edit, _)) = last_confirmed else { continue };
         if *results.entry(edit).or_insert_with(|| leaves_changes(edit)) {
-            names.push(scope.log.name_of(&office.newest_key));
+            names.push(scope.state.log.name_of(&office.newest_key));
         }
     }
     Unapproved { names, edits }

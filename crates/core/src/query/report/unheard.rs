@@ -14,6 +14,7 @@ use super::Cut;
 use super::offices::{Office, Offices};
 use crate::model::read_plan::ReadPlan;
 use crate::model::{AsOf, MemberView};
+use crate::state::State;
 
 /// A connected office may have been silent for this long, because an idle link carries only heartbeats.
 const HEARTBEAT_GAP_MS: i64 = 60_000;
@@ -32,7 +33,8 @@ impl ReadPlan {
         last_day: Option<Date>,
         contacts: &[MemberView],
     ) -> Result<Vec<String>, CommandError> {
-        self.open(disk)?.finish(|log, calendars| {
+        self.open(disk)?.finish(|state| {
+            let State { log, calendars } = state;
             let graph = log.graph();
             let since = match as_of {
                 AsOf::Time(time) => Some(self.time.min(*time)),
@@ -49,7 +51,7 @@ impl ReadPlan {
 
             let cut = Cut::new(log, &AsOf::Now, self.time)?;
             let mut names = Vec::new();
-            for office in Offices::new(log, calendars, &cut, calendars.today()).all() {
+            for office in Offices::new(state, &cut, calendars.today()).all() {
                 let was_member = office.admitted <= since && !office.is_removed();
                 let is_heard = office.has_key(&self.office)
                     || has_later_entry(graph, office, since, self.time)

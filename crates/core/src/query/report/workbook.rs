@@ -60,10 +60,10 @@ impl PolicyCalendarPlan {
         disk: &Arc<dyn Disk>,
         ids: &[String],
     ) -> Result<Vec<Vec<Object>>, CommandError> {
-        self.plan.open(disk)?.finish(|log, calendars| {
+        self.plan.open(disk)?.finish(|state| {
             let read = |id: &str| {
-                let copy = calendars.event(log, &policy::uid(id))?;
-                let record = views::policies::visible(log, calendars, &self.plan.actor, copy)?;
+                let copy = state.event(&policy::uid(id))?;
+                let record = views::policies::visible(state, &self.plan.actor, copy)?;
                 let event = record.scope.displayed(record.working().event.object());
                 let cells = StatusCells {
                     canceled: canceled_cell(&record),
@@ -131,7 +131,7 @@ fn canceled_cell(record: &PolicyRecord<'_>) -> Option<&'static str> {
 /// If a user deletes the workbook's hidden sheet of exported rows, an import reads these words as statuses.
 fn unadopted_cell(record: &PolicyRecord<'_>) -> Option<&'static str> {
     let is_replaced = || {
-        let roster = record.scope.log.roster();
+        let roster = record.scope.state.log.roster();
         let members = Vec::from_iter(roster.members().keys().map(|key| roster.identity(key)));
         record.timeline().standing_among(&members, record.today) >= Standing::Superseded
     };

@@ -47,7 +47,7 @@ struct Published<'a> {
 
 /// `None` for a draft, a first proposal or an ordinary event.
 pub(crate) fn adopted(scope: Scope<'_>, uid: &str) -> Option<AdoptedPolicy> {
-    let record = PolicyRecord::at(scope, uid, scope.calendars.today());
+    let record = PolicyRecord::at(scope, uid, scope.state.calendars.today());
     let is_revoked = record.stage() == PolicyStage::Revoked;
 
     // An approval signs one content, which has no conflicts.
@@ -81,9 +81,9 @@ pub(crate) fn adopted(scope: Scope<'_>, uid: &str) -> Option<AdoptedPolicy> {
 
 impl<'a> Published<'a> {
     fn merge(scope: Scope<'a>, uid: &'a str) -> Option<Self> {
-        let documents = scope.calendars.documents();
+        let documents = scope.state.calendars.documents();
         let (values, contested) =
-            documents.merge_of(scope.log.graph(), uid, |at| scope.counts(at))?;
+            documents.merge_of(scope.state.log.graph(), uid, |at| scope.counts(at))?;
         Some(Self { scope, uid, fields: history::visible(values), contested })
     }
 
@@ -130,14 +130,14 @@ impl<'a> Published<'a> {
     /// The policy with the first and last day of each side of a conflict about its schedule.
     fn other_days(&self) -> Vec<Flat> {
         let Self { scope, uid, .. } = *self;
-        let graph = scope.log.graph();
-        let documents = scope.calendars.documents();
+        let graph = scope.state.log.graph();
+        let documents = scope.state.calendars.documents();
 
         let schedule = documents.schedule_among(graph, uid, |at| scope.counts(at));
         let sides = documents.rules(graph).heads(schedule.clash("").writers);
 
         let with_days_of = |head: Index| {
-            let side = scope.fields(uid, |at| !scope.log.is_concurrent(at, &[head]))?;
+            let side = scope.fields(uid, |at| !scope.state.log.is_concurrent(at, &[head]))?;
             let mut fields = self.fields.clone();
             for path in [FIRST_DAY, LAST_DAY] {
                 fields.extend(side.get(path).map(|day| (path.to_owned(), day.clone())));

@@ -30,11 +30,11 @@ use crate::model::{
     Act, BookingState, BookingView, BookingsQuery, FreeView, OwnerView, WinnerView, conflict_id,
 };
 use crate::query::viewer::Context;
-use crate::state::CalendarState;
 use crate::state::rules::bookings::{self, booking_state};
 use crate::state::rules::collisions::warnings;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{meeting_rooms, meetings, permissions, staff};
+use crate::state::{CalendarState, State};
 
 /// The maximum number of bookings on one page.
 const BOOKINGS_MAX: usize = 1000;
@@ -56,8 +56,8 @@ pub(crate) fn all_of_event(cx: Context<'_>, uid: String) -> Vec<BookingView> {
 
 /// Warnings about the rooms that a policy needs while they are taken.
 pub(crate) fn clashes(cx: Context<'_>, uid: &str) -> Result<Vec<String>, CommandError> {
-    meetings::check_visible(cx.log, cx.calendars, cx.actor, uid)?;
-    let record = PolicyRecord::now(cx.log, cx.calendars, uid).existing();
+    meetings::check_visible(cx.state, cx.actor, uid)?;
+    let record = PolicyRecord::now(cx.state, uid).existing();
     Ok(record.map(|record| warnings::of_rooms(&record, cx.now)).unwrap_or_default())
 }
 
@@ -79,8 +79,10 @@ pub(crate) fn free(
 
 /// An event's bookings of one resource, except canceled ones.
 pub(crate) fn of_event(cx: Context<'_>, uid: &str, resource: ResourceId) -> Vec<BookingView> {
-    let Some(register) = cx.calendars.bookings().register(&resource) else { return Vec::new() };
-    let uids = meeting_rooms::booked_uids(cx.log, cx.calendars, uid);
+    let Some(register) = cx.state.calendars.bookings().register(&resource) else {
+        return Vec::new();
+    };
+    let uids = meeting_rooms::booked_uids(cx.state, uid);
     let keys = uids.iter().flat_map(|uid| register.books(uid)).flat_map(|book| register.keys(book));
     let mut keys: Vec<Key> =
         keys.filter(|key| booking_state(register, *key) != BookingState::Cancelled).collect();
@@ -92,12 +94,12 @@ pub(crate) fn of_event(cx: Context<'_>, uid: &str, resource: ResourceId) -> Vec<
 
 /// An event's displaced claims on a resource that end after a Unix time in seconds. `None` if there are none.
 pub(crate) fn taken(
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     resource: &ResourceId,
     after: i64,
 ) -> Option<RoomTaken> {
-    let register = calendars.bookings().register(resource)?;
+    let register = state.calendars.bookings().register(resource)?;
     let is_lost = |key: &Key| {
         register.slot(*key).end > after && booking_state(register, *key) == BookingState::Displaced
     };
@@ -109,17 +111,17 @@ pub(crate) fn taken(
 
 /// The states of each event's bookings, except canceled ones. An event without any is omitted.
 pub(crate) fn states<'a>(
-    calendars: &CalendarState,
+    state: State<'_>,
     uids: impl Iterator<Item = &'a String>,
 ) -> BTreeMap<&'a str, BTreeSet<BookingState>> {
     let mut states: BTreeMap<&str, BTreeSet<BookingState>> = BTreeMap::new();
     for uid in uids {
-        let resources = calendars.bookings().of_event(uid);
-        for register in resources.filter_map(|id| calendars.bookings().register(&id)) {
+        let resources = state.calendars.bookings().of_event(uid);
+        for register in resources.filter_map(|id| state.calendars.bookings().register(&id)) {
             let keys = register.books(uid).flat_map(|book| register.keys(book));
             let of_event = keys.map(|key| booking_state(register, key));
-            for state in of_event.filter(|state| *state != BookingState::Cancelled) {
-                states.entry(uid).or_default().insert(state);
+            for status in of_event.filter(|status| *status != BookingState::Cancelled) {
+                states.entry(uid).or_default().insert(status);
             }
         }
     }
@@ -141,11 +143,12 @@ fn booking(
     key: Key,
     events: &mut BookedEvents,
 ) -> BookingView {
-    let Context { log, calendars, actor, .. } = cx;
+    let Context { state, actor, .. } = cx;
+    let log = state.log;
     let booked = register.book(key.book);
     let event = events.entry(booked.uid.clone()).or_insert_with(|| {
-        let may_change = staff::check_target(log, calendars, actor, &booked.uid).is_ok();
-        BookedEvent { title: title(log, calendars, actor, &booked.uid), may_change }
+        let may_change = staff::check_target(state, actor, &booked.uid).is_ok();
+        BookedEvent { title: title(state, actor, &booked.uid), may_change }
     });
 
     let slot = register.slot(key);

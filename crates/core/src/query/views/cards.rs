@@ -25,7 +25,7 @@ use crate::state::rules::conflicts::{self, Conflict, labels, nested};
 
 /// `None` if the conflict was resolved or hidden since it was listed.
 pub(crate) fn describe(cx: Context<'_>, view: &ConflictView) -> Option<ConflictCard> {
-    let scope = Scope::now(cx.log, cx.calendars);
+    let scope = Scope::now(cx.state);
     let plain = |ChoiceView { keep, does, may }| CardChoice {
         keep,
         may,
@@ -48,8 +48,8 @@ pub(crate) fn describe(cx: Context<'_>, view: &ConflictView) -> Option<ConflictC
             of_approvals::pending_change(cx, &view.uid, &mut card);
         }
         _ => {
-            let mut open = conflicts::of_event(cx.log, cx.calendars, &view.uid);
-            let conflict = open.find(|conflict| id(cx.log, cx.calendars, conflict) == view.id)?;
+            let mut open = conflicts::of_event(cx.state, &view.uid);
+            let conflict = open.find(|conflict| id(cx.state, conflict) == view.id)?;
             if !is_visible(cx, &conflict) {
                 return None;
             }
@@ -110,7 +110,7 @@ fn name_field(scope: Scope<'_>, uid: &str, path: &str, card: &mut ConflictCard) 
         card.field = paths::of_stored(path).map(|name| paths::split(&name).1.to_owned());
     }
 
-    card.value_and_object = nested::is_listed(scope.calendars, uid, path);
+    card.value_and_object = nested::is_listed(scope.state.calendars, uid, path);
     card.amendment = match locate(path) {
         Some((day, _)) if day != ORIGINAL => Some(day.to_string()),
         _ => None,

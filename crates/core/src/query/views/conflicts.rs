@@ -25,7 +25,7 @@ use crate::model::{
     SelectedConflict, conflict_id,
 };
 use crate::query::viewer::Context;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::conflicts::ConflictHint;
 use crate::state::rules::conflicts::{self, Conflict};
 use crate::state::rules::meetings;
@@ -68,7 +68,7 @@ fn select_from_slice(cx: Context<'_>, list: &mut ListConflicts, from: Position) 
     let before = selected.get(list.limit).map(|last| last.id.as_str());
     let mut slice = scan(cx, &list.query, before, from);
     if let Some(uid) = &list.uid {
-        slice.items.retain(|found| is_about(cx.calendars, &found.conflict, uid));
+        slice.items.retain(|found| is_about(cx.state, &found.conflict, uid));
     }
 
     selected.extend(slice.items.into_iter().map(Arc::new));
@@ -80,7 +80,7 @@ fn select_from_slice(cx: Context<'_>, list: &mut ListConflicts, from: Position) 
 /// Counts the conflicts in one slice.
 pub(crate) fn count(cx: Context<'_>, from: ConflictCursor) -> ConflictCounts {
     let budget = if meetings::is_limited(cx.actor) { SLICE_BUDGET } else { PLAIN_COUNT_BUDGET };
-    let (mut open, next) = conflicts::slice(cx.log, cx.calendars, from.0, budget, cx.now);
+    let (mut open, next) = conflicts::slice(cx.state, from.0, budget, cx.now);
     open.retain(|conflict| is_visible(cx, conflict));
     let to_decide = open.iter().filter(|conflict| can_decide(cx, conflict)).count() as u64;
     ConflictCounts { open: open.len() as u64, to_decide, next: next.map(ConflictCursor) }
@@ -93,12 +93,9 @@ pub(crate) fn scan(
     before: Option<&str>,
     from: Position,
 ) -> Page<SelectedConflict, Position> {
-    let (found, next) = conflicts::slice(cx.log, cx.calendars, from, SLICE_BUDGET, cx.now);
+    let (found, next) = conflicts::slice(cx.state, from, SLICE_BUDGET, cx.now);
     let items = (found.into_iter())
-        .map(|conflict| SelectedConflict {
-            id: indexed_id(cx.log, cx.calendars, &conflict),
-            conflict,
-        })
+        .map(|conflict| SelectedConflict { id: indexed_id(cx.state, &conflict), conflict })
         .filter(|found| found.id > query.after && before.is_none_or(|id| *found.id < *id))
         .filter(|found| query.to_decide.is_none_or(|may| may == can_decide(cx, &found.conflict)))
         .filter(|found| is_visible(cx, &found.conflict));
@@ -107,35 +104,36 @@ pub(crate) fn scan(
 
 /// `None` if the conflict was resolved or hidden since it was selected.
 pub(crate) fn describe(cx: Context<'_>, conflict: &Conflict) -> Option<ConflictView> {
-    let is_open = conflicts::is_open(cx.log, cx.calendars, conflict, cx.now);
+    let is_open = conflicts::is_open(cx.state, conflict, cx.now);
     if is_open && is_visible(cx, conflict) { view(cx, conflict) } else { None }
 }
 
-fn is_about(calendars: &CalendarState, conflict: &Conflict, uid: &str) -> bool {
+fn is_about(state: State<'_>, conflict: &Conflict, uid: &str) -> bool {
     let Conflict::Booking { resource, key } = conflict else {
         return conflict.event() == Some(uid);
     };
-    calendars
+    state
+        .calendars
         .bookings()
         .register(resource)
         .is_some_and(|register| register.book(key.book).uid == uid)
 }
 
 /// Conflicts within other users' private events are hidden.
-pub(super) fn is_visible(
-    Context { log, calendars, actor, .. }: Context<'_>,
-    conflict: &Conflict,
-) -> bool {
-    conflict.event().is_none_or(|uid| meetings::check_visible(log, calendars, actor, uid).is_ok())
+pub(super) fn is_visible(cx: Context<'_>, conflict: &Conflict) -> bool {
+    let Context { state, actor, .. } = cx;
+    conflict.event().is_none_or(|uid| meetings::check_visible(state, actor, uid).is_ok())
 }
 
 /// A conflict's ID, which is the same at every office.
-pub(crate) fn id(log: &Replica, calendars: &CalendarState, conflict: &Conflict) -> String {
+pub(crate) fn id(state: State<'_>, conflict: &Conflict) -> String {
     let of_hint = |uid: &str, hint: ConflictHint| conflict_id(uid, &hint.to_string());
     match conflict {
         // An amendment that lacks a concurrent change has its own ID. Its choices are words, which
         // an ordinary field conflict would take as the value.
-        Conflict::Field { uid, path } if conflicts::outdated::is_listed(calendars, uid, path) => {
+        Conflict::Field { uid, path }
+            if conflicts::outdated::is_listed(state.calendars, uid, path) =>
+        {
             of_hint(uid, ConflictHint::Outdated(path.clone()))
         }
         Conflict::Field { uid, path } => conflict_id(uid, path),
@@ -150,11 +148,11 @@ pub(crate) fn id(log: &Replica, calendars: &CalendarState, conflict: &Conflict) 
         }
         // Each version is a new conflict, so a decision applies only to what the user saw.
         Conflict::Policy { uid } => {
-            let record = PolicyRecord::now(log, calendars, uid).existing();
+            let record = PolicyRecord::now(state, uid).existing();
             policy_id(uid, record.as_ref().map_or("", |record| &record.view().version))
         }
         Conflict::Booking { resource, key } => {
-            let register = calendars.bookings().register(resource);
+            let register = state.calendars.bookings().register(resource);
             register.map(|register| bookings::id(register, *key)).unwrap_or_default()
         }
         Conflict::Fork { log, seq } => {
@@ -164,13 +162,13 @@ pub(crate) fn id(log: &Replica, calendars: &CalendarState, conflict: &Conflict) 
 }
 
 /// Like [`id`], but as of the last step, which avoids reading every policy.
-fn indexed_id(log: &Replica, calendars: &CalendarState, conflict: &Conflict) -> String {
+fn indexed_id(state: State<'_>, conflict: &Conflict) -> String {
     if let Conflict::Policy { uid } = conflict
-        && let Some(contest) = calendars.conflicts().policies().get(uid)
+        && let Some(contest) = state.calendars.conflicts().policies().get(uid)
     {
         return policy_id(uid, &contest.version);
     }
-    id(log, calendars, conflict)
+    id(state, conflict)
 }
 
 fn policy_id(uid: &str, version: &str) -> String {
@@ -179,29 +177,29 @@ fn policy_id(uid: &str, version: &str) -> String {
 
 /// Describes a conflict, without checking that it is open or that the actor may see it.
 pub(crate) fn view(cx: Context<'_>, conflict: &Conflict) -> Option<ConflictView> {
-    let Context { log, calendars, actor, .. } = cx;
+    let Context { state, actor, .. } = cx;
     let mut view = match conflict {
-        Conflict::Field { uid, path } => of_policies::removal(log, calendars, uid, path)
-            .or_else(|| of_policies::outdated_amendment(log, calendars, uid, path))
-            .unwrap_or_else(|| of_events::field(log, calendars, uid, path)),
-        Conflict::Time { uid, id } => of_schedules::time(log, calendars, uid, id),
-        Conflict::Dropped { uid, id } => of_schedules::dropped(log, calendars, uid, id)?,
-        Conflict::Split { uid } => of_schedules::split(log, calendars, uid),
-        Conflict::Guest { uid, path } => of_events::guest(log, calendars, uid, path)?,
-        Conflict::Canceled { uid } => of_events::canceled(log, calendars, uid),
-        Conflict::Orphan { uid, id } => of_events::orphan(log, calendars, uid, id),
+        Conflict::Field { uid, path } => of_policies::removal(state, uid, path)
+            .or_else(|| of_policies::outdated_amendment(state, uid, path))
+            .unwrap_or_else(|| of_events::field(state, uid, path)),
+        Conflict::Time { uid, id } => of_schedules::time(state, uid, id),
+        Conflict::Dropped { uid, id } => of_schedules::dropped(state, uid, id)?,
+        Conflict::Split { uid } => of_schedules::split(state, uid),
+        Conflict::Guest { uid, path } => of_events::guest(state, uid, path)?,
+        Conflict::Canceled { uid } => of_events::canceled(state, uid),
+        Conflict::Orphan { uid, id } => of_events::orphan(state, uid, id),
         Conflict::Moved { uid, resource, office } => {
-            of_events::moved(log, calendars, uid, resource, office)?
+            of_events::moved(state, uid, resource, office)?
         }
-        Conflict::Policy { uid } => of_policies::contested(log, calendars, uid)?,
+        Conflict::Policy { uid } => of_policies::contested(state, uid)?,
         Conflict::Booking { resource, key } => {
-            bookings::displaced(cx, calendars.bookings().register(resource)?, *key)
+            bookings::displaced(cx, state.calendars.bookings().register(resource)?, *key)
         }
-        Conflict::Fork { log: forked, seq } => fork(log, forked, *seq),
+        Conflict::Fork { log: forked, seq } => fork(state.log, forked, *seq),
     };
 
     if view.id.is_empty() {
-        view.id = id(log, calendars, conflict);
+        view.id = id(state, conflict);
     }
     view.values.truncate(VALUES_MAX);
     if view.kind == ConflictKind::Field {
@@ -209,8 +207,8 @@ pub(crate) fn view(cx: Context<'_>, conflict: &Conflict) -> Option<ConflictView>
     }
     if !actor.is_node() {
         for choice in &mut view.choices {
-            choice.may = log.may_write()
-                && check_decision(log, calendars, actor, conflict, &choice.keep).is_ok();
+            choice.may = state.log.may_write()
+                && check_decision(state, actor, conflict, &choice.keep).is_ok();
         }
     }
     Some(view)
@@ -219,8 +217,9 @@ pub(crate) fn view(cx: Context<'_>, conflict: &Conflict) -> Option<ConflictView>
 /// Whether the conflict awaits this actor's decision.
 ///
 /// Tests the choice that needs the fewest permissions among those that the actor is expected to make.
-fn can_decide(Context { log, calendars, actor, .. }: Context<'_>, conflict: &Conflict) -> bool {
-    let contests = calendars.conflicts().policies();
+fn can_decide(cx: Context<'_>, conflict: &Conflict) -> bool {
+    let Context { state, actor, .. } = cx;
+    let contests = state.calendars.conflicts().policies();
     let is_disputed = |uid: &str| contests.get(uid).is_some_and(|contest| contest.is_disputed);
     let choice = match conflict {
         Conflict::Policy { uid } if !is_disputed(uid) => "restore",
@@ -228,7 +227,7 @@ fn can_decide(Context { log, calendars, actor, .. }: Context<'_>, conflict: &Con
         Conflict::Policy { .. } | Conflict::Booking { .. } => "",
         _ => "cancel",
     };
-    log.may_write() && check_decision(log, calendars, actor, conflict, &json!(choice)).is_ok()
+    state.log.may_write() && check_decision(state, actor, conflict, &json!(choice)).is_ok()
 }
 
 /// An office that signed different entries with the same sequence number.

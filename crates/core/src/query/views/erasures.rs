@@ -17,6 +17,7 @@ use super::ITEMS_PER_STEP;
 use crate::model::lists::{Batch, ListErasures, Page};
 use crate::model::{AwaitedOffice, ErasureDetails, ErasureState, ErasureView, PersonErasureView};
 use crate::query::viewer::Context;
+use crate::state::State;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history::{count_erased, signature};
 
@@ -25,7 +26,8 @@ const SCANNED_PER_STEP: usize = 16;
 
 /// An erasure's state, and the offices that it waits for.
 pub(crate) fn one(cx: Context<'_>, gossip: &Gossip, at: Index) -> ErasureView {
-    let Context { log, calendars, now, .. } = cx;
+    let now = cx.now;
+    let State { log, calendars } = cx.state;
     let is_open = log.erasures().open().contains(&at);
     let unaware = if is_open { gossip.unaware_of(log, at, now) } else { Vec::new() };
     ErasureView {
@@ -42,13 +44,13 @@ pub(crate) fn one(cx: Context<'_>, gossip: &Gossip, at: Index) -> ErasureView {
 }
 
 pub(crate) fn details(cx: Context<'_>, entry: &EntryHash) -> ErasureDetails {
-    let history_only = cx.log.graph().index(entry).map_or(0, |at| count_rewritten(cx, at));
-    ErasureDetails { history_only, destroyed: cx.calendars.cleanup().finished_at(entry) }
+    let history_only = cx.state.log.graph().index(entry).map_or(0, |at| count_rewritten(cx, at));
+    ErasureDetails { history_only, destroyed: cx.state.calendars.cleanup().finished_at(entry) }
 }
 
 /// The number of events that an erasure's own transaction wrote again, so that they lost only their history.
 fn count_rewritten(cx: Context<'_>, erasure: Index) -> u64 {
-    let Context { log, calendars, .. } = cx;
+    let State { log, calendars } = cx.state;
     if log.person_of(erasure).as_deref() == Some(RETENTION) {
         return 0;
     }
@@ -62,7 +64,8 @@ fn count_rewritten(cx: Context<'_>, erasure: Index) -> u64 {
 
 /// The offices that open erasures wait for, each with the number that it lacks.
 pub(crate) fn backlog(cx: Context<'_>, gossip: &Gossip) -> Vec<AwaitedOffice> {
-    let Context { log, now, .. } = cx;
+    let now = cx.now;
+    let log = cx.state.log;
     let open = log.erasures().open().iter().copied().filter(|at| log.is_accepted(*at)).collect();
 
     // By the name and whether the key is revoked. Several keys can have one name, and the one that lacks the most counts.
@@ -81,11 +84,12 @@ pub(crate) fn backlog(cx: Context<'_>, gossip: &Gossip) -> Vec<AwaitedOffice> {
 }
 
 /// A revoked key must not look like its office, which may be up to date under a new key.
-fn awaited_name(Context { log, calendars, now, .. }: Context<'_>, key: &OfficeId) -> String {
-    let name = log.current_name(key);
-    match awaited_revoked_keys(log, now).find(|(revoked, _)| *revoked == key) {
+fn awaited_name(cx: Context<'_>, key: &OfficeId) -> String {
+    let Context { state, now, .. } = cx;
+    let name = state.log.current_name(key);
+    match awaited_revoked_keys(state.log, now).find(|(revoked, _)| *revoked == key) {
         Some((_, until)) => {
-            format!("{name}'s revoked key (until {})", Scope::now(log, calendars).day_at(until))
+            format!("{name}'s revoked key (until {})", Scope::now(state).day_at(until))
         }
         None => name,
     }
@@ -103,7 +107,7 @@ pub(crate) fn list(
     let selected = &mut list.selected.items;
     let mut items = Vec::new();
     if let Some(from) = list.from {
-        let mut rest = cx.log.erasures().all().range(from..).copied();
+        let mut rest = cx.state.log.erasures().all().range(from..).copied();
         selected.extend(rest.by_ref().take(SCANNED_PER_STEP).map(|at| (sort_key(cx, at), at)));
         list.from = rest.next();
         if list.from.is_none() {
@@ -122,19 +126,23 @@ pub(crate) fn list(
 
 /// An entry's time and hash, as text that sorts by time even before 1970.
 fn sort_key(cx: Context<'_>, at: Index) -> Arc<str> {
-    let node = cx.log.graph().node(at);
+    let node = cx.state.log.graph().node(at);
     format!("{:016x}{}", node.time.abs_diff(i64::MIN), node.hash).into()
 }
 
 pub(crate) fn of_people(cx: Context<'_>) -> Vec<PersonErasureView> {
-    let requests =
-        cx.calendars.retention().person_requests().filter(|(at, _)| cx.log.is_accepted(*at));
+    let requests = cx
+        .state
+        .calendars
+        .retention()
+        .person_requests()
+        .filter(|(at, _)| cx.state.log.is_accepted(*at));
     requests.map(|(at, _)| of_person(cx, at)).collect()
 }
 
 /// The offices that have not answered a person erasure, and those whose events still mention the person.
 pub(crate) fn of_person(cx: Context<'_>, request: Index) -> PersonErasureView {
-    let Context { log, calendars, .. } = cx;
+    let State { log, calendars } = cx.state;
     let by = signature(log, request);
     let results =
         calendars.retention().completions(&by.entry).filter(|(at, _)| log.is_accepted(*at));

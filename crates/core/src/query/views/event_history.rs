@@ -14,7 +14,7 @@ use super::PAGE_MAX;
 use crate::model::lists::Page;
 use crate::model::{Decision, Withdrawal, WrittenView};
 use crate::query::viewer::Context;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::approvals::StatementKind;
 use crate::state::present::Access;
 use crate::state::rules::{history, meetings};
@@ -22,16 +22,17 @@ use crate::state::rules::{history, meetings};
 /// An event's latest edits and policy decisions in [`chronological`] order, and the `before` value for earlier ones.
 /// `None` if the event does not exist for the actor.
 pub(crate) fn history(
-    Context { log, calendars, actor, .. }: Context<'_>,
+    cx: Context<'_>,
     uid: &str,
     before: Option<u64>,
     limit: usize,
 ) -> Option<Page<WrittenView, u64>> {
+    let Context { state, actor, .. } = cx;
     let statements =
-        calendars.approvals().policy(uid).into_iter().flat_map(|policy| &policy.accepted);
-    let edits = history::edits(log, calendars, uid);
+        state.calendars.approvals().policy(uid).into_iter().flat_map(|policy| &policy.accepted);
+    let edits = history::edits(state, uid);
     let is_unknown = edits.is_empty() && statements.clone().next().is_none();
-    if is_unknown || meetings::access(log, calendars, actor, uid) == Access::None {
+    if is_unknown || meetings::access(state, actor, uid) == Access::None {
         return None;
     }
 
@@ -48,10 +49,10 @@ pub(crate) fn history(
     let earlier = all.len().saturating_sub(limit);
     let next = if earlier > 0 { all.keys().nth(earlier).map(|at| u64::from(*at)) } else { None };
 
-    let page = chronological(log.graph(), all.keys().copied().skip(earlier));
+    let page = chronological(state.log.graph(), all.keys().copied().skip(earlier));
     let items = page.into_iter().map(|at| WrittenView {
-        by: history::signature(log, at),
-        fields: paths_set_by(log, at),
+        by: history::signature(state.log, at),
+        fields: paths_set_by(state.log, at),
         decision: all.remove(&at).flatten(),
     });
     Some(Page { items: items.collect(), next })
@@ -79,13 +80,9 @@ fn chronological(graph: &Graph, entries: impl Iterator<Item = Index>) -> Vec<Ind
 }
 
 /// Unix times in milliseconds, for the edits whose authors stated another time than their entry's.
-pub(crate) fn author_times(
-    log: &Replica,
-    calendars: &CalendarState,
-    entries: &[EntryHash],
-) -> BTreeMap<EntryHash, i64> {
-    let graph = log.graph();
-    let rules = calendars.documents().rules(graph);
+pub(crate) fn author_times(state: State<'_>, entries: &[EntryHash]) -> BTreeMap<EntryHash, i64> {
+    let graph = state.log.graph();
+    let rules = state.calendars.documents().rules(graph);
     let stated = |entry: &EntryHash| {
         let at = graph.index(entry)?;
         let time = rules.authorship(at).time.div_euclid(1000);

@@ -19,7 +19,7 @@ use super::{levels, systems};
 use crate::model::{
     Act, Deliveries, FormerMemberView, KeptView, MemberView, OfficeLinks, StatusView, UnusedTicket,
 };
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::working_copy::utc;
 use crate::state::retention::Kept;
 use crate::state::rules::names::HoldNames;
@@ -226,13 +226,13 @@ fn lag(log: &Replica, ack: Option<&Acknowledgement>, wall: i64) -> i64 {
 
 /// The node's status. The caller adds the numbers of conflicts, and the disputes.
 pub(crate) fn status(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     gossip: &Gossip,
     actor: &Actor,
     wall: i64,
     (deliveries, kept): (Deliveries, Vec<KeptView>),
 ) -> StatusView {
+    let State { log, calendars } = state;
     let members = members(log, gossip, actor, wall);
     let office = log.office();
 
@@ -262,7 +262,7 @@ pub(crate) fn status(
         merging: calendars.merge_queue().count(),
         missing: log.erasures().missing().len() as u64,
         unverified: calendars.projection().unverified(),
-        kept: visible_rules(log, calendars, actor, kept),
+        kept: visible_rules(state, actor, kept),
         four_eyes: calendars.approvals().is_four_eyes_on(log.graph()),
         private_visibility: calendars.people().visibility(),
         level: levels::view(log, gossip),
@@ -284,14 +284,9 @@ pub(crate) fn status(
 /// Filters the retention periods and legal holds.
 ///
 /// Only operators see the rules for drafts, for other users' private data, and for names that this office does not know.
-fn visible_rules(
-    log: &Replica,
-    calendars: &CalendarState,
-    actor: &Actor,
-    mut rules: Vec<KeptView>,
-) -> Vec<KeptView> {
+fn visible_rules(state: State<'_>, actor: &Actor, mut rules: Vec<KeptView>) -> Vec<KeptView> {
     if !rules.is_empty() && !actor.has_role(PersonRole::Operator) {
-        let names = HoldNames::new(log, calendars);
+        let names = HoldNames::new(state);
         rules.retain(|KeptView { calendar, event, .. }| {
             let name = calendar.clone().map(Kept::Calendar).or(event.clone().map(Kept::Event));
             name.is_some_and(|name| names.is_visible(actor, &name))

@@ -110,9 +110,9 @@ fn notice(
         return None;
     }
 
-    let reason = Annotation::read(scope.log.graph(), edit).reason;
+    let reason = Annotation::read(scope.state.log.graph(), edit).reason;
     let reason = (!reason.is_empty()).then_some(reason);
-    Some(Overruling { by: signature(scope.log, edit), reason, values })
+    Some(Overruling { by: signature(scope.state.log, edit), reason, values })
 }
 
 /// The values that lost a conflict, for each entry of a page of history that ended one.
@@ -148,7 +148,7 @@ fn already_notified(
     edit: Index,
     ended: &[EndedWork],
 ) -> Vec<SignatureView> {
-    let by = signature(record.scope.log, edit);
+    let by = signature(record.scope.state.log, edit);
     let discards = ended.iter().filter(|work| work.is_discarded && is_same_signer(&work.by, &by));
     let mut authors = Vec::from_iter(discards.flat_map(|work| work.authors.clone()));
 
@@ -172,7 +172,7 @@ fn needs_notice(record: &PolicyRecord<'_>, loser: &Loser) -> bool {
     }
 
     // A program whose value took effect at once learns of the next one from its deliveries.
-    let author = record.scope.log.person_of(loser.edit).unwrap_or_default();
+    let author = record.scope.state.log.person_of(loser.edit).unwrap_or_default();
     is_user_name(&author) || !record.published_edits().contains(&loser.edit)
 }
 
@@ -181,7 +181,7 @@ fn describe(scope: Scope<'_>, uid: &str, losers: &[Loser]) -> Vec<OverruledValue
         let [value, kept] = excerpts(loser);
         OverruledValue {
             label: labels::of_field(uid, &loser.path),
-            by: signature(scope.log, loser.edit),
+            by: signature(scope.state.log, loser.edit),
             value,
             kept,
         }

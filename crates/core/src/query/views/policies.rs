@@ -12,11 +12,10 @@ use fasti_base::person::PersonRole;
 use fasti_events::parsed::Event;
 use fasti_events::policy_terms::Policy;
 use fasti_policy::duties::may_sign;
-use fasti_replication::replica::Replica;
 
 use crate::model::read_cache::{Openings, Review};
 use crate::model::{Act, EventView, PolicyState, PolicyView};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::present::{Access, Outlet, present};
 use crate::state::rules::adoption::Scope;
@@ -24,42 +23,34 @@ use crate::state::rules::conflicts::{outdated, rejected};
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{four_eyes, meetings, permissions, policies};
 
-pub(crate) fn one(
-    log: &Replica,
-    calendars: &CalendarState,
-    actor: &Actor,
-    id: &str,
-) -> Result<PolicyView, CommandError> {
-    find(log, calendars, actor, id).map(|record| view(record, actor))
+pub(crate) fn one(state: State<'_>, actor: &Actor, id: &str) -> Result<PolicyView, CommandError> {
+    find(state, actor, id).map(|record| view(record, actor))
 }
 
 /// The record for a policy's ID or UID. A policy that is hidden from the actor gets the same error as an unknown one.
 pub(crate) fn find<'a>(
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     actor: &Actor,
     id: &str,
 ) -> Result<PolicyRecord<'a>, CommandError> {
-    let record = visible(log, calendars, actor, policies::find(log, calendars, id)?);
+    let record = visible(state, actor, policies::find(state, id)?);
     record.ok_or_else(|| CommandError::UnknownPolicy(id.to_owned()))
 }
 
 /// The record, with as much of the working copy as the actor may see.
 pub(crate) fn visible<'a>(
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     actor: &Actor,
     copy: WorkingCopy,
 ) -> Option<PolicyRecord<'a>> {
     // Any event can be named as a policy, even a private one.
-    let versions = match meetings::access(log, calendars, actor, &copy.uid) {
+    let versions = match meetings::access(state, actor, &copy.uid) {
         Access::Full => copy.into_versions(),
         access => copy.into_versions().with_access(access),
     };
     let EventView { uid, etag, event, .. } = present(versions, Outlet::Office)?.into_view();
     Some(PolicyRecord::of(
-        log,
-        calendars,
+        state,
         WorkingCopy { uid, etag, creator: None, event: Event::new(event) },
     ))
 }
@@ -75,22 +66,22 @@ pub(crate) fn view(record: PolicyRecord<'_>, actor: &Actor) -> PolicyView {
 
 /// The facts that [`actions`] needs for this actor. They [`suffice`] for most others too.
 pub(crate) fn openings(record: &PolicyRecord<'_>, actor: &Actor) -> Openings {
-    let Scope { log, calendars, .. } = record.scope;
+    let state = record.scope.state;
     let view = record.view();
-    let is_public = permissions::check_public(calendars, &record.uid).is_ok();
+    let is_public = permissions::check_public(state, &record.uid).is_ok();
     // Approving a predecessor again undoes its supersession.
     let is_approved = view.state == PolicyState::Approved && !record.has_successor();
     let is_settled = is_approved && !view.changed && !view.disputed;
-    let is_policy =
-        Policy::of(&view.content).is_some() || policies::has_approvals(calendars, &record.uid);
+    let is_policy = Policy::of(&view.content).is_some()
+        || policies::has_approvals(state.calendars, &record.uid);
 
     let is_open = is_public && !is_settled;
     let can_be_rejected = is_public && view.can_be_rejected();
     let can_be_signed_off =
-        is_public && is_policy && may_sign(record.timeline(), &log.origin(), record.today);
+        is_public && is_policy && may_sign(record.timeline(), &state.log.origin(), record.today);
 
     // A review is costly, and only an approver's actions depend on it.
-    let needs_review = is_open && permissions::is_approving_user(log, actor);
+    let needs_review = is_open && permissions::is_approving_user(state.log, actor);
     let review = needs_review.then(|| review(record));
     Openings { is_open, can_be_rejected, can_be_signed_off, review }
 }
@@ -100,7 +91,7 @@ pub(crate) fn openings(record: &PolicyRecord<'_>, actor: &Actor) -> Openings {
 pub(crate) fn suffice(scope: Scope<'_>, openings: &Openings, actor: &Actor) -> bool {
     !openings.is_open
         || openings.review.is_some()
-        || !permissions::is_approving_user(scope.log, actor)
+        || !permissions::is_approving_user(scope.state.log, actor)
 }
 
 /// The actions that an actor can take on a policy. `None` for the node itself.
@@ -113,14 +104,14 @@ pub(crate) fn actions(
     if actor.is_node() {
         return None;
     }
-    let Scope { log, calendars, .. } = scope;
-    let is_editor = log.may_write() && actor.has_role(PersonRole::Editor);
-    let is_approver = permissions::is_approving_user(log, actor);
+    let state = scope.state;
+    let is_editor = state.log.may_write() && actor.has_role(PersonRole::Editor);
+    let is_approver = permissions::is_approving_user(state.log, actor);
 
     let passes =
         |review: &Review| !review.is_blocked && !four_eyes::is_among(scope, actor, &review.authors);
-    let may_withdraw = policies::has_approvals(calendars, uid)
-        && permissions::check_withdrawal(log, calendars, actor, uid).is_ok();
+    let may_withdraw = policies::has_approvals(state.calendars, uid)
+        && permissions::check_withdrawal(state, actor, uid).is_ok();
     let actions = [
         (Act::Propose, is_editor && openings.is_open),
         (Act::Approve, is_approver && openings.review.as_ref().is_some_and(passes)),

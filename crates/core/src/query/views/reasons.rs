@@ -9,6 +9,7 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::statement::annotation::Annotation;
 
 use crate::model::ReasonView;
+use crate::state::State;
 use crate::state::approvals::StatementKind;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history::signature;
@@ -27,7 +28,7 @@ pub(crate) fn current(record: &PolicyRecord<'_>) -> Vec<ReasonView> {
     let scope = record.scope;
     let statements = &*record.statements;
     let view = record.view();
-    let graph = scope.log.graph();
+    let graph = scope.state.log.graph();
     let edits = scope.edits(&record.uid);
 
     // The open proposals, the decisions in effect, and the latest entry.
@@ -57,12 +58,12 @@ fn entries<'a>(record: &'a PolicyRecord<'_>) -> impl Iterator<Item = Index> + 'a
 
 /// Oldest first, and alike on every node.
 fn order(scope: Scope<'_>, at: Index) -> impl Ord + use<> {
-    let node = scope.log.graph().node(at);
+    let node = scope.state.log.graph().node(at);
     (node.time, node.depth, node.hash)
 }
 
 fn describe(record: &PolicyRecord<'_>, entries: BTreeSet<Index>) -> Vec<ReasonView> {
-    let Scope { log, calendars, .. } = record.scope;
+    let State { log, calendars } = record.scope.state;
     let rules = calendars.documents().rules(log.graph());
     let mut entries = Vec::from_iter(entries.into_iter().filter(|at| rules.is_level_4(*at)));
     entries.sort_by_key(|at| order(record.scope, *at));
@@ -73,7 +74,7 @@ fn describe(record: &PolicyRecord<'_>, entries: BTreeSet<Index>) -> Vec<ReasonVi
 
 /// `None` for an entry without a reason.
 fn reason_of(record: &PolicyRecord<'_>, at: Index) -> Option<ReasonView> {
-    let log = record.scope.log;
+    let log = record.scope.state.log;
     // `None` for an edit.
     let statement = record.statements.accepted.get(&at).map(|statement| &statement.kind);
     // That approval belongs to the successor's history.

@@ -6,10 +6,9 @@
 use std::collections::BTreeMap;
 
 use fasti_base::ids::ResourceId;
-use fasti_replication::replica::Replica;
 
-use crate::state::CalendarState;
 use crate::state::rules::{bookings, effective, room_zones};
+use crate::state::{CalendarState, State};
 
 /// The zone of each resource whose office has announced one.
 pub(crate) fn all(calendars: &CalendarState) -> BTreeMap<ResourceId, String> {
@@ -21,16 +20,11 @@ pub(crate) fn all(calendars: &CalendarState) -> BTreeMap<ResourceId, String> {
 
 /// The future bookings that may miss a resource's day, if this office made them or owns the resource.
 /// `now` is a Unix time in milliseconds.
-pub(crate) fn shifted(
-    log: &Replica,
-    calendars: &CalendarState,
-    resource: ResourceId,
-    now: i64,
-) -> Vec<String> {
-    let Some(room) = calendars.bookings().register(&resource) else { return Vec::new() };
-    let office = log.origin().first_key();
+pub(crate) fn shifted(state: State<'_>, resource: ResourceId, now: i64) -> Vec<String> {
+    let Some(room) = state.calendars.bookings().register(&resource) else { return Vec::new() };
+    let office = state.log.origin().first_key();
     let is_owner = room.owner() == office;
-    let mut uids = bookings::upcoming(calendars, room);
+    let mut uids = bookings::upcoming(state.calendars, room);
     uids.sort_unstable();
     uids.dedup();
 
@@ -38,8 +32,8 @@ pub(crate) fn shifted(
     for uid in uids {
         let mut claims = room.live(&uid, |author| is_owner || *author == office);
         if claims.any(|claim| room.span(claim).end > now.div_euclid(1000))
-            && let Some(event) = effective::scheduled(log, calendars, &uid)
-            && let Some(warning) = room_zones::warning(log, calendars, room, &event, now)
+            && let Some(event) = effective::scheduled(state, &uid)
+            && let Some(warning) = room_zones::warning(state, room, &event, now)
         {
             found.push(format!("event {uid:?} ({warning})"));
         }

@@ -30,9 +30,10 @@ pub(crate) fn settings(scope: Scope<'_>, now: i64) -> PolicySettingsView {
         time_zone: zone_name(scope),
         today: scope.day_at(now).to_string(),
         require_approval: scope
+            .state
             .calendars
             .settings()
-            .requires_approval(scope.log.graph(), scope.includes),
+            .requires_approval(scope.state.log.graph(), scope.includes),
     }
 }
 
@@ -64,7 +65,7 @@ pub(crate) fn dated(
 
     let approval = record.adopted().and_then(Adopted::approval);
     let former_approval = match approval {
-        Some(at) if policy.approved.is_empty() => Some(history::signature(scope.log, at)),
+        Some(at) if policy.approved.is_empty() => Some(history::signature(scope.state.log, at)),
         _ => None,
     };
 
@@ -110,7 +111,7 @@ pub(crate) fn take_over(record: &PolicyRecord<'_>, actor: &Actor) -> Option<Take
     let earlier = scope.fields(&record.uid, is_earlier).unwrap_or_default();
 
     Some(TakeOver {
-        authors: approval::authors(scope.log, offered.into_iter()),
+        authors: approval::authors(scope.state.log, offered.into_iter()),
         whole: earlier.is_empty(),
         changes: changes(scope, &event::unflatten(&earlier), &record.view().content),
     })
@@ -161,7 +162,7 @@ pub(super) fn pending_change(record: &PolicyRecord<'_>, change: &Change) -> Pend
         name: change.name.clone(),
         label: change.label.clone(),
         after: change.after.clone(),
-        by: approval::authors(record.scope.log, change.edits.iter().copied()),
+        by: approval::authors(record.scope.state.log, change.edits.iter().copied()),
     }
 }
 
@@ -194,12 +195,12 @@ pub(crate) fn view(
 
     // Otherwise a new office with a removed one's name would read that it is listed, and that the policy does not apply to it.
     let shown = display::with_office_names(stated(record), |key| {
-        office_names::distinct_name(scope.log, key)
+        office_names::distinct_name(scope.state.log, key)
     });
 
     TermsView {
         policy: id.to_owned(),
-        office: scope.log.current_name(&office.first_key()),
+        office: scope.state.log.current_name(&office.first_key()),
         on: day.to_string(),
         time_zone: zone_name(scope),
         stage: record.stage(),
@@ -225,8 +226,10 @@ fn adoption_after(record: &PolicyRecord<'_>, day: Date) -> Option<Date> {
         Some(approval) => scope.day_of(approval),
         None => {
             let mut edits = record.published_edits();
-            edits.sort_by_key(|at| scope.log.graph().node(*at).time);
-            scope.day_of(edits.into_iter().rfind(|at| !history::only_sets_type(scope.log, *at))?)
+            edits.sort_by_key(|at| scope.state.log.graph().node(*at).time);
+            scope.day_of(
+                edits.into_iter().rfind(|at| !history::only_sets_type(scope.state.log, *at))?,
+            )
         }
     };
     (adopted > day).then_some(adopted)
@@ -245,7 +248,7 @@ fn deadline_note(record: &PolicyRecord<'_>, day: Date) -> Option<String> {
         return None;
     }
 
-    let known = match record.today == record.scope.calendars.today() {
+    let known = match record.today == record.scope.state.calendars.today() {
         true => "today's".to_owned(),
         false => format!("those of {}", record.today),
     };
@@ -274,9 +277,10 @@ pub(crate) fn payload(record: &PolicyRecord<'_>, day: Date) -> Object {
 
 pub(crate) fn zone_name(scope: Scope<'_>) -> String {
     scope
+        .state
         .calendars
         .settings()
-        .zone(scope.log.graph(), scope.includes)
+        .zone(scope.state.log.graph(), scope.includes)
         .name()
         .replace("Etc/UTC", "UTC")
 }

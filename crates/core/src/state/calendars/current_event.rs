@@ -25,16 +25,6 @@ use super::working_copy::{WorkingCopy, add_derived, utc};
 const PROBLEM: &str = "fasti:problem";
 
 impl CalendarState {
-    /// An event's current state, including the writes of this step.
-    pub(crate) fn event(&self, log: &Replica, uid: &str) -> Option<WorkingCopy> {
-        let is_changed = self.documents.is_changed(uid) || self.private.is_changed(uid);
-        if is_changed || self.awaits_merge(log, uid) {
-            self.build_event(log, uid)
-        } else {
-            self.projection.working_copy(uid)
-        }
-    }
-
     /// Builds an event from its document and its overlay, which is slower than reading the projection.
     pub(crate) fn build_event(&self, log: &Replica, uid: &str) -> Option<WorkingCopy> {
         let overlay = self.private.get(uid);

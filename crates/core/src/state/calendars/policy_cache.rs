@@ -9,11 +9,11 @@
 use std::collections::VecDeque;
 
 use fasti_policy as policy;
-use fasti_replication::replica::Replica;
 
 use super::CalendarState;
 use super::reader_caches::Premises;
 use crate::model::read_cache::Stamp;
+use crate::state::State;
 use crate::state::caching::is_caching;
 
 /// Enough for the publications that can arrive before the first of them settles.
@@ -41,25 +41,21 @@ impl<T> Default for PolicyCache<T> {
 
 impl<T> PolicyCache<T> {
     /// Removes a policy's value, and returns it unless it is outdated.
-    pub(crate) fn take(
-        &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
-        uid: &str,
-    ) -> Option<T> {
+    pub(crate) fn take(&mut self, state: State<'_>, uid: &str) -> Option<T> {
         let cached = self.remove(uid)?;
-        let is_current = cached.premises == calendars.premises(log)
-            && Some(cached.stamp) == stamp(log, calendars, uid);
+        let is_current = cached.premises == state.calendars.premises(state.log)
+            && Some(cached.stamp) == stamp(state, uid);
         is_current.then_some(cached.value)
     }
 
     /// Keeps a value that was derived from the present state. It is dropped if the event is not a policy, or cannot be cached.
-    pub(crate) fn put(&mut self, log: &Replica, calendars: &CalendarState, uid: &str, value: T) {
+    pub(crate) fn put(&mut self, state: State<'_>, uid: &str, value: T) {
+        let State { log, calendars } = state;
         self.forget(uid);
         if !accepts(calendars, uid) || calendars.has_read_failed(log) {
             return;
         }
-        let Some(stamp) = stamp(log, calendars, uid) else { return };
+        let Some(stamp) = stamp(state, uid) else { return };
 
         if self.values.len() == POLICIES_MAX {
             self.values.pop_front();
@@ -73,9 +69,9 @@ impl<T> PolicyCache<T> {
     }
 
     /// Drops the values whose premises have changed. Call it at the end of each step, so that no erased text stays in memory.
-    pub(crate) fn drop_outdated(&mut self, log: &Replica, calendars: &CalendarState) {
+    pub(crate) fn drop_outdated(&mut self, state: State<'_>) {
         if !self.values.is_empty() {
-            let premises = calendars.premises(log);
+            let premises = state.calendars.premises(state.log);
             self.values.retain(|cached| cached.premises == premises);
         }
     }
@@ -99,6 +95,8 @@ pub(crate) fn accepts(calendars: &CalendarState, uid: &str) -> bool {
         && calendars.projection().row_bytes(uid) <= ROW_BYTES_MAX
 }
 
-fn stamp(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Stamp> {
-    calendars.stamp(log, uid, log.graph().len(), |uid| calendars.documents().extent(uid))
+fn stamp(state: State<'_>, uid: &str) -> Option<Stamp> {
+    state.calendars.stamp(state.log, uid, state.log.graph().len(), |uid| {
+        state.calendars.documents().extent(uid)
+    })
 }

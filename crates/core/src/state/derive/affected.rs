@@ -15,11 +15,11 @@ use fasti_replication::replica::Replica;
 use super::effective::{self, Projected};
 use super::room_news::{self, Announcement, OutdatedRooms};
 use super::{last_entry, rivals};
-use crate::state::CalendarState;
 use crate::state::calendars::documents::Changed;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::record::recent::RecentRecords;
 use crate::state::rules::{bookings, meeting_rooms};
+use crate::state::{CalendarState, State};
 
 /// The events that a step stores or checks, by UID.
 pub(super) struct Affected {
@@ -64,7 +64,7 @@ pub(super) fn find(
 
     let rebooked = calendars.conflicts_mut().take_stale_bookings();
     let edited = Vec::from_iter(edits.into_iter().map(|(uid, changed)| {
-        let versions = effective::edited_versions(log, calendars, records, &uid);
+        let versions = effective::edited_versions(State::new(log, calendars), records, &uid);
         Edited { uid, changed, versions }
     }));
 
@@ -77,9 +77,10 @@ pub(super) fn find(
     let changed: BTreeMap<&String, &Projected> = edited_versions.chain(&unedited).collect();
     let mut candidates = &rebooked | &rivals::of(log, calendars, &changed, &rebooked);
     candidates.retain(|uid| !changed.contains_key(uid));
-    let outdated_rooms = room_news::find(log, calendars, &candidates);
 
-    let quiet = add_outdated_rooms(log, calendars, outdated_rooms, rechecked, &mut unedited);
+    let state = State::new(log, calendars);
+    let outdated_rooms = room_news::find(state, &candidates);
+    let quiet = add_outdated_rooms(state, outdated_rooms, rechecked, &mut unedited);
     (Affected { edited, unedited, rebooked, stale_policies }, quiet)
 }
 
@@ -188,15 +189,14 @@ fn changed_policies_and_parts(
 
 /// Adds the events with outdated room data to `unedited`, or to the result's `unannounced`. See [`find`] for `rechecked`.
 fn add_outdated_rooms(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     outdated: BTreeMap<String, OutdatedRooms>,
     mut rechecked: Option<BTreeSet<String>>,
     unedited: &mut BTreeMap<String, Projected>,
 ) -> Quiet {
     let mut quiet = Quiet::default();
     let is_upgrade = rechecked.is_some();
-    let unnamed = calendars.changes().unnamed(outdated.keys().cloned().collect());
+    let unnamed = state.calendars.changes().unnamed(outdated.keys().cloned().collect());
 
     for (uid, OutdatedRooms { copy, news }) in outdated {
         // An event that a change already names is announced in any case.
@@ -217,9 +217,9 @@ fn add_outdated_rooms(
         if let Some(rechecked) = &mut rechecked {
             rechecked.insert(uid.clone());
         }
-        unedited.insert(uid, effective::versions(log, calendars, Some(copy)));
+        unedited.insert(uid, effective::versions(state, Some(copy)));
     }
 
-    quiet.redisplayed.extend(calendars.changes().unnamed(rechecked.unwrap_or_default()));
+    quiet.redisplayed.extend(state.calendars.changes().unnamed(rechecked.unwrap_or_default()));
     quiet
 }

@@ -13,9 +13,9 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::Statement;
 
-use crate::state::CalendarState;
 use crate::state::retention::Rules;
 use crate::state::rules::{history, holds};
+use crate::state::{CalendarState, State};
 
 const UIDS_PER_PAGE: usize = 1024;
 
@@ -27,7 +27,7 @@ pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, e
         return;
     }
 
-    let rules = holds::rules(log, calendars);
+    let rules = holds::rules(State::new(log, calendars));
     let mut has_destroyed = false;
     let mut erased_uids = Vec::new();
     let mut private = None;
@@ -39,14 +39,15 @@ pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, e
         });
 
         if let Some(uid) = uid.filter(|uid| calendars.documents().about(uid) == *subject) {
-            if is_held(log, calendars, &rules, &uid, erasure) {
+            let state = State::new(log, calendars);
+            if is_held(state, &rules, &uid, erasure) {
                 log.set_erasure_open(erasure, true);
                 calendars.cleanup_mut().block(erasure, uid);
                 calendars.retention_mut().request_sweep();
                 continue;
             }
-            let can_wait = can_await_later_erasure(log, calendars, &uid, erasure, &entries);
-            if !can_wait && calendars.event(log, &uid).is_none() {
+            let can_wait = can_await_later_erasure(state, &uid, erasure, &entries);
+            if !can_wait && state.event(&uid).is_none() {
                 has_destroyed |= purge_local_data(calendars, &uid);
             }
             erased_uids.push(uid);
@@ -72,19 +73,14 @@ pub(crate) fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, e
 
 /// An event's local data can wait for a later erasure only if that will still find the UID: in the private details, or in
 /// an edit that follows this erasure.
-fn can_await_later_erasure(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    erasure: Index,
-    entries: &[Index],
-) -> bool {
-    if is_last_open(log, calendars, uid, erasure) {
+fn can_await_later_erasure(state: State<'_>, uid: &str, erasure: Index, entries: &[Index]) -> bool {
+    if is_last_open(state, uid, erasure) {
         return false;
     }
-    let keeps_uid =
-        |at: &Index| log.graph().is_ancestor(erasure, &[*at]) && edited_uid(log, *at).is_some();
-    calendars.private().contains(uid) || entries.iter().any(keeps_uid)
+    let keeps_uid = |at: &Index| {
+        state.log.graph().is_ancestor(erasure, &[*at]) && edited_uid(state.log, *at).is_some()
+    };
+    state.calendars.private().contains(uid) || entries.iter().any(keeps_uid)
 }
 
 /// Removes the data about an event that is not in the log. Returns whether it had private details.
@@ -137,25 +133,19 @@ fn private_uids(calendars: &CalendarState, subjects: &[About]) -> BTreeMap<About
 }
 
 /// Whether a hold was placed without knowledge of the erasure.
-fn is_held(
-    log: &Replica,
-    calendars: &CalendarState,
-    rules: &Rules,
-    uid: &str,
-    erasure: Index,
-) -> bool {
-    let holds = holds::on_event(log, calendars, rules, uid);
+fn is_held(state: State<'_>, rules: &Rules, uid: &str, erasure: Index) -> bool {
+    let holds = holds::on_event(state, rules, uid);
     holds
         .iter()
         .flat_map(|hold| &hold.entries)
-        .any(|hold| !log.graph().is_ancestor(erasure, &[*hold]))
+        .any(|hold| !state.log.graph().is_ancestor(erasure, &[*hold]))
 }
 
 /// Whether no later erasure of the event is still open.
-fn is_last_open(log: &Replica, calendars: &CalendarState, uid: &str, erasure: Index) -> bool {
-    history::erasures(log, calendars, uid).into_iter().all(|other| {
+fn is_last_open(state: State<'_>, uid: &str, erasure: Index) -> bool {
+    history::erasures(state, uid).into_iter().all(|other| {
         other == erasure
-            || !log.erasures().open().contains(&other)
-            || !log.graph().is_ancestor(erasure, &[other])
+            || !state.log.erasures().open().contains(&other)
+            || !state.log.graph().is_ancestor(erasure, &[other])
     })
 }

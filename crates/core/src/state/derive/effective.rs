@@ -10,52 +10,42 @@ use fasti_policy::{self as policy, parts};
 use fasti_replication::replica::Replica;
 
 use crate::model::{PolicyStage, PolicyState};
-use crate::state::CalendarState;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::recent::RecentRecords;
 use crate::state::rules::{bookings, effective};
+use crate::state::{CalendarState, State};
 
 /// An event's versions, ready to be stored. `None` removes the event.
 pub(super) type Projected = Option<(WorkingCopy, Effective)>;
 
 /// Pairs a working copy with its effective version.
-pub(super) fn versions(
-    log: &Replica,
-    calendars: &CalendarState,
-    copy: Option<WorkingCopy>,
-) -> Projected {
+pub(super) fn versions(state: State<'_>, copy: Option<WorkingCopy>) -> Projected {
     copy.map(|copy| {
-        let effective = effective::of(log, calendars, &copy);
+        let effective = effective::of(state, &copy);
         (copy, effective)
     })
 }
 
 /// The versions of an event that this step has edited.
 pub(super) fn edited_versions(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     records: &mut RecentRecords,
     uid: &str,
 ) -> Projected {
     records.forget(uid);
-    let copy = calendars.build_event(log, uid)?;
-    let effective = derive_and_keep(log, calendars, records, &copy);
+    let copy = state.calendars.build_event(state.log, uid)?;
+    let effective = derive_and_keep(state, records, &copy);
     Some((copy, effective))
 }
 
 /// Like [`effective::of`]. A policy's record is kept, because the step needs it again.
-fn derive_and_keep(
-    log: &Replica,
-    calendars: &CalendarState,
-    records: &mut RecentRecords,
-    copy: &WorkingCopy,
-) -> Effective {
+fn derive_and_keep(state: State<'_>, records: &mut RecentRecords, copy: &WorkingCopy) -> Effective {
     if parts::is_part(&copy.uid) {
-        return effective::of(log, calendars, copy);
+        return effective::of(state, copy);
     }
-    let Some(record) = PolicyRecord::of_policy(log, calendars, copy) else {
+    let Some(record) = PolicyRecord::of_policy(state, copy) else {
         return Effective::default();
     };
 
@@ -78,7 +68,7 @@ pub(super) fn outdated<'a>(
             continue;
         }
 
-        let effective = derive_and_keep(log, calendars, records, &copy);
+        let effective = derive_and_keep(State::new(log, calendars), records, &copy);
         let is_current = calendars.projection().has_effective(uid, &effective)
             && !calendars.dated().has_expired(uid);
         calendars.dated_mut().set_validity(uid, effective.validity.as_ref());
@@ -135,7 +125,7 @@ pub(super) fn resume(log: &Replica, calendars: &mut CalendarState) -> Option<BTr
     calendars.located_mut().has_changed_rooms = true;
     calendars.conflicts_mut().recheck_policies(uids.iter().cloned());
     recheck_booked_events(calendars);
-    uids.retain(|uid| !has_outdated_revocation(log, calendars, uid));
+    uids.retain(|uid| !has_outdated_revocation(State::new(log, calendars), uid));
     Some(uids)
 }
 
@@ -143,7 +133,7 @@ pub(super) fn resume(log: &Replica, calendars: &mut CalendarState) -> Option<BTr
 fn restore_conflicts(log: &Replica, calendars: &mut CalendarState, uids: BTreeSet<String>) {
     for uid in uids {
         if calendars.projection().is_contested(&uid) || calendars.awaits_merge(log, &uid) {
-            let contest = PolicyRecord::now(log, calendars, &uid).contest();
+            let contest = PolicyRecord::now(State::new(log, calendars), &uid).contest();
             if contest.is_none() {
                 // Release 0.2 counted an unchanged publication as a pending change.
                 calendars.conflicts_mut().recheck_policies([uid.clone()]);
@@ -166,8 +156,8 @@ fn recheck_booked_events(calendars: &mut CalendarState) {
 }
 
 /// Whether a revoked policy has a proposal or edited terms. Releases up to 0.5 delivered those, so systems need a correction.
-fn has_outdated_revocation(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-    let record = PolicyRecord::now(log, calendars, uid);
+fn has_outdated_revocation(state: State<'_>, uid: &str) -> bool {
+    let record = PolicyRecord::now(state, uid);
     if record.stage() != PolicyStage::Revoked {
         return false;
     }
@@ -191,7 +181,7 @@ pub(super) fn add_missing(
     let mut missing = outdated(log, calendars, records, policies);
     missing.retain(|uid, versions| {
         let Some((_, effective)) = versions else { return false };
-        let has_successor = PolicyRecord::now(log, calendars, uid).has_successor();
+        let has_successor = PolicyRecord::now(State::new(log, calendars), uid).has_successor();
         effective.approval.is_none_or(|status| {
             let is_open = status.changed || status.disputed;
             status.state == PolicyState::Approved && !is_open && !has_successor

@@ -14,8 +14,8 @@ use fasti_events::place::{CALENDAR_UIDS, is_calendar};
 use fasti_events::privacy::Privacy;
 use fasti_replication::replica::Replica;
 
-use crate::state::CalendarState;
 use crate::state::rules::history;
+use crate::state::{CalendarState, State};
 
 /// The events of an older store that one step adds rows for.
 const BACKFILL_BATCH: usize = 500;
@@ -37,12 +37,13 @@ pub(super) fn update(
     let is_secret = calendars.private().get(uid).map(|overlay| overlay.is_secret());
     let is_public = is_secret.is_none();
 
+    let state = State::new(log, calendars);
     // After an erasure, the first entry is the admin's.
     let updates_author = finds_author
         && is_secret != Some(true)
         && event.policy().is_none()
-        && !history::was_erased(log, calendars, uid);
-    let new_author = if updates_author { author(log, calendars, uid) } else { None };
+        && !history::was_erased(state, uid);
+    let new_author = if updates_author { author(state, uid) } else { None };
 
     // A private calendar concerns the invitees of all its events.
     let calendar = format!("{CALENDAR_UIDS}{}", event.calendar());
@@ -73,7 +74,7 @@ pub(super) fn update(
 
 /// Removes what users keep of an event that is gone, unless a hold or a removal can still bring it back.
 pub(super) fn purge_if_final(log: &Replica, calendars: &mut CalendarState, uid: &str) {
-    let erasures = history::erasures(log, calendars, uid);
+    let erasures = history::erasures(State::new(log, calendars), uid);
     if erasures.iter().all(|at| !log.erasures().open().contains(at)) {
         calendars.people_mut().purge(uid);
         calendars.imports_mut().purge(uid);
@@ -107,7 +108,8 @@ pub(super) fn backfill(log: &Replica, calendars: &mut CalendarState) {
 
 /// The owner of an older private event is the local user who last wrote its privacy.
 fn backfill_owner(log: &Replica, calendars: &mut CalendarState, uid: &str) {
-    let privacy_edit = history::last_writer(log, calendars, uid, |path| path == Privacy::FIELD);
+    let privacy_edit =
+        history::last_writer(State::new(log, calendars), uid, |path| path == Privacy::FIELD);
     let local_edit = privacy_edit.filter(|at| log.origin_of(*at) == log.origin());
     let user = local_edit.and_then(|at| log.person_of(at)).filter(|name| is_user_name(name));
     let owner = user.as_deref().map(Tag::of);
@@ -120,9 +122,9 @@ fn backfill_owner(log: &Replica, calendars: &mut CalendarState, uid: &str) {
 }
 
 /// The address of the user who created an event. `None` if no user did.
-fn author(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Tag> {
-    let graph = log.graph();
-    let first = graph.index_by_prefix(&calendars.documents().created(graph, uid)?)?;
-    let name = log.person_of(first).filter(|name| is_user_name(name))?;
-    Some(Tag::of(&address::of_person(&name, &log.address_name_of(&graph.author(first)))))
+fn author(state: State<'_>, uid: &str) -> Option<Tag> {
+    let graph = state.log.graph();
+    let first = graph.index_by_prefix(&state.calendars.documents().created(graph, uid)?)?;
+    let name = state.log.person_of(first).filter(|name| is_user_name(name))?;
+    Some(Tag::of(&address::of_person(&name, &state.log.address_name_of(&graph.author(first)))))
 }

@@ -9,11 +9,11 @@ use fasti_base::person::Tag;
 use fasti_policy::meeting_edit::has_same_meetings;
 use fasti_replication::replica::Replica;
 
-use crate::state::CalendarState;
 use crate::state::calendars::{awaited_changes, copies};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::effective;
 use crate::state::rules::record::PolicyRecord;
+use crate::state::{CalendarState, State};
 
 /// Removes the notes on edits that no longer await approval. Returns their events.
 pub(super) fn drop_decided_notes(
@@ -28,7 +28,9 @@ pub(super) fn drop_decided_notes(
 
     for (editor, note) in copies::pending_notes(calendars.people().pages()) {
         let policy = effective::source(calendars, &note.uid);
-        if policies.contains(&policy) && is_decided(log, calendars, &policy, editor, &note.uid) {
+        if policies.contains(&policy)
+            && is_decided(State::new(log, calendars), &policy, editor, &note.uid)
+        {
             let pages = calendars.people_mut().pages_mut();
             copies::set_note(pages, editor, &note.uid, None);
             awaited_changes::set(pages, editor, &note.uid, &BTreeSet::new());
@@ -40,16 +42,10 @@ pub(super) fn drop_decided_notes(
 }
 
 /// Whether a user's edit of an event no longer awaits approval. The event is `policy` or one of its parts.
-fn is_decided(
-    log: &Replica,
-    calendars: &CalendarState,
-    policy: &str,
-    editor: Tag,
-    uid: &str,
-) -> bool {
+fn is_decided(state: State<'_>, policy: &str, editor: Tag, uid: &str) -> bool {
     // The stored working copy lacks this step's edits.
-    let record = PolicyRecord::at(Scope::now(log, calendars), policy, calendars.today());
-    let awaited = awaited_changes::of_note(calendars.people().pages(), editor, uid);
+    let record = PolicyRecord::at(Scope::now(state), policy, state.calendars.today());
+    let awaited = awaited_changes::of_note(state.calendars.people().pages(), editor, uid);
     if record.lifecycle.shows_proposal() {
         return false;
     }

@@ -11,11 +11,11 @@ use fasti_events::parsed::Event;
 use fasti_replication::replica::Replica;
 
 use super::effective::Projected;
-use crate::state::CalendarState;
 use crate::state::calendars::located::Basis;
 use crate::state::rules::bookings::start_of_today;
 use crate::state::rules::collisions::{occupancy, unclaimed};
 use crate::state::rules::effective;
+use crate::state::{CalendarState, State};
 
 /// How long after its end an event still counts, in seconds. An office that was offline then gives it the same label as the others.
 const KEPT: i64 = 90 * 86_400;
@@ -53,7 +53,7 @@ pub(super) fn of(
     calendars.save_located();
 
     for (room, spans) in times {
-        uids.extend(dependents(log, calendars, room, &Vec::from_iter(spans)));
+        uids.extend(dependents(State::new(log, calendars), room, &Vec::from_iter(spans)));
     }
     uids
 }
@@ -94,7 +94,7 @@ fn reindex_stored(
 ) {
     // The merge of a queued event indexes it.
     if !calendars.merge_queue().contains(uid) {
-        let event = effective::scheduled(log, calendars, uid);
+        let event = effective::scheduled(State::new(log, calendars), uid);
         reindex(log, calendars, uid, event.as_ref(), times);
     }
 }
@@ -108,7 +108,7 @@ fn reindex(
     times: &mut ChangedTimes,
 ) {
     let old = calendars.located().spans(uid);
-    let uses = event.map(|event| unclaimed::compute(log, calendars, uid, event));
+    let uses = event.map(|event| unclaimed::compute(State::new(log, calendars), uid, event));
     calendars.located_mut().set(uid, uses.unwrap_or_default());
 
     for (room, span) in old.into_iter().chain(calendars.located().spans(uid)) {
@@ -127,15 +127,10 @@ fn add_claimed_times(calendars: &CalendarState, uid: &str, since: i64, times: &m
 }
 
 /// The events in a room at these times, except those that hold it whatever others do.
-fn dependents(
-    log: &Replica,
-    calendars: &CalendarState,
-    room: ResourceId,
-    times: &[Span],
-) -> BTreeSet<String> {
-    let Some(room) = calendars.bookings().register(&room) else { return BTreeSet::new() };
+fn dependents(state: State<'_>, room: ResourceId, times: &[Span]) -> BTreeSet<String> {
+    let Some(room) = state.calendars.bookings().register(&room) else { return BTreeSet::new() };
     let mut uids = BTreeSet::new();
-    for occupant in occupancy::during(log, calendars, room, times).into_iter().flatten() {
+    for occupant in occupancy::during(state, room, times).into_iter().flatten() {
         let is_safe = occupant.rank.basis == Basis::Held
             && occupant.claim.is_some_and(|key| !room.had_more_capacity(key));
         if !is_safe {

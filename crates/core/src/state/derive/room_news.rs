@@ -9,11 +9,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_replication::replica::Replica;
-
 use super::effective::{self, Projected};
 use crate::model::Rsvp;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::present::RoomNotes;
 use crate::state::rules::room_status;
@@ -92,15 +90,14 @@ impl RoomData {
 
 /// Those of the `candidates` whose room data is outdated, by UID.
 pub(super) fn find(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     candidates: &BTreeSet<String>,
 ) -> BTreeMap<String, OutdatedRooms> {
     let mut outdated = BTreeMap::new();
     for uid in candidates {
-        let Some((copy, stored)) = calendars.projection().with_rsvps(uid) else { continue };
-        let versions = effective::versions(log, calendars, Some(copy.clone()));
-        let current = current_rsvps(log, calendars, &versions);
+        let Some((copy, stored)) = state.calendars.projection().with_rsvps(uid) else { continue };
+        let versions = effective::versions(state, Some(copy.clone()));
+        let current = current_rsvps(state, &versions);
         if let Some(news) = RoomNews::between(&RoomData::of(stored), &RoomData::of(current)) {
             outdated.insert(uid.clone(), OutdatedRooms { copy, news });
         }
@@ -109,14 +106,10 @@ pub(super) fn find(
 }
 
 /// The responses and notes for the version of an event that calendars show.
-pub(super) fn current_rsvps(
-    log: &Replica,
-    calendars: &CalendarState,
-    versions: &Projected,
-) -> Vec<Rsvp> {
+pub(super) fn current_rsvps(state: State<'_>, versions: &Projected) -> Vec<Rsvp> {
     let Some((copy, effective)) = versions else { return Vec::new() };
     let shown = effective.event.as_ref().unwrap_or(copy);
-    room_status::responses(log, calendars, &copy.uid, &shown.event)
+    room_status::responses(state, &copy.uid, &shown.event)
 }
 
 /// Only the occurrence, the attendance and the reason count.

@@ -16,7 +16,6 @@ use jiff::civil::Date;
 
 use super::effective::Projected;
 use super::storing;
-use crate::state::CalendarState;
 use crate::state::calendars::dated::StaleSignOffs;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived, remove_derived};
@@ -24,6 +23,7 @@ use crate::state::present::Outlet;
 use crate::state::rules::effective;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::record::recent::RecentRecords;
+use crate::state::{CalendarState, State};
 
 /// The events for one policy's requests.
 #[derive(Default)]
@@ -70,8 +70,11 @@ fn add_changes(
     changed: &mut BTreeMap<String, Projected>,
 ) {
     let can_sign_off = log.may_write() && !calendars.private().contains(uid);
-    let found =
-        if can_sign_off { records.read(log, calendars, uid, shown).flatten() } else { None };
+    let found = if can_sign_off {
+        records.read(State::new(log, calendars), uid, shown).flatten()
+    } else {
+        None
+    };
     let Shown { events, validity, creator } = found.unwrap_or_default();
     calendars.dated_mut().set_sign_off_validity(uid, validity.as_ref());
 
@@ -135,7 +138,7 @@ fn shown(record: &PolicyRecord<'_>) -> Option<Shown> {
         return None;
     }
 
-    let office = record.scope.log.origin();
+    let office = record.scope.state.log.origin();
     let timeline = record.timeline();
     let content = effective::unlabeled(record);
     let title = record.title_in(terms, today).unwrap_or(id);

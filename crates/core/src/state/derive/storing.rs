@@ -13,12 +13,12 @@ use fasti_replication::replica::Replica;
 use super::affected::{Affected, Edited};
 use super::effective::{self, Projected};
 use super::{ChangeNumbers, last_entry, people, room_news};
-use crate::state::CalendarState;
 use crate::state::calendars::documents::Changed;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::conflicts::{detect, moved};
 use crate::state::rules::record::recent::RecentRecords;
 use crate::state::rules::{bookings, history};
+use crate::state::{CalendarState, State};
 
 /// Stores the affected events, and updates their conflicts. Returns the alarms about events that cannot be merged.
 pub(super) fn store_affected(
@@ -55,11 +55,12 @@ pub(super) fn store_affected(
 
     // These conflicts are computed from the stored events, so they come last.
     for uid in stale_policies {
-        let contest = records.read(log, calendars, &uid, |record| record.contest()).flatten();
+        let contest =
+            records.read(State::new(log, calendars), &uid, |record| record.contest()).flatten();
         calendars.conflicts_mut().set_policy(uid, contest);
     }
     for uid in rebooked {
-        for (hint, is_set) in moved::detect(log, calendars, &uid) {
+        for (hint, is_set) in moved::detect(State::new(log, calendars), &uid) {
             calendars.conflicts_mut().set(&uid, &hint, is_set);
         }
         note_rebooking(log, calendars, &uid);
@@ -79,7 +80,7 @@ pub(super) fn store_unannounced(
 
     let number = calendars.changes_mut().store_without_entry(copies.keys().cloned().collect());
     for (uid, copy) in copies {
-        let versions = effective::versions(log, calendars, Some(copy));
+        let versions = effective::versions(State::new(log, calendars), Some(copy));
         store(log, calendars, &uid, versions, number);
     }
 }
@@ -102,7 +103,7 @@ pub(super) fn store(
         calendars.dated_mut().set_validity(uid, validity);
     }
 
-    let rsvps = room_news::current_rsvps(log, calendars, &versions);
+    let rsvps = room_news::current_rsvps(State::new(log, calendars), &versions);
     calendars.projection_mut().store(uid, number, versions, rsvps);
 }
 
@@ -116,7 +117,7 @@ fn store_edited(
     number: u64,
 ) {
     let event = versions.as_ref().map(|(copy, _)| &copy.event);
-    for (hint, is_set) in detect(log, calendars, uid, changed, event) {
+    for (hint, is_set) in detect(State::new(log, calendars), uid, changed, event) {
         calendars.conflicts_mut().set(uid, &hint, is_set);
     }
 
@@ -136,7 +137,7 @@ fn store_edited(
 /// Destroys an erased event's private details. They stay while an erasure is *open*, because a legal hold or an office's removal
 /// can still overturn it.
 fn purge_erased_details(log: &Replica, calendars: &mut CalendarState, uid: &str) {
-    let erasures = history::erasures(log, calendars, uid);
+    let erasures = history::erasures(State::new(log, calendars), uid);
     if calendars.private().contains(uid)
         && !erasures.is_empty()
         && erasures.iter().all(|at| !log.erasures().open().contains(at))
@@ -185,7 +186,7 @@ fn invalidate_meetings(calendars: &mut CalendarState, policies: &BTreeSet<String
 fn note_rebooking(log: &Replica, calendars: &mut CalendarState, uid: &str) {
     // The merge of a queued event leads here again.
     if !calendars.merge_queue().contains(uid) {
-        let until = bookings::rebook_until(log, calendars, uid);
+        let until = bookings::rebook_until(State::new(log, calendars), uid);
         calendars.bookings_mut().set_rebooking(uid, until);
     }
 }

@@ -19,7 +19,6 @@ use fasti_events::event::Flat;
 use fasti_policy::{self as policy, TIMELINES};
 use fasti_replication::log::graph::Index;
 use fasti_replication::log::row::{Rejection, Verdict};
-use fasti_replication::replica::Replica;
 use fasti_replication::statement::EDIT;
 use fasti_replication::statement::annotation::Cause;
 use jiff::civil::Date;
@@ -30,7 +29,7 @@ pub(crate) use self::statements::{
 };
 use super::history;
 use crate::model::report_rules::ReportRules;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::approvals::Policy;
 use crate::state::caching::is_caching;
 use crate::state::calendars::documents::footprints::{Footprint, Footprints};
@@ -39,8 +38,7 @@ use crate::state::settings::day_in;
 /// The entries that a question about policies covers.
 #[derive(Clone, Copy)]
 pub(crate) struct Scope<'a> {
-    pub(crate) log: &'a Replica,
-    pub(crate) calendars: &'a CalendarState,
+    pub(crate) state: State<'a>,
     /// Selects the entries. It need not check their validity, which [`Self::counts`] does.
     pub(crate) includes: &'a dyn Fn(Index) -> bool,
     /// Whether erased edits and decisions count while their bodies remain. Only a legal hold may bring them back.
@@ -51,14 +49,8 @@ pub(crate) struct Scope<'a> {
 
 impl<'a> Scope<'a> {
     /// All entries, under this release's rules.
-    pub(crate) fn now(log: &'a Replica, calendars: &'a CalendarState) -> Self {
-        Self {
-            log,
-            calendars,
-            includes: &|_| true,
-            with_erased: false,
-            rules: ReportRules::CURRENT,
-        }
+    pub(crate) fn now(state: State<'a>) -> Self {
+        Self { state, includes: &|_| true, with_erased: false, rules: ReportRules::CURRENT }
     }
 
     /// A policy with each listed office under its current name, for display. Digests and payloads need the stored content.
@@ -67,7 +59,7 @@ impl<'a> Scope<'a> {
             return Cow::Borrowed(content);
         }
         policy::display::with_office_names(content, |key| {
-            Some(self.log.current_name(key)).filter(|name| !name.is_empty())
+            Some(self.state.log.current_name(key)).filter(|name| !name.is_empty())
         })
     }
 
@@ -76,11 +68,11 @@ impl<'a> Scope<'a> {
         if !(self.includes)(at) {
             return false;
         }
-        if self.log.is_accepted(at) {
+        if self.state.log.is_accepted(at) {
             return true;
         }
         self.with_erased
-            && self.log.graph().node(at).verdict == Verdict::Rejected(Rejection::Erased)
+            && self.state.log.graph().node(at).verdict == Verdict::Rejected(Rejection::Erased)
     }
 
     /// The fields that some of the edits merge to, as users saw them. `None` if `selects` accepts none.
@@ -94,14 +86,17 @@ impl<'a> Scope<'a> {
         uid: &str,
         selects: impl Fn(Index) -> bool,
     ) -> Option<BTreeMap<String, Written>> {
-        self.calendars
+        self.state
+            .calendars
             .documents()
-            .fields_of(self.log.graph(), uid, |at| selects(at) && self.counts(at))
+            .fields_of(self.state.log.graph(), uid, |at| selects(at) && self.counts(at))
     }
 
     /// The proposals and decisions in the scope.
     pub(crate) fn statements(self, uid: &str) -> Cow<'a, Policy> {
-        let Some(stored) = self.calendars.approvals().policy(uid) else { return Cow::default() };
+        let Some(stored) = self.state.calendars.approvals().policy(uid) else {
+            return Cow::default();
+        };
 
         // Two shortcuts, which start from the accepted statements. Tests turn caching off to compare with the full replay.
         if !self.with_erased {
@@ -110,13 +105,13 @@ impl<'a> Scope<'a> {
                 return Cow::Borrowed(stored);
             }
             if is_caching() {
-                return Cow::Owned(stored.only(self.log.graph(), self.includes));
+                return Cow::Owned(stored.only(self.state.log.graph(), self.includes));
             }
         }
 
         let mut policy = Policy::default();
         for (at, statement) in stored.all.iter().filter(|(at, _)| self.counts(**at)) {
-            policy.add(self.log.graph(), statement.clone(), *at);
+            policy.add(self.state.log.graph(), statement.clone(), *at);
         }
         Cow::Owned(policy)
     }
@@ -126,33 +121,33 @@ impl<'a> Scope<'a> {
 impl Scope<'_> {
     /// Whether an entry was written at feature level 3 or above, which has timelines. Older ones keep their old meaning.
     pub(crate) fn has_timelines(self, at: Index) -> bool {
-        self.log.levels().at(self.log.graph(), &[at]) >= TIMELINES.level
+        self.state.log.levels().at(self.state.log.graph(), &[at]) >= TIMELINES.level
     }
 
     /// Whether the first entry is the second, or one of its ancestors.
     pub(crate) fn precedes(self, first: Index, second: Index) -> bool {
-        self.log.graph().is_ancestor(first, &[second])
+        self.state.log.graph().is_ancestor(first, &[second])
     }
 
     /// The day of a Unix time in milliseconds, in the network's zone.
     pub(crate) fn day_at(self, time: i64) -> Date {
-        day_in(&self.calendars.settings().zone(self.log.graph(), self.includes), time)
+        day_in(&self.state.calendars.settings().zone(self.state.log.graph(), self.includes), time)
     }
 
     /// The day of an entry, by its author's clock.
     pub(crate) fn day_of(self, at: Index) -> Date {
-        self.day_at(self.log.graph().node(at).time)
+        self.day_at(self.state.log.graph().node(at).time)
     }
 
     /// Sorts ancestors first, in the same order on every node.
     pub(crate) fn rank(self, at: Index) -> impl Ord + use<> {
-        let node = self.log.graph().node(at);
+        let node = self.state.log.graph().node(at);
         (node.depth, node.hash)
     }
 
     /// Sorts entries by their authors' clocks, in the same order on every node.
     pub(crate) fn time_order(self, at: Index) -> impl Ord + use<> {
-        let node = self.log.graph().node(at);
+        let node = self.state.log.graph().node(at);
         (node.time, node.hash)
     }
 }
@@ -161,15 +156,15 @@ impl Scope<'_> {
 impl Scope<'_> {
     /// The edits that [count](Self::counts), by [`Self::rank`].
     pub(crate) fn edits(self, uid: &str) -> Vec<Index> {
-        let listing = self.calendars.documents().listing(self.log.graph(), uid);
+        let listing = self.state.calendars.documents().listing(self.state.log.graph(), uid);
         if !self.with_erased {
-            let mut edits = listing.by_kind(self.log.graph()).ranked_edits.clone();
+            let mut edits = listing.by_kind(self.state.log.graph()).ranked_edits.clone();
             edits.retain(|at| (self.includes)(*at));
             return edits;
         }
 
         let mut edits = listing.entries.to_vec();
-        edits.retain(|at| self.log.graph().node(*at).kind == EDIT && self.counts(*at));
+        edits.retain(|at| self.state.log.graph().node(*at).kind == EDIT && self.counts(*at));
         edits.sort_by_cached_key(|at| self.rank(*at));
         edits
     }
@@ -188,7 +183,8 @@ impl Scope<'_> {
 
     /// Divides the edits into chains, in which each descends from the previous one, and takes a part of each.
     fn edits_in_chains(self, uid: &str, part: impl Fn(&[Index]) -> &[Index]) -> Vec<Index> {
-        let Some(footprints) = self.calendars.documents().stored_footprints(self.log.graph(), uid)
+        let Some(footprints) =
+            self.state.calendars.documents().stored_footprints(self.state.log.graph(), uid)
         else {
             // Without stored footprints, as in a short history, each edit is a chain of its own.
             return self.edits(uid).chunks(1).flat_map(part).copied().collect();
@@ -211,14 +207,15 @@ impl Scope<'_> {
         uid: &str,
         selects: fn(&Footprint) -> bool,
     ) -> impl Fn(Index) -> bool + use<> {
-        let footprints = self.calendars.documents().stored_footprints(self.log.graph(), uid);
+        let footprints =
+            self.state.calendars.documents().stored_footprints(self.state.log.graph(), uid);
         let selected = footprints.map(|footprints| footprints.matching(selects));
         move |at| selected.as_ref().is_none_or(|selected| selected.binary_search(&at).is_ok())
     }
 
     /// The footprints of all entries about an event, even outside the scope.
     pub(crate) fn footprints(self, uid: &str) -> Arc<Footprints> {
-        self.calendars.documents().footprints(self.log.graph(), uid)
+        self.state.calendars.documents().footprints(self.state.log.graph(), uid)
     }
 
     /// All edits with a selected footprint, by [`Self::rank`].
@@ -238,13 +235,13 @@ impl Scope<'_> {
         selects: impl Fn(&Footprint) -> bool,
     ) -> Vec<Index> {
         let is_selected = |entry: &Footprint| entry.is_edit && selects(entry);
-        let edits = self.footprints(uid).matching_after(self.log.graph(), known, is_selected);
+        let edits = self.footprints(uid).matching_after(self.state.log.graph(), known, is_selected);
         self.counted_by_rank(edits)
     }
 
     /// The office that wrote the first edit.
     pub(crate) fn creator(self, uid: &str) -> Option<OfficeIdentity> {
-        self.edits(uid).first().map(|at| self.log.origin_of(*at))
+        self.edits(uid).first().map(|at| self.state.log.origin_of(*at))
     }
 }
 
@@ -254,7 +251,7 @@ impl Scope<'_> {
     ///
     /// For example, rejecting a change first writes an edit that reverts it.
     pub(crate) fn is_written_with(self, edit: Index, decision: Index) -> bool {
-        let graph = self.log.graph();
+        let graph = self.state.log.graph();
         if !graph.is_same_transaction(edit, decision) {
             return false;
         }
@@ -268,20 +265,22 @@ impl Scope<'_> {
 
     /// Whether an edit only *carries* the removal of a change into later amendments, which had repeated that change.
     pub(crate) fn is_carried(self, at: Index) -> bool {
-        self.calendars.documents().rules(self.log.graph()).authorship(at).cause == Cause::Carried
+        self.state.calendars.documents().rules(self.state.log.graph()).authorship(at).cause
+            == Cause::Carried
     }
 
     /// Whether an edit only resolves a conflict by keeping one of its values.
     ///
     /// If a decision is concurrent with it, the edit counts as writing: that decision may have reviewed the value's authors.
     pub(crate) fn is_choice(self, uid: &str, at: Index) -> bool {
-        let cause = self.calendars.documents().rules(self.log.graph()).authorship(at).cause;
+        let cause =
+            self.state.calendars.documents().rules(self.state.log.graph()).authorship(at).cause;
         if cause != Cause::Chosen {
             return false;
         }
 
         let statements = self.statements(uid);
-        decisions_in(&statements).all(|decision| !self.log.is_concurrent(decision, &[at]))
+        decisions_in(&statements).all(|decision| !self.state.log.is_concurrent(decision, &[at]))
     }
 
     /// Whether an edit has only content that other edits wrote.

@@ -15,12 +15,11 @@ use fasti_events::parsed::Event;
 use fasti_events::status::Status;
 use fasti_policy::parts;
 use fasti_replication::bodies::resource::{CLAIMS_MAX, Slot};
-use fasti_replication::replica::Replica;
 use jiff::Timestamp;
 use jiff::civil::DateTime;
 
 use super::effective;
-use crate::state::CalendarState;
+use crate::state::{CalendarState, State};
 
 /// How far ahead a series is booked: 400 days, in seconds.
 pub(super) const HORIZON: i64 = 400 * 86_400;
@@ -84,20 +83,20 @@ pub(crate) fn start_of_today(calendars: &CalendarState) -> i64 {
 
 /// Until which Unix time an event may need rebooking even without another edit: while a series lasts, or while an office's
 /// claims differ from the event's time. `None` if it needs none.
-pub(crate) fn rebook_until(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<i64> {
+pub(crate) fn rebook_until(state: State<'_>, uid: &str) -> Option<i64> {
     const FOREVER: i64 = i64::MAX;
-    let bookings = calendars.bookings();
+    let bookings = state.calendars.bookings();
     let mut claims = Vec::new();
     let mut follows = false;
     for register in bookings.of_event(uid).filter_map(|id| bookings.register(&id)) {
-        follows |= register.follows(uid, &log.origin().first_key());
+        follows |= register.follows(uid, &state.log.origin().first_key());
         claims.extend(register.live(uid, |_| true).map(|key| (register, key)));
     }
     if claims.is_empty() && !follows {
         return None;
     }
 
-    let event = effective::scheduled(log, calendars, uid).filter(|event| !event.is_canceled());
+    let event = effective::scheduled(state, uid).filter(|event| !event.is_canceled());
     let Some(event) = event else {
         // The event does not take place, so its remaining claims must be released.
         return if claims.is_empty() { None } else { Some(FOREVER) };

@@ -36,7 +36,7 @@ use serde_json::Value;
 use super::bookings::{occurrence_id, timestamp};
 use super::{effective, meeting_rooms};
 use crate::model::{Candidate, CandidateEvent, Collision, CollisionKind, CollisionQuery};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::present::BOOKED;
 
 /// The limit on an occurrence's locations that are compared with rooms.
@@ -47,20 +47,15 @@ const ROOM_HORIZON: i64 = 20 * 365 * 86_400;
 const OCCURRENCES_MAX: usize = 4000;
 
 /// The collisions with which an agenda marks its occurrences. `now` is a Unix time in milliseconds.
-pub(crate) fn in_agenda(
-    log: &Replica,
-    calendars: &CalendarState,
-    query: CollisionQuery,
-    now: i64,
-) -> Vec<Collision> {
+pub(crate) fn in_agenda(state: State<'_>, query: CollisionQuery, now: i64) -> Vec<Collision> {
     let mut collisions = Vec::new();
-    if !can_collide(log, calendars) {
+    if !can_collide(state) {
         return collisions;
     }
 
     let now = now.div_euclid(1000);
     for candidate in query.events {
-        let found = of_candidate(log, calendars, &candidate, now);
+        let found = of_candidate(state, &candidate, now);
         for (position, kind, name) in found {
             let id = &candidate.occurrences[position].recurrence_id;
             let recurrence_id = (!id.is_empty()).then(|| id.clone());
@@ -89,7 +84,8 @@ pub(crate) fn is_busy(event: &Object) -> bool {
 }
 
 /// The office that created an event. A confidential event is this office's.
-pub(crate) fn office_of(log: &Replica, calendars: &CalendarState, uid: &str) -> OfficeIdentity {
+pub(crate) fn office_of(state: State<'_>, uid: &str) -> OfficeIdentity {
+    let State { log, calendars } = state;
     let graph = log.graph();
     let Some(hash_prefix) = calendars.documents().created(graph, uid) else { return log.origin() };
     if calendars.private().is_secret(uid) {
@@ -129,40 +125,38 @@ fn is_same_event(uid: &str, related: &BTreeSet<String>, other: &str) -> bool {
 }
 
 /// False if the network has neither resources nor policies' meetings. Also brings the cache of those meetings up to date.
-fn can_collide(log: &Replica, calendars: &CalendarState) -> bool {
-    meetings::refresh(log, calendars) || calendars.bookings().registers().next().is_some()
+fn can_collide(state: State<'_>) -> bool {
+    meetings::refresh(state) || state.calendars.bookings().registers().next().is_some()
 }
 
 /// The position of each colliding occurrence, with what it collides with. `now` is a Unix time in seconds.
 fn of_candidate(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     candidate: &CandidateEvent,
     now: i64,
 ) -> BTreeSet<(usize, CollisionKind, String)> {
     let CandidateEvent { uid, creator, may_lack_room, occurrences } = candidate;
     // An agenda has this office's version of a policy's meeting.
     let (office, related) = if parts::is_meeting(uid) {
-        let policy = effective::source(calendars, uid);
-        (log.origin(), meeting_rooms::succession(log, calendars, &policy))
+        let policy = effective::source(state.calendars, uid);
+        (state.log.origin(), meeting_rooms::succession(state, &policy))
     } else {
-        (office_of_creator(log, *creator), BTreeSet::new())
+        (office_of_creator(state.log, *creator), BTreeSet::new())
     };
     let offices = [office];
 
     let mut found = BTreeSet::new();
     let is_own = |other: &str| is_same_event(uid, &related, other);
     for (position, occurrence) in occurrences.iter().enumerate() {
-        let policies = meetings::overlapping(calendars, occurrence, &offices, &is_own, now);
+        let policies = meetings::overlapping(state, occurrence, &offices, &is_own, now);
         found.extend(policies.into_iter().map(|id| (position, CollisionKind::Meeting, id)));
     }
 
-    if *may_lack_room && let Some(event) = effective::scheduled(log, calendars, uid) {
+    if *may_lack_room && let Some(event) = effective::scheduled(state, uid) {
         let subject = CheckedEvent { uid, event: &event, offices: &offices, related: &related };
-        for need in rooms::needs(calendars, &subject) {
+        for need in rooms::needs(state, &subject) {
             let name = &need.room.description().name;
-            let contests =
-                contests::of_need(&need, log, calendars, &subject, occurrences, now).into_iter();
+            let contests = contests::of_need(&need, state, &subject, occurrences, now).into_iter();
             let taken = contests.filter(|contest| contest.is_taken);
             found.extend(taken.map(|one| (one.time.position, CollisionKind::Room, name.clone())));
         }
@@ -171,19 +165,14 @@ fn of_candidate(
 }
 
 /// The offices of a stored event. This office has its own version of a policy's meeting.
-fn offices_of(log: &Replica, calendars: &CalendarState, uid: &str) -> [OfficeIdentity; 1] {
-    [if parts::is_part(uid) { log.origin() } else { office_of(log, calendars, uid) }]
+fn offices_of(state: State<'_>, uid: &str) -> [OfficeIdentity; 1] {
+    [if parts::is_part(uid) { state.log.origin() } else { office_of(state, uid) }]
 }
 
 /// See [`CheckedEvent::related`].
-fn related_meetings(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    event: &Event,
-) -> BTreeSet<String> {
+fn related_meetings(state: State<'_>, uid: &str, event: &Event) -> BTreeSet<String> {
     match parts::parent(event.object()) {
-        Some(policy) if parts::is_meeting(uid) => meeting_rooms::succession(log, calendars, policy),
+        Some(policy) if parts::is_meeting(uid) => meeting_rooms::succession(state, policy),
         _ => BTreeSet::new(),
     }
 }
@@ -194,26 +183,20 @@ fn office_of_creator(log: &Replica, creator: Option<OfficeId>) -> OfficeIdentity
 }
 
 /// The zone of a floating event: that of its bookings, or else this office's if it has set one, or else the network's.
-fn zone_of(log: &Replica, calendars: &CalendarState, event: &Event) -> Zone {
-    let office = log.origin().first_key();
-    let directory = calendars.directory();
+fn zone_of(state: State<'_>, event: &Event) -> Zone {
+    let office = state.log.origin().first_key();
+    let directory = state.calendars.directory();
     let own = if directory.is_zone_unset(&office) { None } else { directory.zone_of(&office) };
     let known = event.schedule().booking_zone().or(own).and_then(Zone::iana);
-    known.unwrap_or_else(|| calendars.settings().zone(log.graph(), &|_| true))
+    known.unwrap_or_else(|| state.calendars.settings().zone(state.log.graph(), &|_| true))
 }
 
 /// The occurrences that end after a Unix time in seconds, for `length` seconds from the first of them.
-fn occurrences(
-    log: &Replica,
-    calendars: &CalendarState,
-    event: &Event,
-    after: i64,
-    length: i64,
-) -> Occurrences {
+fn occurrences(state: State<'_>, event: &Event, after: i64, length: i64) -> Occurrences {
     let mut found = Occurrences::default();
     let Ok(series) = event.series() else { return found };
     let has_booking_zone = event.schedule().booking_zone().and_then(Zone::iana).is_some();
-    let zone = zone_of(log, calendars, event);
+    let zone = zone_of(state, event);
 
     let next = series.occurrences(timestamp(after)..Timestamp::MAX, &zone, 1).occurrences.pop();
     let Some(next) = next else { return found };

@@ -32,13 +32,12 @@ use fasti_events::time_fields::{self, OF_OCCURRENCE};
 use fasti_events::{overrides, responses};
 use fasti_policy as policy;
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 
 pub(crate) use self::detection::detect;
 pub(crate) use self::listing::{is_open, of_event, open, slice, unsettled, within};
 pub(crate) use crate::model::{Conflict, Position};
-use crate::state::CalendarState;
 use crate::state::calendars::conflicts::ConflictHint;
+use crate::state::{CalendarState, State};
 
 /// The decision that discards an orphaned override.
 pub(crate) const DROP: &str = "drop";
@@ -51,63 +50,54 @@ pub(crate) const TAKES_PLACE: &str = "confirmed";
 const WHOLE_SERIES: &str = "";
 
 /// Whether concurrent edits of an event await a decision.
-pub(crate) fn has_conflicting_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-    calendars.conflicts().hints_of(uid).any(|hint| from_hint(log, calendars, uid, hint).is_some())
+pub(crate) fn has_conflicting_edits(state: State<'_>, uid: &str) -> bool {
+    state.calendars.conflicts().hints_of(uid).any(|hint| from_hint(state, uid, hint).is_some())
 }
 
 /// Like [`has_conflicting_edits`], without the bookings that did not follow their event. Deciding those changes no edit.
-pub(crate) fn has_rival_edits(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-    let hints = calendars.conflicts().hints_of(uid);
+pub(crate) fn has_rival_edits(state: State<'_>, uid: &str) -> bool {
+    let hints = state.calendars.conflicts().hints_of(uid);
     let mut hints = hints.filter(|hint| !matches!(hint, ConflictHint::Moved { .. }));
-    hints.any(|hint| from_hint(log, calendars, uid, hint).is_some())
+    hints.any(|hint| from_hint(state, uid, hint).is_some())
 }
 
-pub(crate) fn has_orphans(calendars: &CalendarState, uid: &str) -> bool {
-    calendars.conflicts().hints_of(uid).any(|hint| matches!(hint, ConflictHint::Orphan(_)))
+pub(crate) fn has_orphans(state: State<'_>, uid: &str) -> bool {
+    state.calendars.conflicts().hints_of(uid).any(|hint| matches!(hint, ConflictHint::Orphan(_)))
 }
 
 /// The fields of an orphaned override, under their full paths.
-pub(crate) fn orphan_fields(log: &Replica, calendars: &CalendarState, uid: &str, id: &str) -> Flat {
+pub(crate) fn orphan_fields(state: State<'_>, uid: &str, id: &str) -> Flat {
     let prefix = overrides::prefix(id);
-    let mut fields = calendars.local_fields(log.graph(), uid);
+    let mut fields = state.calendars.local_fields(state.log.graph(), uid);
     fields.retain(|path, _| path.starts_with(&prefix));
     fields
 }
 
 /// The entries whose cancellation is the winning status.
-pub(crate) fn cancellations(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Index> {
+pub(crate) fn cancellations(state: State<'_>, uid: &str) -> Vec<Index> {
     let cancels = |value: &event::Leaf| value.as_str() == Some(Status::CANCELED);
     let mut entries = Vec::new();
     for path in Status::FIELDS {
-        let values = calendars.documents().values(log.graph(), uid, path);
+        let values = state.calendars.documents().values(state.log.graph(), uid, path);
         if values.last().is_some_and(|winner| cancels(&winner.leaf)) {
             let canceling = values.iter().filter(|value| cancels(&value.leaf));
-            entries.extend(canceling.filter_map(|value| log.graph().index_by_prefix(&value.by)));
+            entries
+                .extend(canceling.filter_map(|value| state.log.graph().index_by_prefix(&value.by)));
         }
     }
     entries
 }
 
 /// The conflict that a hint is listed as. `None` if it is covered, or needs no decision.
-fn from_hint(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    hint: ConflictHint,
-) -> Option<Conflict> {
-    if is_covered(calendars, uid, &hint) {
+fn from_hint(state: State<'_>, uid: &str, hint: ConflictHint) -> Option<Conflict> {
+    if is_covered(state.calendars, uid, &hint) {
         return None;
     }
-    conflict_of(log, calendars, uid, hint)
+    conflict_of(state, uid, hint)
 }
 
 /// Like [`from_hint`], even if the hint waits for a wider conflict.
-fn conflict_of(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    hint: ConflictHint,
-) -> Option<Conflict> {
+fn conflict_of(state: State<'_>, uid: &str, hint: ConflictHint) -> Option<Conflict> {
     let uid = uid.to_owned();
     match hint {
         ConflictHint::Canceled => Some(Conflict::Canceled { uid }),
@@ -127,8 +117,8 @@ fn conflict_of(
         | ConflictHint::Nested(path) => Some(Conflict::Field { uid, path }),
         // The hint ignores who owns the resource. A move by its owner needs no decision.
         ConflictHint::Moved { resource, office } => {
-            let register = calendars.bookings().register(&resource)?;
-            moved::by_third_party(log, calendars, register, &uid, &office)?;
+            let register = state.calendars.bookings().register(&resource)?;
+            moved::by_third_party(state, register, &uid, &office)?;
             Some(Conflict::Moved { uid, resource, office })
         }
     }

@@ -21,26 +21,25 @@ use fasti_events::event;
 use fasti_events::parsed::Event;
 use fasti_events::status::Status;
 use fasti_policy::{self as policy, Standing, amendments, parts, readable};
-use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use super::record::PolicyRecord;
 use crate::model::{ApprovalStatus, PolicyStage, PolicyState, PolicyView, SignatureView};
-use crate::state::CalendarState;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::{WorkingCopy, add_derived};
 use crate::state::present::{Content, Outlet, Shown, Versions};
+use crate::state::{CalendarState, State};
 
 /// An event's effective version at this office, and the parts that follow from it.
-pub(crate) fn of(log: &Replica, calendars: &CalendarState, copy: &WorkingCopy) -> Effective {
+pub(crate) fn of(state: State<'_>, copy: &WorkingCopy) -> Effective {
     if parts::is_part(&copy.uid) {
         return Effective {
-            is_hidden: calendars.projection().is_hidden(&copy.uid),
+            is_hidden: state.calendars.projection().is_hidden(&copy.uid),
             ..Effective::default()
         };
     }
-    PolicyRecord::of_policy(log, calendars, copy).as_ref().map(of_record).unwrap_or_default()
+    PolicyRecord::of_policy(state, copy).as_ref().map(of_record).unwrap_or_default()
 }
 
 /// Like [`of`], for a policy or an event with approvals.
@@ -83,7 +82,7 @@ fn derive(record: &PolicyRecord<'_>) -> Effective {
         event: event.map(|event| with_joint_etag(working, event)),
         parts: parts.collect(),
         approval,
-        is_hidden: !record.shown_timeline().ever_covers(&record.scope.log.origin()),
+        is_hidden: !record.shown_timeline().ever_covers(&record.scope.state.log.origin()),
         is_draft: false,
         validity: validity(record, office),
     }
@@ -137,19 +136,19 @@ pub(crate) fn parts_at(
 /// The office whose standing this node's version follows. A room's owner books the meeting even from outside the audience.
 pub(crate) fn office(record: &PolicyRecord<'_>) -> OfficeIdentity {
     let timeline = record.shown_timeline();
-    let own = record.scope.log.origin();
+    let own = record.scope.state.log.origin();
     if timeline.ever_covers(&own) { own } else { timeline.some_office().unwrap_or(own) }
 }
 
 /// The event as it takes place, whether or not this office is in its audience.
-pub(crate) fn scheduled(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Event> {
-    let copy = calendars.event(log, uid)?;
-    Some(of(log, calendars, &copy).event.unwrap_or(copy).event)
+pub(crate) fn scheduled(state: State<'_>, uid: &str) -> Option<Event> {
+    let copy = state.event(uid)?;
+    Some(of(state, &copy).event.unwrap_or(copy).event)
 }
 
 /// Both versions of an event, for [`crate::state::present::present`].
-pub(crate) fn versions(log: &Replica, calendars: &CalendarState, copy: WorkingCopy) -> Versions {
-    with_working(of(log, calendars, &copy), copy)
+pub(crate) fn versions(state: State<'_>, copy: WorkingCopy) -> Versions {
+    with_working(of(state, &copy), copy)
 }
 
 /// Like [`versions`], with an effective version that is already computed.
@@ -341,7 +340,7 @@ fn stamp_decisions(
     event: Option<&mut Object>,
     parts: &mut [(String, Object)],
 ) {
-    let time_of = |at| record.scope.log.graph().node(at).time;
+    let time_of = |at| record.scope.state.log.graph().node(at).time;
     let Some(last_statement) = record.statements.accepted.keys().copied().map(time_of).max() else {
         return;
     };
@@ -369,7 +368,7 @@ fn keep_unchanged_parts(
     approval: Option<ApprovalStatus>,
     parts: &mut [(String, Object)],
 ) {
-    let projection = record.scope.calendars.projection();
+    let projection = record.scope.state.calendars.projection();
     // A part's delivery says whether its policy is approved, and some subscriptions get it only then.
     let is_approved = |status: Option<ApprovalStatus>| {
         status.is_some_and(|status| status.state == PolicyState::Approved)

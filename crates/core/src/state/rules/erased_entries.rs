@@ -9,39 +9,33 @@
 use fasti_replication::bodies::receipts::Claim;
 use fasti_replication::log::entry::About;
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 
-use crate::state::CalendarState;
+use crate::state::State;
 
 /// The entries about one event that an erasure voids: all but those written after it. Validation may not have marked them yet.
-pub(crate) fn voided(
-    log: &Replica,
-    calendars: &CalendarState,
-    erasure: Index,
-    subject: &About,
-) -> Vec<Index> {
-    let mut entries = calendars.documents().past(subject);
-    entries.retain(|at| !log.graph().is_ancestor(erasure, &[*at]));
+pub(crate) fn voided(state: State<'_>, erasure: Index, subject: &About) -> Vec<Index> {
+    let mut entries = state.calendars.documents().past(subject);
+    entries.retain(|at| !state.log.graph().is_ancestor(erasure, &[*at]));
     entries
 }
 
 /// Whether an accepted receipt names one of these entries.
-pub(crate) fn has_receipt(log: &Replica, calendars: &CalendarState, entries: &[Index]) -> bool {
+pub(crate) fn has_receipt(state: State<'_>, entries: &[Index]) -> bool {
     let receipts = entries.iter().flat_map(|at| {
-        [Claim::Stored, Claim::Confirmed].map(|claim| calendars.receipts().naming(*at, claim))
+        [Claim::Stored, Claim::Confirmed].map(|claim| state.calendars.receipts().naming(*at, claim))
     });
-    receipts.flatten().any(|receipt| log.is_accepted(receipt))
+    receipts.flatten().any(|receipt| state.log.is_accepted(receipt))
 }
 
 /// An entry that a new receipt must name, because an erasure voids this policy's entries and no receipt names any.
-pub(crate) fn unnamed(log: &Replica, calendars: &CalendarState, policy: &About) -> Option<Index> {
-    if log.erasures().all().is_empty() {
+pub(crate) fn unnamed(state: State<'_>, policy: &About) -> Option<Index> {
+    if state.log.erasures().all().is_empty() {
         return None;
     }
 
-    let erasures = calendars.documents().erased_by(policy).into_iter();
-    erasures.filter(|erasure| log.is_accepted(*erasure)).find_map(|erasure| {
-        let entries = voided(log, calendars, erasure, policy);
-        if has_receipt(log, calendars, &entries) { None } else { entries.first().copied() }
+    let erasures = state.calendars.documents().erased_by(policy).into_iter();
+    erasures.filter(|erasure| state.log.is_accepted(*erasure)).find_map(|erasure| {
+        let entries = voided(state, erasure, policy);
+        if has_receipt(state, &entries) { None } else { entries.first().copied() }
     })
 }

@@ -30,7 +30,7 @@ use self::policy_end::policy_end;
 use super::record::{self, PolicyRecord};
 use super::{conflicts, history, holds, policies, privacy};
 use crate::model::KeepReason;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::retention::{Kept, Rules};
 
 const DAY: i64 = 86_400;
@@ -49,18 +49,12 @@ pub(crate) enum Expiry {
 }
 
 /// When an event expires, or why it is kept. `rules` has the retention periods and legal holds.
-pub(crate) fn assess(
-    log: &Replica,
-    calendars: &CalendarState,
-    rules: &Rules,
-    uid: &str,
-    clock: i64,
-) -> Expiry {
+pub(crate) fn assess(state: State<'_>, rules: &Rules, uid: &str, clock: i64) -> Expiry {
     // A policy's meeting or deadline disappears with that policy.
     if parts::is_part(uid) {
         return Expiry::Distant;
     }
-    let Some(event) = calendars.event(log, uid).map(|copy| copy.event) else {
+    let Some(event) = state.event(uid).map(|copy| copy.event) else {
         return Expiry::Distant;
     };
 
@@ -71,15 +65,14 @@ pub(crate) fn assess(
         return Expiry::Distant;
     }
 
-    let expiry = match foreign_owners(log, calendars, uid) {
-        None => by_period(log, calendars, rules, uid, event, clock).unwrap_or(Expiry::Distant),
+    let expiry = match foreign_owners(state, uid) {
+        None => by_period(state, rules, uid, event, clock).unwrap_or(Expiry::Distant),
         // An office cannot shorten the life of a policy by declaring it private.
-        Some(_) if is_policy(log, calendars, uid) => Expiry::Kept(KeepReason::Private),
+        Some(_) if is_policy(state, uid) => Expiry::Kept(KeepReason::Private),
         Some(owners) => {
             // Its period is unknown here, but even a request cannot make it shorter than the shortest one.
-            let is_old = earliest.max(grace_end(log, calendars, uid, shortest)) <= Some(clock);
-            let is_requested_by =
-                |owner: &OfficeIdentity| has_requested(log, calendars, uid, *owner, clock);
+            let is_old = earliest.max(grace_end(state, uid, shortest)) <= Some(clock);
+            let is_requested_by = |owner: &OfficeIdentity| has_requested(state, uid, *owner, clock);
             if !is_old || !owners.iter().all(is_requested_by) {
                 return Expiry::Kept(KeepReason::Private);
             }
@@ -87,91 +80,80 @@ pub(crate) fn assess(
         }
     };
 
-    unless_protected(log, calendars, rules, uid, expiry)
+    unless_protected(state, rules, uid, expiry)
 }
 
 /// The owners of a private event whose calendar only they know. `None` if this office knows the calendar, and so the period.
-fn foreign_owners(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-) -> Option<BTreeSet<OfficeIdentity>> {
+fn foreign_owners(state: State<'_>, uid: &str) -> Option<BTreeSet<OfficeIdentity>> {
     // A secret event exists only at this office.
-    if calendars.private().is_secret(uid) {
+    if state.calendars.private().is_secret(uid) {
         return None;
     }
 
-    let others = privacy::other_owners(log, calendars, uid);
-    if others.is_empty() || is_owner(log, calendars, uid) { None } else { Some(others) }
+    let others = privacy::other_owners(state, uid);
+    if others.is_empty() || is_owner(state, uid) { None } else { Some(others) }
 }
 
 /// Whether an event has a policy ID, or was ever proposed or decided on.
-fn is_policy(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-    calendars.approvals().knows(uid) || policies::id_of(log, calendars, uid).is_some()
+fn is_policy(state: State<'_>, uid: &str) -> bool {
+    state.calendars.approvals().knows(uid) || policies::id_of(state, uid).is_some()
 }
 
 /// Whether this office has a private event's details, and made it private.
-fn is_owner(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-    calendars.private().contains(uid)
-        && privacy::owners(log, calendars, uid).contains(&log.origin())
+fn is_owner(state: State<'_>, uid: &str) -> bool {
+    state.calendars.private().contains(uid)
+        && privacy::owners(state, uid).contains(&state.log.origin())
 }
 
 /// Keeps an event that has a legal hold, that supersedes another policy, or whose move is in conflict.
-fn unless_protected(
-    log: &Replica,
-    calendars: &CalendarState,
-    rules: &Rules,
-    uid: &str,
-    expiry: Expiry,
-) -> Expiry {
+fn unless_protected(state: State<'_>, rules: &Rules, uid: &str, expiry: Expiry) -> Expiry {
     if matches!(expiry, Expiry::Distant) {
         return expiry;
     }
 
     // A hold is reported in preference to any other reason.
-    if !holds::on_event(log, calendars, rules, uid).is_empty() {
+    if !holds::on_event(state, rules, uid).is_empty() {
         return Expiry::Kept(KeepReason::Held);
     }
     if matches!(expiry, Expiry::Kept(_)) {
         return expiry;
     }
 
-    if record::superseded_by(log, calendars, uid).is_some() {
+    if record::superseded_by(state, uid).is_some() {
         return Expiry::Kept(KeepReason::Supersedes);
     }
 
-    let has_contested_move = conflicts::has_conflicting_edits(log, calendars, uid)
-        && calendars.documents().contested(log.graph(), uid).iter().any(|path| is_move(path));
+    let has_contested_move = conflicts::has_conflicting_edits(state, uid)
+        && state
+            .calendars
+            .documents()
+            .contested(state.log.graph(), uid)
+            .iter()
+            .any(|path| is_move(path));
     if has_contested_move { Expiry::Kept(KeepReason::Conflict) } else { expiry }
 }
 
 /// Whether an event that is not stored yet would expire at once.
-pub(crate) fn is_past_period(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    event: &Event,
-    clock: i64,
-) -> bool {
+pub(crate) fn is_past_period(state: State<'_>, uid: &str, event: &Event, clock: i64) -> bool {
     let calendar = Kept::Calendar(event.calendar().to_owned());
-    let months = calendars.retention().rule(log.graph(), &calendar).months;
+    let months = state.calendars.retention().rule(state.log.graph(), &calendar).months;
     let end = months.and_then(|months| months_after(last_second(event)?, months));
     if end.is_none_or(|end| end > clock) {
         return false;
     }
 
-    let held = holds::rules(log, calendars).holds;
+    let held = holds::rules(state).holds;
     !held.contains_key(&calendar) && !held.contains_key(&Kept::Event(uid.to_owned()))
 }
 
 /// Whether an office requested the expiry within the last day, knowing every edit and every retention rule.
 pub(crate) fn has_requested(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     office: OfficeIdentity,
     clock: i64,
 ) -> bool {
+    let State { log, calendars } = state;
     let retention = calendars.retention();
     let requests = retention.expiry_requests(&calendars.documents().about(uid));
 
@@ -180,8 +162,7 @@ pub(crate) fn has_requested(
             && log.origin_of(request) == office
             && written_at(log, request) > clock.saturating_sub(DAY);
 
-        let edits_and_rules =
-            history::edits(log, calendars, uid).into_iter().chain(retention.entries());
+        let edits_and_rules = history::edits(state, uid).into_iter().chain(retention.entries());
         let mut relevant = edits_and_rules.filter(|at| log.is_accepted(*at));
         is_recent_request && relevant.all(|at| log.graph().is_ancestor(at, &[request]))
     })
@@ -192,14 +173,13 @@ pub(crate) fn has_requested(
 /// A pending edit can change a policy's days or calendar. So the event with all edits, and every approved version, must each outlive
 /// the period of its own calendar.
 fn by_period(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     rules: &Rules,
     uid: &str,
     event: Event,
     clock: i64,
 ) -> Option<Expiry> {
-    let record = PolicyRecord::now(log, calendars, uid);
+    let record = PolicyRecord::now(state, uid);
     let approved = record.reviewed().into_iter().flat_map(|view| &view.approved);
     let approved =
         approved.map(|version| &version.content).chain(record.version_to_restore()).cloned();
@@ -213,7 +193,7 @@ fn by_period(
 
         // Even terms that cannot be read protect the event, because expiry cannot be undone.
         let has_terms = version.object().contains_key(Policy::FIELD);
-        if has_terms || policies::id_of(log, calendars, uid).is_some() {
+        if has_terms || policies::id_of(state, uid).is_some() {
             match policy_end(&record, &version) {
                 Some(last) if last <= clock => end = end.max(last),
                 _ => return Some(Expiry::Kept(KeepReason::InEffect)),
@@ -228,7 +208,7 @@ fn by_period(
     if periods_end > notice_end {
         return None;
     }
-    Some(match grace_end(log, calendars, uid, longest_months) {
+    Some(match grace_end(state, uid, longest_months) {
         Some(grace) if grace > notice_end => Expiry::Kept(KeepReason::Moved),
         Some(grace) => Expiry::At { second: periods_end.max(grace), calendar },
         None => Expiry::At { second: periods_end, calendar },

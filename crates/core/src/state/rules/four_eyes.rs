@@ -25,7 +25,7 @@ use fasti_replication::log::graph::Index;
 use super::adoption::{Scope, rejections_in};
 use super::record::pending::{self, Change, Pending};
 use super::record::{PolicyRecord, discards};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::seen_addresses;
 
 /// Refuses an approval by an author of the selected changes, or without a selection, of any unreviewed edit.
@@ -56,7 +56,8 @@ pub(crate) fn approvable_part<'r>(
 }
 
 /// Whether the rule is on, and the actor is a user.
-pub(crate) fn applies(Scope { log, calendars, .. }: Scope<'_>, actor: &Actor) -> bool {
+pub(crate) fn applies(scope: Scope<'_>, actor: &Actor) -> bool {
+    let State { log, calendars } = scope.state;
     !actor.is_node() && calendars.approvals().is_four_eyes_on(log.graph())
 }
 
@@ -75,7 +76,7 @@ pub(super) fn check_entries(
 /// The keys and users who cannot approve the whole working copy. Empty if the rule is off.
 pub(crate) fn barred(record: &PolicyRecord<'_>) -> BTreeSet<(OfficeId, String)> {
     let scope = record.scope;
-    if !scope.calendars.approvals().is_four_eyes_on(scope.log.graph()) {
+    if !scope.state.calendars.approvals().is_four_eyes_on(scope.state.log.graph()) {
         return BTreeSet::new();
     }
     authors(scope, contributions(record, None))
@@ -90,14 +91,16 @@ pub(crate) fn is_among(
     authors.iter().any(|(office, author)| is_author(scope, actor, office, author))
 }
 
-fn authors(Scope { log, .. }: Scope<'_>, entries: BTreeSet<Index>) -> BTreeSet<(OfficeId, String)> {
+fn authors(scope: Scope<'_>, entries: BTreeSet<Index>) -> BTreeSet<(OfficeId, String)> {
+    let log = scope.state.log;
     let author = |at| (log.graph().author(at), log.person_of(at).unwrap_or_default());
     entries.into_iter().map(author).collect()
 }
 
 /// Whether the actor is an author: by name at this office, or by an address at any office.
 fn is_author(scope: Scope<'_>, actor: &Actor, office: &OfficeId, author: &str) -> bool {
-    let Scope { log, calendars, .. } = scope;
+    let state = scope.state;
+    let log = state.log;
     let is_own_office = log.roster().keys(&log.origin()).contains(office);
     // A proxy can pass one person's name in several spellings, and each gets an account.
     let has_name =
@@ -111,7 +114,7 @@ fn is_author(scope: Scope<'_>, actor: &Actor, office: &OfficeId, author: &str) -
     let own_office = log.address_name_of(&log.office());
     let mut own = BTreeSet::from_iter(address::user(account, &own_office).address_tags);
     for name in &account.authors {
-        own.extend(addresses_of(calendars, &address::of_person(name, &own_office)));
+        own.extend(addresses_of(state, &address::of_person(name, &own_office)));
     }
     !own.is_disjoint(&addresses_of_author(scope, office, author))
 }
@@ -121,13 +124,15 @@ fn addresses_of_author(scope: Scope<'_>, office: &OfficeId, author: &str) -> BTr
     if !is_user_name(author) {
         return BTreeSet::new();
     }
-    addresses_of(scope.calendars, &address::of_person(author, &scope.log.address_name_of(office)))
+    addresses_of(scope.state, &address::of_person(author, &scope.state.log.address_name_of(office)))
 }
 
 /// The current and former addresses of the user with this one.
-fn addresses_of(calendars: &CalendarState, address: &str) -> BTreeSet<Tag> {
-    let mut all = seen_addresses::of(calendars.people().pages(), address);
-    all.extend(calendars.directory().addresses_of(address).iter().map(|other| Tag::of(other)));
+fn addresses_of(state: State<'_>, address: &str) -> BTreeSet<Tag> {
+    let mut all = seen_addresses::of(state.calendars.people().pages(), address);
+    all.extend(
+        state.calendars.directory().addresses_of(address).iter().map(|other| Tag::of(other)),
+    );
     all.insert(Tag::of(address));
     all
 }
@@ -170,7 +175,7 @@ fn unreviewed(record: &PolicyRecord<'_>, selected: Option<&[&Change]>) -> BTreeS
 
 /// The open proposals, and the edits that no decision has seen.
 fn proposals_and_new_edits(record: &PolicyRecord<'_>) -> Vec<Index> {
-    let graph = record.scope.log.graph();
+    let graph = record.scope.state.log.graph();
     let edits = record.scope.edits(&record.uid);
     let Pending { reviews, discarded, .. } = record.pending();
 
@@ -187,7 +192,7 @@ fn proposals_and_new_edits(record: &PolicyRecord<'_>) -> Vec<Index> {
 /// Whether an entry has content of its own that was neither reviewed nor discarded.
 fn needs_review(record: &PolicyRecord<'_>, at: Index) -> bool {
     let Pending { reviews, discarded, .. } = record.pending();
-    !record.scope.log.graph().is_ancestor(at, reviews)
+    !record.scope.state.log.graph().is_ancestor(at, reviews)
         && !discarded.contains(&at)
         && !is_revert_by_rejection(record, at)
         && !record.scope.has_no_author(&record.uid, at)

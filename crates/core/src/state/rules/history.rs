@@ -24,8 +24,8 @@ use fasti_replication::replica::erasures::is_erased;
 use fasti_replication::statement::{EDIT, EventEdit, Statement};
 
 use crate::model::{AsOf, SignatureView};
-use crate::state::CalendarState;
 use crate::state::calendars::documents::edit_of;
+use crate::state::{CalendarState, State};
 
 /// The author and time of an entry.
 pub(crate) fn signature(log: &Replica, at: Index) -> SignatureView {
@@ -48,66 +48,71 @@ pub(crate) fn entries(calendars: &CalendarState, uid: &str) -> Vec<Index> {
 }
 
 /// The accepted edits, in order of arrival.
-pub(crate) fn edits(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Index> {
-    calendars.documents().listing(log.graph(), uid).by_kind(log.graph()).edits.clone()
+pub(crate) fn edits(state: State<'_>, uid: &str) -> Vec<Index> {
+    state
+        .calendars
+        .documents()
+        .listing(state.log.graph(), uid)
+        .by_kind(state.log.graph())
+        .edits
+        .clone()
 }
 
 /// The accepted edits that no other edit descends from, sorted.
-pub(crate) fn heads(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<EntryHash> {
-    let latest = calendars.documents().latest(log.graph(), uid).into_iter();
-    let mut hashes: Vec<_> = latest.map(|at| log.graph().node(at).hash).collect();
+pub(crate) fn heads(state: State<'_>, uid: &str) -> Vec<EntryHash> {
+    let latest = state.calendars.documents().latest(state.log.graph(), uid).into_iter();
+    let mut hashes: Vec<_> = latest.map(|at| state.log.graph().node(at).hash).collect();
     hashes.sort();
     hashes
 }
 
 /// The entry with the winning value among the fields that `selects` accepts.
 pub(crate) fn last_writer(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     selects: impl Fn(&str) -> bool,
 ) -> Option<Index> {
-    let fields = calendars.documents().fields(log.graph(), uid)?.into_iter();
+    let fields = state.calendars.documents().fields(state.log.graph(), uid)?.into_iter();
     let values = fields.filter(|(path, _)| selects(path)).map(|(_, value)| value);
     let winner = values.max_by_key(|value| (value.counter, value.by))?;
-    log.graph().index_by_prefix(&winner.by)
+    state.log.graph().index_by_prefix(&winner.by)
 }
 
 /// The last entry that wrote a field. All zeros for an event that is not in the log.
-pub(crate) fn last_entry(log: &Replica, calendars: &CalendarState, uid: &str) -> EntryHash {
-    let last = last_writer(log, calendars, uid, |_| true);
-    last.map_or(EntryHash([0; 32]), |at| log.graph().node(at).hash)
+pub(crate) fn last_entry(state: State<'_>, uid: &str) -> EntryHash {
+    let last = last_writer(state, uid, |_| true);
+    last.map_or(EntryHash([0; 32]), |at| state.log.graph().node(at).hash)
 }
 
 /// The values that some of the accepted edits merge to. `None` if `includes` selects none.
 pub(crate) fn values_at(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     includes: impl Fn(Index) -> bool,
 ) -> Option<BTreeMap<String, Written>> {
-    calendars.documents().fields_of(log.graph(), uid, |at| includes(at) && log.is_accepted(at))
+    state
+        .calendars
+        .documents()
+        .fields_of(state.log.graph(), uid, |at| includes(at) && state.log.is_accepted(at))
 }
 
 /// Like [`values_at`], as the fields that users saw.
 pub(crate) fn fields_at(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     includes: impl Fn(Index) -> bool,
 ) -> Option<Flat> {
-    values_at(log, calendars, uid, includes).map(visible)
+    values_at(state, uid, includes).map(visible)
 }
 
 /// An event's fields at a point in its history, and the accepted edits that they merge from.
 pub(crate) fn fields_as_of(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     as_of: &AsOf,
 ) -> Result<(Flat, Vec<Index>), CommandError> {
-    let graph = log.graph();
-    let mut known = edits(log, calendars, uid);
+    let graph = state.log.graph();
+    let mut known = edits(state, uid);
     match as_of {
         AsOf::Now => return Err(invalid("as_of", "expected a timestamp or entry hashes")),
         AsOf::Time(until) => known.retain(|at| graph.node(*at).time <= *until),
@@ -122,12 +127,12 @@ pub(crate) fn fields_as_of(
     }
 
     known.sort_unstable();
-    let fields = fields_at(log, calendars, uid, |at| known.binary_search(&at).is_ok());
+    let fields = fields_at(state, uid, |at| known.binary_search(&at).is_ok());
     if let Some(fields) = fields.filter(event::is_created) {
         return Ok((fields, known));
     }
 
-    let problem = match was_erased(log, calendars, uid) {
+    let problem = match was_erased(state, uid) {
         true => "did not exist at that time, or that version was erased",
         false => "did not exist at that time",
     };
@@ -155,21 +160,21 @@ pub(super) fn surviving_edit(log: &Replica, at: Index) -> Option<EventEdit> {
 
 /// The paths of a policy that are in conflict among some of its edits.
 pub(crate) fn contested_at(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     includes: impl Fn(Index) -> bool,
 ) -> BTreeSet<String> {
+    let log = state.log;
     let counts = |at| includes(at) && log.is_accepted(at);
     let (values, mut paths) =
-        calendars.documents().merge_of(log.graph(), uid, counts).unwrap_or_default();
+        state.calendars.documents().merge_of(log.graph(), uid, counts).unwrap_or_default();
 
     // A cancellation conflicts with a concurrent edit of any other field.
     if let Some(cancellation) = cancellation_in(log, &values) {
         let is_rival = |at: Index| {
             log.is_concurrent(at, &[cancellation]) && includes(at) && leaves_status(log, at)
         };
-        if edits(log, calendars, uid).into_iter().any(is_rival) {
+        if edits(state, uid).into_iter().any(is_rival) {
             paths.insert("status".into());
         }
     }
@@ -209,43 +214,39 @@ pub(crate) fn declares_policy(log: &Replica, uid: &str, edits: &[Index]) -> bool
 }
 
 /// The accepted erasures of an event, even if it was written again since.
-pub(crate) fn erasures(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Index> {
-    let mut erasures = calendars.documents().erased_by(&calendars.documents().about(uid));
-    erasures.retain(|at| log.is_accepted(*at));
+pub(crate) fn erasures(state: State<'_>, uid: &str) -> Vec<Index> {
+    let mut erasures =
+        state.calendars.documents().erased_by(&state.calendars.documents().about(uid));
+    erasures.retain(|at| state.log.is_accepted(*at));
     erasures
 }
 
-pub(crate) fn was_erased(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-    !erasures(log, calendars, uid).is_empty()
+pub(crate) fn was_erased(state: State<'_>, uid: &str) -> bool {
+    !erasures(state, uid).is_empty()
 }
 
 /// The edit that created an event, even if it was erased: every office keeps its author and time.
-pub(crate) fn first_edit(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Index> {
-    let graph = log.graph();
-    if !was_erased(log, calendars, uid) {
-        return graph.index_by_prefix(&calendars.documents().created(graph, uid)?);
+pub(crate) fn first_edit(state: State<'_>, uid: &str) -> Option<Index> {
+    let graph = state.log.graph();
+    if !was_erased(state, uid) {
+        return graph.index_by_prefix(&state.calendars.documents().created(graph, uid)?);
     }
-    let all = entries(calendars, uid).into_iter().filter(|at| graph.node(*at).kind == EDIT);
+    let all = entries(state.calendars, uid).into_iter().filter(|at| graph.node(*at).kind == EDIT);
     all.min_by_key(|at| (graph.node(*at).counter, graph.node(*at).hash))
 }
 
 /// The edit with which an event's history starts again, for a client that last saw edits which have since been erased.
 ///
 /// `None` if its `seen` edits were not erased, or if no edit remains.
-pub(crate) fn restart_after(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    seen: &[EntryHash],
-) -> Option<EntryHash> {
-    let graph = log.graph();
-    let subject = calendars.documents().about(uid);
-    let are_erased = |entries: &[Index]| is_erased(graph, calendars, &subject, entries);
+pub(crate) fn restart_after(state: State<'_>, uid: &str, seen: &[EntryHash]) -> Option<EntryHash> {
+    let graph = state.log.graph();
+    let subject = state.calendars.documents().about(uid);
+    let are_erased = |entries: &[Index]| is_erased(graph, state.calendars, &subject, entries);
     let seen = Vec::from_iter(seen.iter().filter_map(|hash| graph.index(hash)));
     if !are_erased(&seen) {
         return None;
     }
-    let first = edits(log, calendars, uid).into_iter().find(|at| !are_erased(&[*at]))?;
+    let first = edits(state, uid).into_iter().find(|at| !are_erased(&[*at]))?;
     Some(graph.node(first).hash)
 }
 
@@ -258,20 +259,20 @@ pub(crate) fn count_erased(log: &Replica, at: Index) -> u64 {
 }
 
 /// Whether retention, rather than a user, removed the event.
-pub(crate) fn has_expired(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-    if calendars.cleanup().is_expired(&calendars.documents().about(uid)) {
+pub(crate) fn has_expired(state: State<'_>, uid: &str) -> bool {
+    if state.calendars.cleanup().is_expired(&state.calendars.documents().about(uid)) {
         // A formerly public event leaves a canceled placeholder.
-        return calendars.event(log, uid).is_none_or(|copy| copy.event.is_canceled());
+        return state.event(uid).is_none_or(|copy| copy.event.is_canceled());
     }
 
-    let author = erasures(log, calendars, uid).pop().and_then(|at| log.person_of(at));
-    author.as_deref() == Some(actor::RETENTION) && calendars.event(log, uid).is_none()
+    let author = erasures(state, uid).pop().and_then(|at| state.log.person_of(at));
+    author.as_deref() == Some(actor::RETENTION) && state.event(uid).is_none()
 }
 
 /// Whether the event was erased or has expired, and nothing of it remains.
-pub(crate) fn is_destroyed(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-    let was_removed = was_erased(log, calendars, uid) || has_expired(log, calendars, uid);
-    was_removed && calendars.event(log, uid).is_none()
+pub(crate) fn is_destroyed(state: State<'_>, uid: &str) -> bool {
+    let was_removed = was_erased(state, uid) || has_expired(state, uid);
+    was_removed && state.event(uid).is_none()
 }
 
 /// Whether an edit published a policy's terms again, and so changed nothing but the type of publication.

@@ -12,19 +12,18 @@ use fasti_base::error::CommandError;
 use fasti_events::event::{self, Flat};
 use fasti_events::place::{CALENDAR_UIDS, is_calendar};
 use fasti_events::privacy::Privacy;
-use fasti_replication::replica::Replica;
 
 pub(crate) use self::placements::surviving_fields;
 use self::placements::{Placements, calendar_of, current_calendars};
 use super::privacy;
 use super::stored::hold_aliases;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::private::Overlay;
 use crate::state::retention::{Hold, Kept, Rules};
 
 /// The periods and holds in force.
-pub(crate) fn rules(log: &Replica, calendars: &CalendarState) -> Rules {
-    hold_aliases::apply(log, calendars, calendars.retention().stored_rules(log.graph()))
+pub(crate) fn rules(state: State<'_>) -> Rules {
+    hold_aliases::apply(state, state.calendars.retention().stored_rules(state.log.graph()))
 }
 
 /// Refuses to destroy private details while a restored node may lack a hold.
@@ -38,21 +37,16 @@ pub(crate) fn check_caught_up(is_catching_up: bool) -> Result<(), CommandError> 
 }
 
 /// The holds on an event. A calendar's hold covers every event that has been in it since the hold began.
-pub(crate) fn on_event<'a>(
-    log: &Replica,
-    calendars: &CalendarState,
-    rules: &'a Rules,
-    uid: &str,
-) -> Vec<&'a Hold> {
+pub(crate) fn on_event<'a>(state: State<'_>, rules: &'a Rules, uid: &str) -> Vec<&'a Hold> {
     let mut found: Vec<&Hold> = rules.holds.get(&Kept::Event(uid.into())).into_iter().collect();
     if rules.calendar_holds().next().is_none() {
         return found;
     }
 
-    let current = current_calendars(log, calendars, uid);
-    let placements = Placements::of(log, calendars, uid);
+    let current = current_calendars(state, uid);
+    let placements = Placements::of(state, uid);
     for (calendar, hold) in rules.calendar_holds() {
-        if current.contains(calendar) || placements.was_in_during(log, calendar, hold) {
+        if current.contains(calendar) || placements.was_in_during(state.log, calendar, hold) {
             found.push(hold);
         }
     }
@@ -71,15 +65,14 @@ pub(crate) fn check_calendar(rules: &Rules, id: &str) -> Result<(), CommandError
 
 /// Refuses to erase an event that a hold covers or may cover.
 pub(crate) fn check_erasure(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     rules: &Rules,
     uid: &str,
 ) -> Result<(), CommandError> {
     if let Some(id) = uid.strip_prefix(CALENDAR_UIDS) {
         check_calendar(rules, id)?;
     }
-    if let Some(Hold { reason, .. }) = on_event(log, calendars, rules, uid).first() {
+    if let Some(Hold { reason, .. }) = on_event(state, rules, uid).first() {
         return Err(CommandError::NotAllowed(format!(
             "event {uid:?} must be kept: {reason}; an admin must release the legal hold before erasing it"
         )));
@@ -87,7 +80,7 @@ pub(crate) fn check_erasure(
 
     // This office cannot see which calendar another office's private event is in, so any calendar's hold may cover it.
     match rules.calendar_holds().next() {
-        Some((calendar, _)) if !privacy::other_owners(log, calendars, uid).is_empty() => {
+        Some((calendar, _)) if !privacy::other_owners(state, uid).is_empty() => {
             Err(CommandError::NotAllowed(format!(
                 "event {uid:?} is private to another office and may be in calendar {calendar:?}, which is under a legal hold"
             )))
@@ -110,8 +103,7 @@ pub(crate) struct PrivateEdit<'a> {
 
 /// Refuses an edit that would destroy a held event's private details. Edits that only add to them are allowed.
 pub(crate) fn check_private_edit(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     edit: PrivateEdit<'_>,
     is_catching_up: bool,
 ) -> Result<(), CommandError> {
@@ -123,12 +115,13 @@ pub(crate) fn check_private_edit(
     let overwrites = overlay.fields().iter().any(|(path, leaf)| {
         leaf.is_some() && after.get(path) != leaf.as_ref() && !is_bookkeeping(path)
     });
-    let moves = || calendar_of(after) != calendar_of(&calendars.local_fields(log.graph(), uid));
+    let moves =
+        || calendar_of(after) != calendar_of(&state.calendars.local_fields(state.log.graph(), uid));
     if !deletes && !overwrites && !moves() {
         return Ok(());
     }
 
-    match on_event(log, calendars, &rules(log, calendars), uid).first() {
+    match on_event(state, &rules(state), uid).first() {
         None => check_caught_up(is_catching_up),
         Some(Hold { reason, .. }) => Err(CommandError::NotAllowed(format!(
             "event {uid:?} is under a legal hold ({reason}): its private details cannot be overwritten, deleted or moved to another calendar"

@@ -32,17 +32,17 @@ pub(super) use self::claimed::{Claimed, claimed_occurrences};
 pub(crate) use self::invited::{INVITED_MAX, Invited};
 use super::bookings::{booking_state, is_live, timestamp};
 use crate::model::{Attendance, BookingState, Rsvp};
-use crate::state::CalendarState;
+use crate::state::State;
 
 /// How many unavailable days a response lists.
 const DAYS_LISTED: usize = 3;
 
 /// Each invited resource's response to the event, and to each of its overrides.
-pub(crate) fn responses(calendars: &CalendarState, uid: &str, event: &Event) -> Vec<Rsvp> {
-    let invited = Invited::of(calendars, uid, event);
+pub(crate) fn responses(state: State<'_>, uid: &str, event: &Event) -> Vec<Rsvp> {
+    let invited = Invited::of(state.calendars, uid, event);
     let mut responses = Vec::new();
     for (address, id) in &invited.resources {
-        let register = id.and_then(|id| calendars.bookings().register(&id));
+        let register = id.and_then(|id| state.calendars.bookings().register(&id));
         let description = register.map(ResourceBookings::description);
         let declined = |reason: &str| Rsvp {
             address: address.clone(),
@@ -57,7 +57,7 @@ pub(crate) fn responses(calendars: &CalendarState, uid: &str, event: &Event) -> 
             responses.push(declined("no resource has this address"));
             continue;
         };
-        match reason_without_claims(calendars, register, uid, event) {
+        match reason_without_claims(state, register, uid, event) {
             Some(reason) => responses.push(declined(reason)),
             None => {
                 responses.extend(booked_responses(register, &invited, uid, event, &declined("")));
@@ -69,7 +69,7 @@ pub(crate) fn responses(calendars: &CalendarState, uid: &str, event: &Event) -> 
 
 /// Why a resource declines the whole event. `None` if its claims decide.
 fn reason_without_claims(
-    calendars: &CalendarState,
+    state: State<'_>,
     register: ResourceBookings<'_>,
     uid: &str,
     event: &Event,
@@ -83,7 +83,7 @@ fn reason_without_claims(
 
     Some(if register.books(uid).next().is_some() {
         "booking canceled"
-    } else if calendars.private().is_secret(uid) {
+    } else if state.calendars.private().is_secret(uid) {
         "a confidential event cannot book a resource; make it private instead"
     } else if event.series().ok().and_then(fasti_calendar::unknown_zone).is_some() {
         "the event's time zone is unknown: choose another one"
@@ -122,13 +122,8 @@ fn booked_responses(
 }
 
 /// Writes the resources' responses into a copy of the event.
-pub(crate) fn show_responses(
-    calendars: &CalendarState,
-    uid: &str,
-    event: &Event,
-    copy: &mut Object,
-) {
-    let all = responses(calendars, uid, event);
+pub(crate) fn show_responses(state: State<'_>, uid: &str, event: &Event, copy: &mut Object) {
+    let all = responses(state, uid, event);
     if all.is_empty() {
         return;
     }

@@ -7,11 +7,10 @@ use std::collections::BTreeSet;
 
 use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_policy::{self as policy, parts};
-use fasti_replication::replica::Replica;
 
 use super::adoption::Scope;
 use super::succession::all_successors;
-use crate::state::CalendarState;
+use crate::state::{CalendarState, State};
 
 /// The base UID, given the UID of a policy or of one of its parts.
 pub(crate) fn base_uid(uid: &str) -> String {
@@ -19,19 +18,19 @@ pub(crate) fn base_uid(uid: &str) -> String {
 }
 
 /// The base UID of the meeting that a booking request names: by a series' UID, or by its policy's UID or ID.
-pub(crate) fn find(log: &Replica, calendars: &CalendarState, name: &str) -> Option<String> {
+pub(crate) fn find(state: State<'_>, name: &str) -> Option<String> {
     if parts::is_part(name) {
         return parts::is_meeting(name).then(|| base_uid(name));
     }
-    if calendars.event(log, name).is_none() {
+    if state.event(name).is_none() {
         let uid = policy::uid(name);
-        return calendars.event(log, &uid).map(|_| base_uid(&uid));
+        return state.event(&uid).map(|_| base_uid(&uid));
     }
 
     // The name is an event's UID. It needs to be a policy's, and that policy needs a meeting.
     policy::candidate_id(name)?;
     let base = base_uid(name);
-    if series(calendars, &base).is_empty() { None } else { Some(base) }
+    if series(state.calendars, &base).is_empty() { None } else { Some(base) }
 }
 
 /// The UIDs of a meeting's series, as the engine last indexed them.
@@ -49,21 +48,17 @@ pub(crate) fn series(calendars: &CalendarState, base: &str) -> Vec<String> {
 
 /// The base UIDs of the meetings of a policy, its predecessors and its successors. When one supersedes another, its
 /// meeting can take over the booked times.
-pub(crate) fn succession(
-    log: &Replica,
-    calendars: &CalendarState,
-    policy: &str,
-) -> BTreeSet<String> {
-    let mut uids = all_successors(Scope::now(log, calendars), policy);
+pub(crate) fn succession(state: State<'_>, policy: &str) -> BTreeSet<String> {
+    let mut uids = all_successors(Scope::now(state), policy);
     uids.insert(policy.to_owned());
-    uids.extend(calendars.approvals().all_predecessors(&uids));
+    uids.extend(state.calendars.approvals().all_predecessors(&uids));
     uids.iter().map(|uid| base_uid(uid)).collect()
 }
 
 /// The UIDs whose bookings a request about this name concerns.
-pub(crate) fn booked_uids(log: &Replica, calendars: &CalendarState, name: &str) -> Vec<String> {
-    let base = find(log, calendars, name);
-    let mut uids = base.map(|base| series(calendars, &base)).unwrap_or_default();
+pub(crate) fn booked_uids(state: State<'_>, name: &str) -> Vec<String> {
+    let base = find(state, name);
+    let mut uids = base.map(|base| series(state.calendars, &base)).unwrap_or_default();
     if !uids.iter().any(|uid| uid == name) {
         uids.push(name.to_owned());
     }
@@ -71,8 +66,8 @@ pub(crate) fn booked_uids(log: &Replica, calendars: &CalendarState, name: &str) 
 }
 
 /// The resources that an office has chosen for a meeting.
-pub(crate) fn chosen(calendars: &CalendarState, base: &str, office: &OfficeId) -> Vec<ResourceId> {
-    let bookings = calendars.bookings();
+pub(crate) fn chosen(state: State<'_>, base: &str, office: &OfficeId) -> Vec<ResourceId> {
+    let bookings = state.calendars.bookings();
     let is_chosen = |id: &ResourceId| {
         bookings.register(id).is_some_and(|register| register.is_adopted(base, office))
     };

@@ -22,7 +22,7 @@ pub(crate) use self::visibility::{
     access, check_editable, check_visible, find_policy, hides_draft, is_limited,
     people_if_restricted, private_to_another_user, user_input, viewer,
 };
-use crate::state::CalendarState;
+use crate::state::State;
 
 /// How a user relates to an event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,20 +43,21 @@ pub(crate) fn user(log: &Replica, actor: &Actor) -> Option<User> {
 }
 
 /// A user's role in an event, which need not be a meeting.
-pub(crate) fn role(calendars: &CalendarState, uid: &str, event: &Object, user: &User) -> Role {
+pub(crate) fn role(state: State<'_>, uid: &str, event: &Object, user: &User) -> Role {
     let meeting = Meeting::of(event);
     let is_meeting = Kind::of(event) == Kind::Event && meeting.attendees().next().is_some();
     let is_invited = is_meeting && meeting.attendees().any(|address| user.has_address(address));
 
     // The only copy of an outsider's meeting belongs to the user who saved it.
     let is_only_copy = || {
-        let is_colleague =
-            |address: &str| !user.has_address(address) && calendars.directory().knows(address);
-        is_external(calendars, uid, event) && !meeting.attendees().any(is_colleague)
+        let is_colleague = |address: &str| {
+            !user.has_address(address) && state.calendars.directory().knows(address)
+        };
+        is_external(state, uid, event) && !meeting.attendees().any(is_colleague)
     };
     // A user who saves an invitation creates the event here, but is still only its attendee.
     let is_guest = || is_invited && meeting.organizer().is_some() && !is_only_copy();
-    let people = calendars.people().of(uid);
+    let people = state.calendars.people().of(uid);
     let is_own = people.belongs_to(user) && !is_guest();
     // The app of its last guest may answer their cancellation by deleting it, which must not take it from the organizer.
     let is_removed_guest = meeting.organizer().is_some() && people.once_invited(user);
@@ -73,18 +74,18 @@ pub(crate) fn role(calendars: &CalendarState, uid: &str, event: &Object, user: &
 }
 
 /// Whether the organizer is outside the network, so that Fasti has only an attendee's copy.
-pub(crate) fn is_external(calendars: &CalendarState, uid: &str, event: &Object) -> bool {
+pub(crate) fn is_external(state: State<'_>, uid: &str, event: &Object) -> bool {
     let meeting = Meeting::of(event);
     let Some(organizer) = meeting.organizer() else { return false };
 
     // The author is stored as the tag of one address, and a user can have several.
-    let author = calendars.people().of(uid).author;
+    let author = state.calendars.people().of(uid).author;
     let is_author = |address: &str| {
-        let all = calendars.directory().addresses_of(address).iter().map(String::as_str);
+        let all = state.calendars.directory().addresses_of(address).iter().map(String::as_str);
         all.chain([address]).any(|address| author == Some(Tag::of(address)))
     };
 
-    if is_user(calendars, organizer) || is_author(organizer) {
+    if is_user(state, organizer) || is_author(organizer) {
         return false;
     }
 
@@ -93,15 +94,15 @@ pub(crate) fn is_external(calendars: &CalendarState, uid: &str, event: &Object) 
 }
 
 /// Whether a user saved an outsider's invitation. Its other recipients share its time, and keep their own details.
-pub(crate) fn is_saved_invitation(calendars: &CalendarState, uid: &str, event: &Object) -> bool {
-    calendars.people().of(uid).author.is_some() && is_external(calendars, uid, event)
+pub(crate) fn is_saved_invitation(state: State<'_>, uid: &str, event: &Object) -> bool {
+    state.calendars.people().of(uid).author.is_some() && is_external(state, uid, event)
 }
 
 /// Whether an uploaded `copy` is this user's own invitation to an outsider's meeting, whose stored `event` does not list them yet.
 ///
 /// A customer invites Ana, who saves the invitation, and later invites Ben. Saving his copy joins Ben to the same event.
 pub(crate) fn joins(
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     event: &Object,
     copy: &Object,
@@ -113,17 +114,17 @@ pub(crate) fn joins(
 
     copy_lists_user
         && old.organizer() == new.organizer()
-        && role(calendars, uid, event, user) == Role::Bystander
-        && is_saved_invitation(calendars, uid, event)
+        && role(state, uid, event, user) == Role::Bystander
+        && is_saved_invitation(state, uid, event)
 }
 
 /// Whether an address belongs to a user at any office.
-pub(crate) fn is_user(calendars: &CalendarState, address: &str) -> bool {
+pub(crate) fn is_user(state: State<'_>, address: &str) -> bool {
     let is_internal = address::is_of_network(address) && !address::is_of_resource(address);
-    is_internal || calendars.directory().knows(address)
+    is_internal || state.calendars.directory().knows(address)
 }
 
 /// Whether an address belongs to a user other than this one.
-pub(crate) fn is_colleague(calendars: &CalendarState, user: &User, address: &str) -> bool {
-    !user.has_address(address) && is_user(calendars, address)
+pub(crate) fn is_colleague(state: State<'_>, user: &User, address: &str) -> bool {
+    !user.has_address(address) && is_user(state, address)
 }

@@ -13,11 +13,10 @@ use fasti_events::place::{CALENDAR, CALENDAR_UIDS, DEFAULT_CALENDAR, is_calendar
 use fasti_events::privacy::Privacy;
 pub use fasti_policy::display::with_office_names;
 use fasti_policy::{self as policy, POLICIES, PolicyKind};
-use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use super::{effective, meetings, policies};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::present::Access;
 use crate::state::retention::Kept;
 
@@ -189,37 +188,32 @@ pub fn office_choices<'a>(names: impl Iterator<Item = &'a str>, typed: &str) -> 
 }
 
 /// The calendars that an actor can see.
-pub(crate) fn calendar_names(
-    log: &Replica,
-    calendars: &CalendarState,
-    actor: &Actor,
-) -> CalendarNames {
-    let visible = calendars.projection().calendars().iter().filter(|(id, _)| {
-        meetings::check_visible(log, calendars, actor, &format!("{CALENDAR_UIDS}{id}")).is_ok()
+pub(crate) fn calendar_names(state: State<'_>, actor: &Actor) -> CalendarNames {
+    let visible = state.calendars.projection().calendars().iter().filter(|(id, _)| {
+        meetings::check_visible(state, actor, &format!("{CALENDAR_UIDS}{id}")).is_ok()
     });
     CalendarNames::new(visible.map(|(id, about)| (id.clone(), about.clone())).collect())
 }
 
 /// Whether a calendar has this exact ID, including one that the actor cannot see or that this step added.
-pub(crate) fn is_calendar_id(calendars: &CalendarState, id: &str) -> bool {
+pub(crate) fn is_calendar_id(state: State<'_>, id: &str) -> bool {
     [DEFAULT_CALENDAR, POLICIES].contains(&id)
-        || calendars.projection().calendars().contains_key(id)
-        || calendars.projection().destinations().any(|other| other == id)
+        || state.calendars.projection().calendars().contains_key(id)
+        || state.calendars.projection().destinations().any(|other| other == id)
 }
 
 /// The ID under which an actor's write stores a calendar's name, and the warning about it.
 pub(crate) fn event_calendar(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     actor: &Actor,
     name: &str,
 ) -> Result<(String, Option<String>), CommandError> {
     let folded = fold(name);
-    let projection = calendars.projection();
+    let projection = state.calendars.projection();
 
     // A deleted private calendar still keeps the events under its ID private.
-    let is_id = is_calendar_id(calendars, name)
-        || calendars.private().contains(&format!("{CALENDAR_UIDS}{name}"));
+    let is_id = is_calendar_id(state, name)
+        || state.calendars.private().contains(&format!("{CALENDAR_UIDS}{name}"));
     let is_namesake = |(id, about): (&String, &Object)| {
         id != name && has_name(id, calendar_title(id, about), &folded)
     };
@@ -229,7 +223,7 @@ pub(crate) fn event_calendar(
         return Ok((name.to_owned(), None));
     }
 
-    let mut names = calendar_names(log, calendars, actor);
+    let mut names = calendar_names(state, actor);
     if is_id {
         return Ok((name.to_owned(), names.namesake_warning(name)));
     }
@@ -246,25 +240,23 @@ pub(crate) fn event_calendar(
 
 /// Resolves the names in legal holds. A name means the same to every operator, so this sees all private data.
 pub(crate) struct HoldNames<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     names: CalendarNames,
 }
 
 impl<'a> HoldNames<'a> {
-    pub(crate) fn new(log: &'a Replica, calendars: &'a CalendarState) -> Self {
-        Self { log, calendars, names: calendar_names(log, calendars, &Actor::NODE) }
+    pub(crate) fn new(state: State<'a>) -> Self {
+        Self { state, names: calendar_names(state, &Actor::NODE) }
     }
 
     /// Whether a name matches something, and the actor can see all that it matches.
     pub(crate) fn is_visible(&self, actor: &Actor, name: &Kept) -> bool {
-        let Self { log, calendars, .. } = *self;
+        let state = self.state;
         let is_visible = |id: &Kept| match id {
             Kept::Calendar(id) => {
-                meetings::check_visible(log, calendars, actor, &format!("{CALENDAR_UIDS}{id}"))
-                    .is_ok()
+                meetings::check_visible(state, actor, &format!("{CALENDAR_UIDS}{id}")).is_ok()
             }
-            Kept::Event(uid) => meetings::access(log, calendars, actor, uid) != Access::None,
+            Kept::Event(uid) => meetings::access(state, actor, uid) != Access::None,
         };
         let matched = self.resolve(name);
         !matched.is_empty() && matched.iter().all(is_visible)
@@ -272,7 +264,7 @@ impl<'a> HoldNames<'a> {
 
     /// Every calendar or event that a name may mean, because holding too much loses nothing.
     pub(crate) fn resolve(&self, name: &Kept) -> Vec<Kept> {
-        let Self { log, calendars, .. } = *self;
+        let state = self.state;
         match name {
             Kept::Calendar(name) => self
                 .names
@@ -283,12 +275,12 @@ impl<'a> HoldNames<'a> {
             Kept::Event(name) => {
                 // The name can be a policy ID or a UID.
                 let policy_uid = policy::uid(name);
-                let is_policy_id = policies::id_of(log, calendars, &policy_uid).is_some();
+                let is_policy_id = policies::id_of(state, &policy_uid).is_some();
                 let policy = is_policy_id.then_some(policy_uid);
 
                 // A meeting or a deadline lasts as long as its policy.
-                let uids = policy.into_iter().chain([effective::source(calendars, name)]);
-                uids.filter(|uid| calendars.projection().row(uid).is_some())
+                let uids = policy.into_iter().chain([effective::source(state.calendars, name)]);
+                uids.filter(|uid| state.calendars.projection().row(uid).is_some())
                     .map(Kept::Event)
                     .collect()
             }

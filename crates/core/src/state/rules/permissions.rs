@@ -21,7 +21,7 @@ pub(crate) use self::resolving::check_decision;
 pub(crate) use self::withdrawals::{check_withdrawal, withdraws_as_proposer};
 use super::{bookings, holds, policies, record};
 use crate::model::Act;
-use crate::state::CalendarState;
+use crate::state::State;
 
 /// The actions that a user may take. `None` if the actor is not a user.
 ///
@@ -68,8 +68,8 @@ pub(crate) fn is_approving_user(log: &Replica, actor: &Actor) -> bool {
 }
 
 /// Refuses a private event, because proposals and approvals contain the whole event.
-pub(crate) fn check_public(calendars: &CalendarState, uid: &str) -> Result<(), CommandError> {
-    if calendars.private().contains(uid) {
+pub(crate) fn check_public(state: State<'_>, uid: &str) -> Result<(), CommandError> {
+    if state.calendars.private().contains(uid) {
         return Err(CommandError::NotAllowed(format!(
             "event {uid:?} is private, and proposals and approvals are shared with all offices; make it public first"
         )));
@@ -88,23 +88,22 @@ pub(crate) enum ClaimChange {
 ///
 /// The office that booked can do both. The resource's owner can only cancel it.
 pub(crate) fn check_claim_change(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     resource: &ResourceId,
     key: Key,
     change: ClaimChange,
 ) -> Result<(), CommandError> {
     let is_cancellation = change == ClaimChange::Cancel;
-    let office = log.origin().first_key();
-    let register = bookings::register(calendars, resource)?;
+    let office = state.log.origin().first_key();
+    let register = bookings::register(state.calendars, resource)?;
     let author = register.author(key);
     let is_owners_cancellation = is_cancellation && register.owner() == office;
     if author == office || is_owners_cancellation {
         return Ok(());
     }
 
-    let author = log.current_name(&author);
-    let owner = log.current_name(&register.owner());
+    let author = state.log.current_name(&author);
+    let owner = state.log.current_name(&register.owner());
     Err(CommandError::NotAllowed(if is_cancellation {
         format!(
             "only {author}, which booked it, or {owner}, which owns the resource, can release this booking"
@@ -117,33 +116,29 @@ pub(crate) fn check_claim_change(
 }
 
 /// Checks that this office may erase these events, and that nothing protects them.
-pub(crate) fn check_erasure(
-    log: &Replica,
-    calendars: &CalendarState,
-    uids: &BTreeSet<String>,
-) -> Result<(), CommandError> {
-    check_admin(log, "erase events")?;
+pub(crate) fn check_erasure(state: State<'_>, uids: &BTreeSet<String>) -> Result<(), CommandError> {
+    check_admin(state.log, "erase events")?;
     if !(1..=ERASED_MAX).contains(&uids.len()) {
         return Err(invalid("events", format!("expected 1 to {ERASED_MAX} events")));
     }
 
-    let rules = holds::rules(log, calendars);
+    let rules = holds::rules(state);
     for uid in uids {
-        if calendars.event(log, uid).is_none() {
+        if state.event(uid).is_none() {
             return Err(CommandError::UnknownEvent(uid.clone()));
         }
-        holds::check_erasure(log, calendars, &rules, uid)?;
+        holds::check_erasure(state, &rules, uid)?;
 
-        if let Some(predecessor) = record::superseded_by(log, calendars, uid) {
-            let old = policies::label(log, calendars, &predecessor);
-            let new = policies::label(log, calendars, uid);
+        if let Some(predecessor) = record::superseded_by(state, uid) {
+            let old = policies::label(state, &predecessor);
+            let new = policies::label(state, uid);
             return Err(CommandError::NotAllowed(format!(
                 "policy {new} superseded {old}, which would take effect again; revoke {old} first, and erase its history too if {new} has already begun"
             )));
         }
 
         // An erasure is a log entry, and secret events and calendars are not in the log.
-        if calendars.private().is_secret(uid) {
+        if state.calendars.private().is_secret(uid) {
             if let Some(id) = uid.strip_prefix(CALENDAR_UIDS) {
                 return Err(CommandError::NotAllowed(format!(
                     "calendar {id:?} exists only at this office; to delete it and its events, use its owner's calendar app, or send DELETE /dav/calendars/{id}/ with the node's token"

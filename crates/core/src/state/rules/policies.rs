@@ -8,22 +8,17 @@ use std::collections::BTreeSet;
 use fasti_base::error::CommandError;
 use fasti_policy as policy;
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 use fasti_replication::statement;
 
 use super::history;
-use crate::state::CalendarState;
 use crate::state::approvals::StatementKind;
 use crate::state::calendars::working_copy::WorkingCopy;
+use crate::state::{CalendarState, State};
 
 /// The event of a policy ID. Any other event can be named by its UID, but never shadows a policy.
-pub(crate) fn find(
-    log: &Replica,
-    calendars: &CalendarState,
-    id: &str,
-) -> Result<WorkingCopy, CommandError> {
-    match (calendars.event(log, &policy::uid(id)), calendars.event(log, id)) {
-        (Some(policy), Some(_)) if id_of(log, calendars, id).is_some() => {
+pub(crate) fn find(state: State<'_>, id: &str) -> Result<WorkingCopy, CommandError> {
+    match (state.event(&policy::uid(id)), state.event(id)) {
+        (Some(policy), Some(_)) if id_of(state, id).is_some() => {
             Err(CommandError::NotAllowed(format!(
                 "{id:?} is the ID of one policy and the UID of another; use {:?} for the first",
                 policy.uid
@@ -37,55 +32,45 @@ pub(crate) fn find(
 
 /// The policy ID of an event, or `None` for an ordinary event. Approved content counts too,
 /// because a report bundle contains a successor's approval but not its edits.
-pub(crate) fn id_of<'a>(log: &Replica, calendars: &CalendarState, uid: &'a str) -> Option<&'a str> {
+pub(crate) fn id_of<'a>(state: State<'_>, uid: &'a str) -> Option<&'a str> {
     policy::candidate_id(uid)?;
 
     // Some UIDs prove the ID. For others, the event's content must confirm it.
-    let in_content = || policy::id_in(uid, calendars.event(log, uid)?.event.object());
-    policy::id_of(uid).or_else(|| id_in_approval(log, calendars, uid)).or_else(in_content)
+    let in_content = || policy::id_in(uid, state.event(uid)?.event.object());
+    policy::id_of(uid).or_else(|| id_in_approval(state, uid)).or_else(in_content)
 }
 
-fn id_in_approval<'a>(log: &Replica, calendars: &CalendarState, uid: &'a str) -> Option<&'a str> {
-    let statements = &calendars.approvals().policy(uid)?.accepted;
+fn id_in_approval<'a>(state: State<'_>, uid: &'a str) -> Option<&'a str> {
+    let statements = &state.calendars.approvals().policy(uid)?.accepted;
     statements.values().find_map(|statement| match &statement.kind {
-        StatementKind::Approved(content) => policy::id_in(uid, &content.object(log.graph())),
+        StatementKind::Approved(content) => policy::id_in(uid, &content.object(state.log.graph())),
         _ => None,
     })
 }
 
 /// The policy ID, or else the UID.
-pub(crate) fn label<'a>(log: &Replica, calendars: &CalendarState, uid: &'a str) -> &'a str {
-    id_of(log, calendars, uid).unwrap_or(uid)
+pub(crate) fn label<'a>(state: State<'_>, uid: &'a str) -> &'a str {
+    id_of(state, uid).unwrap_or(uid)
 }
 
 /// The UIDs of all published policies, and of the events that the included entries decide on.
-pub(crate) fn uids(
-    log: &Replica,
-    calendars: &CalendarState,
-    includes: &dyn Fn(Index) -> bool,
-) -> BTreeSet<String> {
-    let mut published = calendars.projection().policy_uids();
-    published.retain(|uid| id_of(log, calendars, uid).is_some());
+pub(crate) fn uids(state: State<'_>, includes: &dyn Fn(Index) -> bool) -> BTreeSet<String> {
+    let mut published = state.calendars.projection().policy_uids();
+    published.retain(|uid| id_of(state, uid).is_some());
 
-    let decided = calendars.approvals().policies();
+    let decided = state.calendars.approvals().policies();
     let decided = decided.filter(|(_, policy)| policy.accepted.keys().any(|at| includes(*at)));
     published.into_iter().chain(decided.map(|(uid, _)| uid.clone())).collect()
 }
 
 /// The first `limit` of [`uids`] after a UID.
-pub(crate) fn uids_after(
-    log: &Replica,
-    calendars: &CalendarState,
-    after: &str,
-    limit: usize,
-) -> BTreeSet<String> {
-    uids_among(log, calendars, after, limit, |from| stored_after(calendars, from, limit))
+pub(crate) fn uids_after(state: State<'_>, after: &str, limit: usize) -> BTreeSet<String> {
+    uids_among(state, after, limit, |from| stored_after(state.calendars, from, limit))
 }
 
 /// Like [`uids_after`], with a substitute for [`stored_after`].
 pub(crate) fn uids_among(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     after: &str,
     limit: usize,
     stored_after: impl Fn(&str) -> Vec<String>,
@@ -97,10 +82,10 @@ pub(crate) fn uids_among(
         let candidates = stored_after(&from);
         let Some(last) = candidates.last() else { break };
         from.clone_from(last);
-        found.extend(candidates.into_iter().filter(|uid| id_of(log, calendars, uid).is_some()));
+        found.extend(candidates.into_iter().filter(|uid| id_of(state, uid).is_some()));
     }
 
-    let decided = calendars.approvals().policies_after(after);
+    let decided = state.calendars.approvals().policies_after(after);
     let decided = decided.filter(|(_, policy)| !policy.accepted.is_empty());
     found.extend(decided.map(|(uid, _)| uid.clone()).take(limit));
     found.into_iter().take(limit).collect()
@@ -130,7 +115,9 @@ pub(crate) fn has_approvals(calendars: &CalendarState, uid: &str) -> bool {
 }
 
 /// Whether erasing the event's history would void a proposal, a decision or a sign-off.
-pub(crate) fn has_signatures(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-    let is_sign_off = |at| statement::is_sign_off(log.graph().node(at).kind) && log.is_accepted(at);
-    has_approvals(calendars, uid) || history::entries(calendars, uid).into_iter().any(is_sign_off)
+pub(crate) fn has_signatures(state: State<'_>, uid: &str) -> bool {
+    let is_sign_off =
+        |at| statement::is_sign_off(state.log.graph().node(at).kind) && state.log.is_accepted(at);
+    has_approvals(state.calendars, uid)
+        || history::entries(state.calendars, uid).into_iter().any(is_sign_off)
 }

@@ -10,38 +10,37 @@ use fasti_events::event::{self, FieldEdits, Flat, Leaf};
 use fasti_events::place::{CALENDAR, CALENDAR_UIDS, is_calendar};
 use fasti_events::privacy::Privacy;
 use fasti_policy as policy;
-use fasti_replication::replica::Replica;
 
 use super::history::{self, surviving_edit};
-use crate::state::CalendarState;
+use crate::state::State;
 
 /// The stricter of an event's own setting and its calendar's at this office.
-pub(crate) fn effective(calendars: &CalendarState, uid: &str, fields: &Flat) -> Privacy {
+pub(crate) fn effective(state: State<'_>, uid: &str, fields: &Flat) -> Privacy {
     let own = Privacy::of_fields(fields);
     if is_calendar(uid) {
         // A calendar's name and color can reveal as much as an event.
         return if own == Privacy::Public { own } else { Privacy::Secret };
     }
     let Some(calendar) = fields.get(CALENDAR).and_then(Leaf::as_str) else { return own };
-    let overlay = calendars.private().get(&format!("{CALENDAR_UIDS}{calendar}"));
+    let overlay = state.calendars.private().get(&format!("{CALENDAR_UIDS}{calendar}"));
     overlay.map_or(own, |overlay| own.max(Privacy::of_fields(&overlay.apply(Flat::new()))))
 }
 
 /// Whether an edit has details that must stay out of the log.
 pub(crate) fn has_private_part(
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     before: &Flat,
     edits: &FieldEdits,
 ) -> bool {
-    if calendars.private().contains(uid) {
+    if state.calendars.private().contains(uid) {
         return true;
     }
     // Existing calendars and policies stay shared, whatever another office writes into them.
     let is_ordinary = !is_calendar(uid) && !policy::is_policy(uid, before);
     let can_be_private = is_ordinary || before.is_empty() || changes_privacy(edits);
     can_be_private
-        && effective(calendars, uid, &event::edited(before.clone(), edits)) != Privacy::Public
+        && effective(state, uid, &event::edited(before.clone(), edits)) != Privacy::Public
 }
 
 /// Whether an edit sets one of the fields that [`effective`] reads.
@@ -50,11 +49,8 @@ pub(crate) fn changes_privacy(edits: &FieldEdits) -> bool {
 }
 
 /// The offices that made an event private and have not made it public again.
-pub(crate) fn owners(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-) -> BTreeSet<OfficeIdentity> {
+pub(crate) fn owners(state: State<'_>, uid: &str) -> BTreeSet<OfficeIdentity> {
+    let State { log, calendars } = state;
     let graph = log.graph();
     let entries = history::entries(calendars, uid);
     let footprints = calendars.documents().footprints(graph, uid);
@@ -73,7 +69,7 @@ pub(crate) fn owners(
         }
 
         // An admin that erases the history rewrites the event without becoming its owner.
-        let is_rewrite = history::erasures(log, calendars, uid)
+        let is_rewrite = history::erasures(state, uid)
             .into_iter()
             .any(|erasure| graph.is_same_transaction(erasure, at));
         owners.insert(if is_rewrite { log.origin_of(entries[0]) } else { office });
@@ -82,14 +78,10 @@ pub(crate) fn owners(
 }
 
 /// The owners whose private details, including the calendar, this node does not have.
-pub(crate) fn other_owners(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-) -> BTreeSet<OfficeIdentity> {
-    let mut owners = owners(log, calendars, uid);
-    if calendars.private().contains(uid) {
-        owners.remove(&log.origin());
+pub(crate) fn other_owners(state: State<'_>, uid: &str) -> BTreeSet<OfficeIdentity> {
+    let mut owners = owners(state, uid);
+    if state.calendars.private().contains(uid) {
+        owners.remove(&state.log.origin());
     }
     owners
 }

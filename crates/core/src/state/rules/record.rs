@@ -34,7 +34,6 @@ use fasti_policy::fields::TITLE;
 use fasti_policy::timeline::Timeline;
 use fasti_policy::{self as policy, amendments};
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
 use self::adopted::Adopted;
@@ -46,13 +45,13 @@ use super::adoption::{Scope, approvals_in};
 use super::lifecycle::{Lifecycle, released};
 use super::policies;
 use crate::model::{DutyView, PolicyStage, PolicyView, StageView};
-use crate::state::CalendarState;
 use crate::state::approvals::Policy;
 use crate::state::calendars::conflicts::Contest;
 use crate::state::calendars::dated::Notable;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::present::{Outlet, VersionKind};
+use crate::state::{CalendarState, State};
 
 /// One policy's state, as a function of the entries in a scope and of the day.
 ///
@@ -119,7 +118,7 @@ impl<'a> PolicyRecord<'a> {
 
         // An index has the few edits that save a draft, propose a change or set the status. Only policies have such edits.
         let mut notable = match policy::candidate_id(uid) {
-            Some(_) => scope.calendars.dated().notable(uid),
+            Some(_) => scope.state.calendars.dated().notable(uid),
             None => BTreeMap::new(),
         };
         notable.retain(|at, _| scope.counts(*at));
@@ -139,23 +138,19 @@ impl<'a> PolicyRecord<'a> {
     }
 
     /// The record of all entries, today.
-    pub(crate) fn now(log: &'a Replica, calendars: &'a CalendarState, uid: &str) -> Self {
-        let record = Self::at(Scope::now(log, calendars), uid, calendars.today());
+    pub(crate) fn now(state: State<'a>, uid: &str) -> Self {
+        let record = Self::at(Scope::now(state), uid, state.calendars.today());
         Self { working_source: WorkingSource::Stored, ..record }
     }
 
     /// Like [`Self::now`], with the caller's working copy. It may have hidden fields, or an edit that is not written yet.
-    pub(crate) fn of(log: &'a Replica, calendars: &'a CalendarState, copy: WorkingCopy) -> Self {
-        Self::now(log, calendars, &copy.uid).with_working(copy)
+    pub(crate) fn of(state: State<'a>, copy: WorkingCopy) -> Self {
+        Self::now(state, &copy.uid).with_working(copy)
     }
 
     /// Like [`Self::of`], but `None` for an ordinary event without approvals.
-    pub(crate) fn of_policy(
-        log: &'a Replica,
-        calendars: &'a CalendarState,
-        copy: &WorkingCopy,
-    ) -> Option<Self> {
-        Self::is_needed(calendars, copy).then(|| Self::of(log, calendars, copy.clone()))
+    pub(crate) fn of_policy(state: State<'a>, copy: &WorkingCopy) -> Option<Self> {
+        Self::is_needed(state.calendars, copy).then(|| Self::of(state, copy.clone()))
     }
 
     /// Whether an event is a policy, or has approvals.
@@ -301,7 +296,7 @@ impl<'a> PolicyRecord<'a> {
 
     fn read_working_copy(&self) -> Option<WorkingCopy> {
         match self.working_source {
-            WorkingSource::Stored => self.scope.calendars.event(self.scope.log, &self.uid),
+            WorkingSource::Stored => self.scope.state.event(&self.uid),
             WorkingSource::Merged => {
                 let fields = self.scope.fields(&self.uid, |_| true)?;
                 Some(WorkingCopy::new(&self.uid, None, event::unflatten(&fields)))
@@ -378,7 +373,7 @@ impl PolicyRecord<'_> {
 
     /// Whether an edit that is not marked as a draft or proposal takes effect without an approval.
     pub(crate) fn applies_edits_at_once(&self) -> bool {
-        let Scope { log, calendars, .. } = self.scope;
+        let State { log, calendars } = self.scope.state;
         self.stage() == PolicyStage::Published
             && !calendars.settings().requires_approval(log.graph(), &|_| true)
     }

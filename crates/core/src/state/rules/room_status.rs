@@ -17,7 +17,6 @@ use fasti_events::parsed::Event;
 use fasti_events::privacy::is_redacted;
 use fasti_policy::parts;
 use fasti_replication::bodies::resource::ResourceKind;
-use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
 use self::shortage::{Expected, Shortage};
@@ -27,40 +26,34 @@ use super::collisions::occupancy::is_taken;
 use super::invitations::{self, Invited, claimed_occurrences};
 use super::meeting_rooms;
 use crate::model::Rsvp;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::present::{ROOM_SEPARATOR, RoomNotes, has_location};
 
 /// The responses of the invited resources, followed by the notes, which are stored in the same form.
-pub(crate) fn responses(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    event: &Event,
-) -> Vec<Rsvp> {
-    let mut responses = invitations::responses(calendars, uid, event);
-    responses.extend(notes(log, calendars, uid, event, None).into_responses());
+pub(crate) fn responses(state: State<'_>, uid: &str, event: &Event) -> Vec<Rsvp> {
+    let mut responses = invitations::responses(state, uid, event);
+    responses.extend(notes(state, uid, event, None).into_responses());
     responses
 }
 
 /// The notes for this office's calendars or, with `only`, for one room's calendar.
 pub(crate) fn notes(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     event: &Event,
     only: Option<ResourceId>,
 ) -> RoomNotes {
     let is_meeting = parts::is_meeting(uid);
     let mut rooms = match only {
-        Some(room) => rooms_among(calendars, [room]),
-        None if is_meeting => chosen_rooms(log, calendars, uid),
-        None => rooms_among(calendars, calendars.bookings().of_event(uid)),
+        Some(room) => rooms_among(state, [room]),
+        None if is_meeting => chosen_rooms(state, uid),
+        None => rooms_among(state, state.calendars.bookings().of_event(uid)),
     };
 
     // A policy's meeting already has the policy's room as its location. Any other room replaces that.
     let mut location = None;
     if is_meeting && rooms.is_empty() {
-        rooms = rooms_among(calendars, parts::room(event.object()));
+        rooms = rooms_among(state, parts::room(event.object()));
     } else if is_meeting {
         let names: Vec<&str> = rooms.iter().map(|room| &*room.description().name).collect();
         location = Some(names.join(ROOM_SEPARATOR));
@@ -78,8 +71,8 @@ pub(crate) fn notes(
     let mut shortages = Vec::new();
     let mut names = Vec::new();
     for &room in &rooms {
-        let shortage = Shortage::find(log, calendars, room, uid, event, expected);
-        if shows_rooms && is_for_whole_event(calendars, room, uid, event, shortage.as_ref()) {
+        let shortage = Shortage::find(state, room, uid, event, expected);
+        if shows_rooms && is_for_whole_event(state, room, uid, event, shortage.as_ref()) {
             names.push(room.description().name.as_str());
         }
         shortages.extend(shortage);
@@ -91,7 +84,7 @@ pub(crate) fn notes(
     let is_typed = shortages.is_empty();
     if !event.is_canceled() {
         let is_shown = |id| !is_room_implied || rooms.iter().any(|room| room.id == id);
-        let days = contests::taken_days(log, calendars, uid, event, is_shown);
+        let days = contests::taken_days(state, uid, event, is_shown);
         shortages.extend(Shortage::of_unclaimed(event, days));
     }
 
@@ -100,56 +93,50 @@ pub(crate) fn notes(
 }
 
 /// Whether a policy's meeting lacks its room at this office, today or on a later day.
-pub(crate) fn meeting_lacks_room(log: &Replica, calendars: &CalendarState, policy: &str) -> bool {
-    let all_series = meeting_rooms::series(calendars, &meeting_rooms::base_uid(policy));
-    all_series
-        .iter()
-        .any(|uid| last_day_without_room(log, calendars, uid) >= Some(calendars.today()))
+pub(crate) fn meeting_lacks_room(state: State<'_>, policy: &str) -> bool {
+    let all_series = meeting_rooms::series(state.calendars, &meeting_rooms::base_uid(policy));
+    all_series.iter().any(|uid| last_day_without_room(state, uid) >= Some(state.calendars.today()))
 }
 
 /// An event as the engine last indexed it, if calendars label it as lacking a room.
-pub(crate) fn labeled(calendars: &CalendarState, uid: &str) -> Option<Event> {
-    let (copy, responses) = calendars.projection().with_rsvps(uid)?;
+pub(crate) fn labeled(state: State<'_>, uid: &str) -> Option<Event> {
+    let (copy, responses) = state.calendars.projection().with_rsvps(uid)?;
     RoomNotes::among(&responses).label.is_some().then_some(copy.event)
 }
 
 /// The last day on which one series of a policy's meeting lacks its room.
-fn last_day_without_room(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Date> {
-    let event = labeled(calendars, uid)?;
-    let mut rooms = chosen_rooms(log, calendars, uid);
+fn last_day_without_room(state: State<'_>, uid: &str) -> Option<Date> {
+    let event = labeled(state, uid)?;
+    let mut rooms = chosen_rooms(state, uid);
     if rooms.is_empty() {
-        rooms = rooms_among(calendars, parts::room(event.object()));
+        rooms = rooms_among(state, parts::room(event.object()));
     }
 
     let shortages = rooms
         .into_iter()
-        .filter_map(|room| Shortage::find(log, calendars, room, uid, &event, Expected::Always));
+        .filter_map(|room| Shortage::find(state, room, uid, &event, Expected::Always));
     shortages.flat_map(|found| found.days).max()
 }
 
 /// The rooms that this office uses for a policy's meeting, in place of the policy's own.
-fn chosen_rooms<'a>(
-    log: &Replica,
-    calendars: &'a CalendarState,
-    uid: &str,
-) -> Vec<ResourceBookings<'a>> {
-    let office = log.origin().first_key();
-    rooms_among(calendars, meeting_rooms::chosen(calendars, &meeting_rooms::base_uid(uid), &office))
+fn chosen_rooms<'a>(state: State<'a>, uid: &str) -> Vec<ResourceBookings<'a>> {
+    let office = state.log.origin().first_key();
+    rooms_among(state, meeting_rooms::chosen(state, &meeting_rooms::base_uid(uid), &office))
 }
 
 /// The rooms among some resources, which can also be vehicles or people.
 fn rooms_among(
-    calendars: &CalendarState,
+    state: State<'_>,
     ids: impl IntoIterator<Item = ResourceId>,
 ) -> Vec<ResourceBookings<'_>> {
-    let registers = ids.into_iter().filter_map(|id| calendars.bookings().register(&id));
+    let registers = ids.into_iter().filter_map(|id| state.calendars.bookings().register(&id));
     registers.filter(|register| register.description().kind == ResourceKind::Room).collect()
 }
 
 /// Whether a room can be shown as the event's location. A series has one location, so each occurrence must have the room unless
 /// the label names its day.
 fn is_for_whole_event(
-    calendars: &CalendarState,
+    state: State<'_>,
     room: ResourceBookings<'_>,
     uid: &str,
     event: &Event,
@@ -160,7 +147,7 @@ fn is_for_whole_event(
         return false;
     }
 
-    let invited = Invited::of(calendars, uid, event);
+    let invited = Invited::of(state.calendars, uid, event);
     if invited.ids().contains(&room.id) {
         // The empty ID stands for all occurrences without an override.
         let overridden = overrides::all(event.object()).map(|(id, _)| id.as_str());

@@ -10,12 +10,11 @@ use fasti_events::parsed::Event;
 use fasti_events::schedule::ZONE;
 use fasti_events::time_fields::{START, TIME_ZONE};
 use fasti_replication::bodies::resource::ResourceKind;
-use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use super::bookings::Times;
 use super::invitations::Invited;
-use crate::state::CalendarState;
+use crate::state::{CalendarState, State};
 
 /// The zone of a resource's office, if that has announced one.
 pub(crate) fn of_room<'a>(
@@ -69,8 +68,7 @@ pub(crate) fn first_room<'a>(
 
 /// Says why an event's booking may miss the room's day. `now` is a Unix time in milliseconds.
 pub(crate) fn warning(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     room: ResourceBookings<'_>,
     event: &Event,
     now: i64,
@@ -80,7 +78,7 @@ pub(crate) fn warning(
     }
     let name = &room.description().name;
     let used = event.schedule().booking_zone().unwrap_or("UTC");
-    let Some(local) = of_room(calendars, room) else {
+    let Some(local) = of_room(state.calendars, room) else {
         return Some(format!(
             "{name} is booked in {used}, because its office has not announced a time zone"
         ));
@@ -95,8 +93,8 @@ pub(crate) fn warning(
     }
 
     // A server on UTC says nothing about its office. If the network's days begin elsewhere, the room's probably do too.
-    let network = calendars.settings().zone(log.graph(), &|_| true);
-    let is_doubtful = calendars.directory().is_zone_unset(&room.owner()) && !network.is_utc();
+    let network = state.calendars.settings().zone(state.log.graph(), &|_| true);
+    let is_doubtful = state.calendars.directory().is_zone_unset(&room.owner()) && !network.is_utc();
     is_doubtful.then(|| {
         format!(
             "{name} is booked in {used}, because its office has not set a time zone, although the network's is {}",

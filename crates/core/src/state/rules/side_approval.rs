@@ -25,7 +25,7 @@ use crate::model::command::PolicyStage;
 
 /// Whether a side of a conflict is a request to the approvers. It stays one if they approve the working copy without it.
 pub(crate) fn is_awaited(record: &PolicyRecord<'_>, subject: &ConflictTopic) -> bool {
-    if record.scope.calendars.private().contains(&record.uid) {
+    if record.scope.state.calendars.private().contains(&record.uid) {
         return false;
     }
     match record.stage() {
@@ -47,7 +47,7 @@ pub(crate) fn check(
     subject: &ConflictTopic,
 ) -> Result<(), CommandError> {
     let scope = record.scope;
-    permissions::check_approver(scope.log, actor, "approve policies")?;
+    permissions::check_approver(scope.state.log, actor, "approve policies")?;
     if !four_eyes::applies(scope, actor) {
         return Ok(());
     }
@@ -64,7 +64,7 @@ pub(crate) fn check(
 /// Today's pending change can lack them. If Ana's sentence was rejected while Bo edited the same text, Bo's side still has it.
 fn contributions(record: &PolicyRecord<'_>, subject: &ConflictTopic) -> BTreeSet<Index> {
     let scope = record.scope;
-    let rules = scope.calendars.documents().rules(scope.log.graph());
+    let rules = scope.state.calendars.documents().rules(scope.state.log.graph());
 
     let mut found = BTreeSet::from_iter(subject.sides.iter().copied());
     let pending = subject.changes(record).into_iter().flat_map(|change| change.edits.clone());

@@ -15,31 +15,28 @@ use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use super::{meetings, names, policies};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::people::EventPeople;
 
 const CHANGE_POLICIES: &str = "change policies, their meetings or their calendar";
 
 /// Refuses a change to an event or its bookings that the actor's role does not allow. The event need not exist.
-pub(crate) fn check_target(
-    log: &Replica,
-    calendars: &CalendarState,
-    actor: &Actor,
-    uid: &str,
-) -> Result<(), CommandError> {
-    let Some(user) = limited_user(log, actor)? else { return Ok(()) };
+pub(crate) fn check_target(state: State<'_>, actor: &Actor, uid: &str) -> Result<(), CommandError> {
+    let Some(user) = limited_user(state.log, actor)? else { return Ok(()) };
     if is_calendar(uid) {
         return Err(editors_only("change calendars"));
     }
-    if is_policy_uid(calendars, uid) {
+    if is_policy_uid(state, uid) {
         return Err(editors_only(CHANGE_POLICIES));
     }
 
-    let people = calendars.people().of(uid);
-    let is_allowed = match calendars.event(log, uid) {
+    let people = state.calendars.people().of(uid);
+    let is_allowed = match state.event(uid) {
         Some(copy) => created_or_organizes(copy.event.object(), &people, &user),
         // Bookings can outlive their event.
-        None => people.belongs_to(&user) || calendars.bookings().of_event(uid).next().is_none(),
+        None => {
+            people.belongs_to(&user) || state.calendars.bookings().of_event(uid).next().is_none()
+        }
     };
     if is_allowed { Ok(()) } else { Err(editors_only("change other users' events")) }
 }
@@ -56,13 +53,13 @@ pub(crate) struct RequestedEvent<'a> {
 /// Gives a user who sees no drafts the same refusal for a draft's UID as for an unused policy UID, so that they cannot
 /// probe for drafts.
 pub(crate) fn check_possible_draft(
-    calendars: &CalendarState,
+    state: State<'_>,
     actor: &Actor,
     event: RequestedEvent<'_>,
 ) -> Result<(), CommandError> {
     let RequestedEvent { uid, exists, may_create } = event;
-    let is_unused = !exists && !actor.has_role(PersonRole::Editor) && is_policy_uid(calendars, uid);
-    if !is_unused && !meetings::hides_draft(calendars, actor, uid) {
+    let is_unused = !exists && !actor.has_role(PersonRole::Editor) && is_policy_uid(state, uid);
+    if !is_unused && !meetings::hides_draft(state, actor, uid) {
         return Ok(());
     }
     Err(if may_create {
@@ -74,13 +71,12 @@ pub(crate) fn check_possible_draft(
 
 /// Refuses a staff user's edit that adds a calendar, or makes their event look like a policy or a colleague's meeting.
 pub(crate) fn check_result(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     actor: &Actor,
     before: Option<&Event>,
     after: &Object,
 ) -> Result<(), CommandError> {
-    let Some(user) = limited_user(log, actor)? else { return Ok(()) };
+    let Some(user) = limited_user(state.log, actor)? else { return Ok(()) };
     if is_official(after) {
         return Err(editors_only(CHANGE_POLICIES));
     }
@@ -88,7 +84,7 @@ pub(crate) fn check_result(
     let calendar = after.get(CALENDAR);
     if calendar != before.and_then(|event| event.object().get(CALENDAR))
         && let Some(id) = calendar.and_then(Value::as_str).filter(|id| is_name(id))
-        && !names::is_calendar_id(calendars, id)
+        && !names::is_calendar_id(state, id)
     {
         return Err(editors_only(&format!("create a calendar, and none is named {id:?}")));
     }
@@ -97,7 +93,7 @@ pub(crate) fn check_result(
     let new = Meeting::of(after);
     if let Some(organizer) = new.organizer()
         && old.as_ref().and_then(Meeting::organizer) != Some(organizer)
-        && meetings::is_colleague(calendars, &user, organizer)
+        && meetings::is_colleague(state, &user, organizer)
     {
         return Err(editors_only("make another user a meeting's organizer"));
     }
@@ -113,10 +109,10 @@ pub(crate) fn created_or_organizes(event: &Object, people: &EventPeople, user: &
 }
 
 /// Whether a UID is reserved for a policy, its meeting or its deadline, or names an event that was proposed for approval.
-pub(crate) fn is_policy_uid(calendars: &CalendarState, uid: &str) -> bool {
+pub(crate) fn is_policy_uid(state: State<'_>, uid: &str) -> bool {
     policy::candidate_id(uid).is_some()
         || parts::is_part(uid)
-        || policies::has_approvals(calendars, uid)
+        || policies::has_approvals(state.calendars, uid)
 }
 
 /// Whether calendars show an event as a policy, or with the policies.

@@ -13,7 +13,7 @@ use crate::state::approvals::{Ignoring, Policy, StatementKind, is_same_substance
 
 /// The UIDs of the policies that were approved to supersede this one, oldest first.
 pub(crate) fn successors(scope: Scope<'_>, uid: &str) -> Vec<String> {
-    if !scope.calendars.approvals().is_ever_superseded(uid) {
+    if !scope.state.calendars.approvals().is_ever_superseded(uid) {
         return Vec::new();
     }
     let predecessor = &*scope.statements(uid);
@@ -91,7 +91,7 @@ impl Supersession<'_> {
     }
 
     fn have_same_content(&self, one: Index, other: Index) -> bool {
-        let graph = self.scope.log.graph();
+        let graph = self.scope.state.log.graph();
         let StatementKind::Approved(one) = &self.predecessor.accepted[&one].kind else {
             return false;
         };

@@ -14,12 +14,11 @@ use fasti_base::ids::OfficeId;
 use fasti_booking::{Key, ResourceBookings};
 use fasti_events::parsed::Event;
 use fasti_policy::parts;
-use fasti_replication::replica::Replica;
 
 use super::bookings::Times;
 use super::conflicts::moved;
 use super::invitations::Invited;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::approvals::StatementKind;
 
 /// The occasion on which the wanted times are worked out.
@@ -37,8 +36,7 @@ pub(crate) enum Demand<'a> {
 
 /// The times that this office wants. `None` leaves its bookings as they are. `now` is a Unix time in milliseconds.
 pub(crate) fn times(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     register: ResourceBookings<'_>,
     uid: &str,
     event: &Event,
@@ -46,10 +44,10 @@ pub(crate) fn times(
     now: i64,
 ) -> Option<Times> {
     let applies = match demand {
-        Demand::Follow => follows(log, calendars, register, uid),
+        Demand::Follow => follows(state, register, uid),
         // A booking would reveal a secret event's time to all offices.
         Demand::Request | Demand::Invitation { .. } | Demand::Inherit(_) => {
-            !calendars.private().is_secret(uid)
+            !state.calendars.private().is_secret(uid)
         }
     };
     if !applies {
@@ -61,14 +59,14 @@ pub(crate) fn times(
 
     // An event without a duration keeps the times that were listed for it.
     let mut times = Times::live(event, now).ok()?;
-    let office = log.origin().first_key();
+    let office = state.log.origin().first_key();
     let is_ours = |author: &OfficeId| *author == office;
     let booked = Booked {
         ours: register.occurrences(uid, is_ours),
         theirs: register.occurrences(uid, |author| !is_ours(author)),
     };
 
-    let invited = Invited::of(calendars, uid, event);
+    let invited = Invited::of(state.calendars, uid, event);
     let is_by_invitation = invited.ids().contains(&register.id);
     // An invitation or a policy's meeting needs only one office's booking for each occurrence.
     let needs_booking = |id: &String| {
@@ -88,7 +86,7 @@ pub(crate) fn times(
         Demand::Follow | Demand::Inherit(_) => {}
         Demand::Request => given_up.clear(),
         Demand::Invitation { before } => {
-            let invited_before = invited_unless_canceled(calendars, uid, before);
+            let invited_before = invited_unless_canceled(state, uid, before);
             let requests_all =
                 booked.is_empty() && requests_again(register, uid, before, &times, now);
             let is_newly_invited =
@@ -146,24 +144,19 @@ fn requests_again(
 }
 
 /// Whether this office has a booking that follows the event. It does not while a user must decide on a move.
-pub(crate) fn follows(
-    log: &Replica,
-    calendars: &CalendarState,
-    register: ResourceBookings<'_>,
-    uid: &str,
-) -> bool {
-    register.follows(uid, &log.origin().first_key())
-        && !moved::awaits_user(log, calendars, register, uid)
+pub(crate) fn follows(state: State<'_>, register: ResourceBookings<'_>, uid: &str) -> bool {
+    register.follows(uid, &state.log.origin().first_key())
+        && !moved::awaits_user(state, register, uid)
 }
 
 /// The resources that a version invites. A canceled event invites nothing, so reinstating it invites its resources again.
 pub(crate) fn invited_unless_canceled(
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     event: Option<&Event>,
 ) -> Invited {
     let event = event.filter(|event| !event.is_canceled());
-    event.map(|event| Invited::of(calendars, uid, event)).unwrap_or_default()
+    event.map(|event| Invited::of(state.calendars, uid, event)).unwrap_or_default()
 }
 
 /// The claims, by any office, whose occurrences no longer invite a resource that the old version invited.
@@ -185,11 +178,11 @@ pub(crate) fn uninvited(
 /// The resources that a policy invites in the version that was approved when this office last booked, or else in the first
 /// approved version. `None` if it has no approval, or this office has no claim.
 pub(crate) fn approved_when_booked(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     register: ResourceBookings<'_>,
     uid: &str,
 ) -> Option<Invited> {
+    let State { log, calendars } = state;
     let statements = &calendars.approvals().policy(uid)?.accepted;
     let own_claims = register.live(uid, |author| *author == log.origin().first_key());
     let last_booking = own_claims.last()?.book;

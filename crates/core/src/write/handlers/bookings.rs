@@ -53,13 +53,13 @@ pub(crate) fn book(
     // A request without slots or an event may name a policy.
     let follows_event = slots.is_empty();
     let meeting = if follows_event && event.is_none() { find_meeting(tx, &uid) } else { None };
-    staff::check_target(tx.log(), tx.calendars(), tx.actor(), meeting.as_ref().unwrap_or(&uid))?;
+    staff::check_target(tx.state(), tx.actor(), meeting.as_ref().unwrap_or(&uid))?;
     if let Some(meeting) = meeting {
         book_meeting(tx, &meeting, resource)?;
         return Ok(resource);
     }
-    check_not_part(tx.calendars(), &uid)?;
-    meetings::check_editable(tx.log(), tx.calendars(), tx.actor(), &uid)?;
+    check_not_part(tx.state(), &uid)?;
+    meetings::check_editable(tx.state(), tx.actor(), &uid)?;
 
     // Compute the times before anything is written, because they can be invalid.
     let mut zone_patch = Object::new();
@@ -156,9 +156,9 @@ fn default_zone(
 
 /// Bookings follow the effective version, so an approved event has its room's zone only after the next approval.
 fn zone_warning(tx: &Transaction<'_>, resource: ResourceId, uid: &str) -> Option<String> {
-    let event = rules::effective::scheduled(tx.log(), tx.calendars(), uid)?;
+    let event = rules::effective::scheduled(tx.state(), uid)?;
     let room = tx.calendars().bookings().register(&resource)?;
-    room_zones::warning(tx.log(), tx.calendars(), room, &event, tx.time())
+    room_zones::warning(tx.state(), room, &event, tx.time())
 }
 
 /// Releases one resource. Without one, releases all and cancels the event, unless that is another office's.
@@ -170,7 +170,7 @@ pub(crate) fn cancel(
     tx.refresh_bookings();
     let only = resource.map(|name| bookings::find(tx.calendars(), name)).transpose()?;
     let meeting = find_meeting(tx, uid);
-    staff::check_target(tx.log(), tx.calendars(), tx.actor(), meeting.as_deref().unwrap_or(uid))?;
+    staff::check_target(tx.state(), tx.actor(), meeting.as_deref().unwrap_or(uid))?;
     if let Some(meeting) = meeting {
         if meeting_rooms::abandon(tx, &meeting, only)? {
             return Ok(Canceled::AsRequested);
@@ -185,9 +185,9 @@ pub(crate) fn cancel(
         }
     }
 
-    check_not_part(tx.calendars(), uid)?;
+    check_not_part(tx.state(), uid)?;
     if resource.is_none() {
-        meetings::check_editable(tx.log(), tx.calendars(), tx.actor(), uid)?;
+        meetings::check_editable(tx.state(), tx.actor(), uid)?;
     }
 
     let booked: Vec<ResourceId> = tx.calendars().bookings().of_event(uid).collect();
@@ -196,7 +196,7 @@ pub(crate) fn cancel(
         claims::release(tx, uid, &[resource])?;
         return Ok(Canceled::AsRequested);
     }
-    if office_of(tx.log(), tx.calendars(), uid) != tx.log().origin() {
+    if office_of(tx.state(), uid) != tx.log().origin() {
         release_own_part(tx, uid, &booked)?;
         return Ok(Canceled::OwnPart);
     }
@@ -229,7 +229,7 @@ fn release_own_part(
     }
 
     claims::release(tx, uid, booked)?;
-    let office = tx.log().current_name(&office_of(tx.log(), tx.calendars(), uid).first_key());
+    let office = tx.log().current_name(&office_of(tx.state(), uid).first_key());
     tx.warn(format!(
         "the event was not canceled, because it belongs to {office}; to cancel it, use `fasti event cancel`"
     ));
@@ -302,6 +302,6 @@ pub(super) fn resolve_displaced(
 
 /// The policy's meeting that a request names. A draft's ID is unknown to a user who cannot see it.
 fn find_meeting(tx: &Transaction<'_>, name: &str) -> Option<String> {
-    let is_hidden = meetings::hides_draft(tx.calendars(), tx.actor(), &policy::uid(name));
-    if is_hidden { None } else { rules::meeting_rooms::find(tx.log(), tx.calendars(), name) }
+    let is_hidden = meetings::hides_draft(tx.state(), tx.actor(), &policy::uid(name));
+    if is_hidden { None } else { rules::meeting_rooms::find(tx.state(), name) }
 }

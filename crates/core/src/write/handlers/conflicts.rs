@@ -54,8 +54,8 @@ pub(super) fn decide(
     conflict: &Conflict,
     choice: &Value,
 ) -> Result<Written, CommandError> {
-    let scope = Scope::now(tx.log(), tx.calendars());
-    permissions::check_decision(scope.log, scope.calendars, tx.actor(), conflict, choice)?;
+    let scope = Scope::now(tx.state());
+    permissions::check_decision(scope.state, tx.actor(), conflict, choice)?;
 
     // Only an offered choice has a subject: the fields and edits that the conflict is about.
     let (keep, subject) = match offered(tx, conflict, choice) {
@@ -83,8 +83,8 @@ pub(super) fn decide(
 /// The open conflict with an ID.
 pub(super) fn find(tx: &mut Transaction<'_>, id: &str) -> Result<Conflict, CommandError> {
     tx.refresh_bookings();
-    conflicts::open(tx.log(), tx.calendars(), tx.time())
-        .find(|conflict| views::conflicts::id(tx.log(), tx.calendars(), conflict) == id)
+    conflicts::open(tx.state(), tx.time())
+        .find(|conflict| views::conflicts::id(tx.state(), conflict) == id)
         .ok_or_else(|| CommandError::UnknownConflict(id.to_owned()))
 }
 
@@ -97,7 +97,7 @@ pub(super) fn offered(
     let mut names = Vec::new();
     if let Conflict::Time { uid, id } = conflict {
         // A time of whole days also has a short name, such as `2027-10-01`.
-        let all = schedules::choices(tx.log(), tx.calendars(), uid, id);
+        let all = schedules::choices(tx.state(), uid, id);
         for time in &all {
             let name = schedules::day_name(time, &all).unwrap_or_else(|| time.name.clone());
             if *choice == name || *choice == time.name {
@@ -120,7 +120,7 @@ pub(super) fn offered(
 /// A field or a guest can get any value, and an orphan any occurrence.
 fn accepts_other_value(scope: Scope<'_>, conflict: &Conflict, choice: &Value) -> bool {
     match conflict {
-        Conflict::Field { uid, path } => !outdated::is_listed(scope.calendars, uid, path),
+        Conflict::Field { uid, path } => !outdated::is_listed(scope.state.calendars, uid, path),
         Conflict::Guest { .. } => true,
         Conflict::Orphan { .. } => choice.is_string(),
         _ => false,
@@ -129,7 +129,7 @@ fn accepts_other_value(scope: Scope<'_>, conflict: &Conflict, choice: &Value) ->
 
 /// Whether the actor can approve only other users' changes.
 fn is_under_four_eyes(tx: &Transaction<'_>) -> bool {
-    four_eyes::applies(Scope::now(tx.log(), tx.calendars()), tx.actor())
+    four_eyes::applies(Scope::now(tx.state()), tx.actor())
         && permissions::may_approve(tx.log(), tx.actor())
 }
 
@@ -142,7 +142,7 @@ pub(super) fn apply(
     let choice = keep.as_str().unwrap_or_default();
     let uid = match conflict {
         Conflict::Field { uid, path } => {
-            let value = match outdated::listed(Scope::now(tx.log(), tx.calendars()), uid, path) {
+            let value = match outdated::listed(Scope::now(tx.state()), uid, path) {
                 Some(found) => found.result(choice),
                 None => keep.clone(),
             };
@@ -150,7 +150,7 @@ pub(super) fn apply(
         }
         Conflict::Orphan { uid, id } => return resolve_orphan(tx, uid, id, choice),
         Conflict::Time { uid, id } => {
-            let mut times = schedules::choices(tx.log(), tx.calendars(), uid, id).into_iter();
+            let mut times = schedules::choices(tx.state(), uid, id).into_iter();
             let edits = times.find(|time| time.name == choice).map(|time| time.edits);
             return write(tx, uid, Change::Fields(edits.unwrap_or_default()), &Condition::Always);
         }
@@ -167,7 +167,7 @@ pub(super) fn apply(
         }
         // The booking follows once an office that may move it repeats the move.
         Conflict::Moved { uid, .. } => {
-            let (path, value) = conflicts::moved::moved_field(tx.log(), tx.calendars(), uid);
+            let (path, value) = conflicts::moved::moved_field(tx.state(), uid);
             return choose(tx, uid, path, value);
         }
         Conflict::Policy { uid } => {
@@ -206,7 +206,7 @@ fn resolve_orphan(
     id: &str,
     choice: &str,
 ) -> Result<Written, CommandError> {
-    let target = EditTarget::load(tx.log(), tx.calendars(), uid);
+    let target = EditTarget::load(tx.state(), uid);
 
     // The series may have moved again since the choices were listed.
     let is_occurrence = || {
@@ -221,7 +221,7 @@ fn resolve_orphan(
     }
 
     // Remove the orphan's fields and, unless it is dropped, write them under the chosen recurrence ID.
-    let fields = conflicts::orphan_fields(tx.log(), tx.calendars(), uid, id);
+    let fields = conflicts::orphan_fields(tx.state(), uid, id);
     let mut edits: FieldEdits = fields.keys().map(|path| (path.clone(), None)).collect();
     if choice != DROP {
         let from = overrides::prefix(id);
@@ -245,14 +245,14 @@ fn resolve_dropped(
     choice: &str,
 ) -> Result<Written, CommandError> {
     let excluded = time_fields::path(id, EXCLUDED);
-    let current = conflicts::orphan_fields(tx.log(), tx.calendars(), uid, id);
+    let current = conflicts::orphan_fields(tx.state(), uid, id);
     let mut edits = FieldEdits::new();
     if choice == Status::CANCELED {
         edits.extend(current.into_keys().map(|path| (path, None)));
         edits.insert(excluded, Some(Leaf::Bool(true)));
     } else {
         // The exclusion may have removed earlier changes to the occurrence.
-        let edited = schedules::dropped(tx.log(), tx.calendars(), uid, id);
+        let edited = schedules::dropped(tx.state(), uid, id);
         let edited = edited.into_iter().flat_map(|(_, fields)| fields);
         let removed = edited.filter(|(path, _)| !current.contains_key(path));
         edits.extend(removed.map(|(path, leaf)| (path, Some(leaf))));
@@ -269,11 +269,11 @@ fn resolve_split(
     uid: &str,
     choice: &str,
 ) -> Result<Written, CommandError> {
-    let mut outcomes = splits::choices(tx.log(), tx.calendars(), uid).into_iter();
+    let mut outcomes = splits::choices(tx.state(), uid).into_iter();
     let outcome = outcomes.find(|outcome| outcome.time.name == choice);
     let outcome = outcome.ok_or_else(|| invalid("keep", "expected one of the listed choices"))?;
     // Check that the original series stays valid before anything is written.
-    EditTarget::load(tx.log(), tx.calendars(), uid).after(&outcome.time.edits)?;
+    EditTarget::load(tx.state(), uid).after(&outcome.time.edits)?;
 
     for (part, mut edits) in outcome.kept {
         // Any edit makes an opposite decision at another office a conflict, not a silent deletion.
@@ -305,7 +305,7 @@ fn resolve_guest(
     // The path is `participants/ID`. Clear the values that the removal hides, and then write the choice.
     let id = event::keys(path).next_back().unwrap_or_default();
     let wanted = Object::from_iter([("participants".to_owned(), json!({ id: choice }))]);
-    let guest = guests::find(tx.log(), tx.calendars(), uid, path);
+    let guest = guests::find(tx.state(), uid, path);
     let mut edits: FieldEdits =
         guest.into_iter().flat_map(|guest| guest.hidden).map(|path| (path, None)).collect();
     edits.extend(event::flatten(&wanted)?.into_iter().map(|(path, leaf)| (path, Some(leaf))));

@@ -24,7 +24,7 @@ pub(crate) fn leave_note(tx: &mut Transaction<'_>, uid: &str) {
     if !has_any(tx, uid) {
         return;
     }
-    let Some(event) = effective::scheduled(tx.log(), tx.calendars(), uid) else { return };
+    let Some(event) = effective::scheduled(tx.state(), uid) else { return };
 
     let mut note = EditNote::new(uid, event.object(), ENDED.into(), tx.time());
     note.is_undone = false;

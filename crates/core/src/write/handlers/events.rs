@@ -45,7 +45,7 @@ pub(super) fn resolve_calendar(
     event: &mut Object,
 ) -> Result<(), CommandError> {
     let Some(Value::String(name)) = event.get_mut(CALENDAR) else { return Ok(()) };
-    let (id, warning) = names::event_calendar(tx.log(), tx.calendars(), tx.actor(), name)?;
+    let (id, warning) = names::event_calendar(tx.state(), tx.actor(), name)?;
     *name = id;
     if let Some(warning) = warning {
         tx.warn(warning);
@@ -87,7 +87,7 @@ pub(crate) fn edit_calendar(
     // A place is a calendar and an event's name in it. Only the calendar's name needs the check.
     Place { calendar: calendar.to_owned(), name: "_".into() }.check()?;
     if patch.is_none() {
-        holds::check_calendar(&holds::rules(tx.log(), tx.calendars()), calendar)?;
+        holds::check_calendar(&holds::rules(tx.state()), calendar)?;
     }
 
     let sets_privacy = patch.as_ref().is_some_and(|patch| patch.contains_key(Privacy::FIELD));
@@ -123,7 +123,7 @@ pub(super) fn apply(
     let edit = match interpretation {
         Interpretation::Edit(edit) => edit,
         Interpretation::Unchanged(Some(copy)) => {
-            let entry = history::last_entry(tx.log(), tx.calendars(), uid);
+            let entry = history::last_entry(tx.state(), uid);
             let written = Written::new(uid, entry, own_etag(tx, uid, copy.etag), false);
             return Ok(note_pending(tx, written, None));
         }
@@ -155,7 +155,7 @@ pub(super) fn apply(
         let edit = edit.filter(|at| is_new || !history::only_sets_type(tx.log(), *at));
         written = note_pending(tx, Written { warnings, ..written }, edit);
     }
-    if is_new && let Some(id) = policies::id_of(tx.log(), tx.calendars(), uid) {
+    if is_new && let Some(id) = policies::id_of(tx.state(), uid) {
         written.warnings.extend(spelling_warning(tx, id));
     }
     tx.report(outcomes, written.pending, &mut written.warnings);
@@ -165,11 +165,10 @@ pub(super) fn apply(
 /// Warns if a new policy's ID differs from another's only in letter case. An imported file's reader has the same text for two
 /// such rows, so its report lists it once.
 pub(super) fn spelling_warning(tx: &Transaction<'_>, id: &str) -> Option<String> {
-    let log = tx.log();
-    let calendars = tx.calendars();
-    calendars.projection().policy_spellings(id).iter().find_map(|uid| {
-        let other = policies::id_of(log, calendars, uid).filter(|other| *other != id)?;
-        meetings::check_visible(log, calendars, tx.actor(), uid).ok()?;
+    let state = tx.state();
+    state.calendars.projection().policy_spellings(id).iter().find_map(|uid| {
+        let other = policies::id_of(state, uid).filter(|other| *other != id)?;
+        meetings::check_visible(state, tx.actor(), uid).ok()?;
         Some(format!("{id:?} and {other:?} differ only in letter case, and are two policies"))
     })
 }
@@ -201,7 +200,7 @@ pub(super) fn own_etag(tx: &Transaction<'_>, uid: &str, shared: String) -> Strin
 fn note_pending(tx: &Transaction<'_>, mut written: Written, edit: Option<Index>) -> Written {
     let record = tx.policy(&written.uid);
     let Some(effect) = pending_effect(&record) else { return written };
-    let id = policies::label(tx.log(), tx.calendars(), &written.uid);
+    let id = policies::label(tx.state(), &written.uid);
 
     // Only a policy that was published without an approval can take an edit while other changes wait.
     let is_published = record.stage() == PolicyStage::Published;

@@ -55,7 +55,7 @@ pub(crate) fn approve(
     let choice = Choice::check(tx, request)?;
     // The card exists only until the choice is written.
     let mut others = choice.omitted_from_card(tx)?;
-    let shown = ShownFields::of(Scope::now(tx.log(), tx.calendars()), &choice.conflict);
+    let shown = ShownFields::of(Scope::now(tx.state()), &choice.conflict);
     choice.write(tx)?;
 
     let uid = choice.uid.clone();
@@ -90,14 +90,8 @@ impl Choice {
     fn check(tx: &mut Transaction<'_>, request: &ApproveSide) -> Result<Self, CommandError> {
         permissions::check_approver(tx.log(), tx.actor(), "approve policies")?;
         let conflict = conflicts::find(tx, &request.conflict)?;
-        let scope = Scope::now(tx.log(), tx.calendars());
-        permissions::check_decision(
-            scope.log,
-            scope.calendars,
-            tx.actor(),
-            &conflict,
-            &request.keep,
-        )?;
+        let scope = Scope::now(tx.state());
+        permissions::check_decision(scope.state, tx.actor(), &conflict, &request.keep)?;
 
         let uid = conflict.event().ok_or_else(nothing_to_approve)?.to_owned();
         let subject = ConflictTopic::of(scope, &conflict).ok_or_else(nothing_to_approve)?;
@@ -202,7 +196,7 @@ impl Choice {
     /// Whether the chosen value can have passages of a change to an earlier period.
     fn repeats(&self, scope: Scope<'_>, earlier: &Change) -> bool {
         let Some(sources) = &self.sources else { return true };
-        earlier.edits.iter().any(|edit| scope.log.graph().is_ancestor(*edit, sources))
+        earlier.edits.iter().any(|edit| scope.state.log.graph().is_ancestor(*edit, sources))
     }
 }
 
@@ -217,7 +211,7 @@ fn sources(
 ) -> Option<Vec<Index>> {
     let Conflict::Field { uid, path } = conflict else { return None };
     let writers = sides::writers(scope, uid, path);
-    if outdated::is_listed(scope.calendars, uid, path) {
+    if outdated::is_listed(scope.state.calendars, uid, path) {
         return (keep == AS_WRITTEN).then_some(writers);
     }
     Some([writers, subject.sides.clone()].concat())

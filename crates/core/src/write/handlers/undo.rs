@@ -170,7 +170,7 @@ impl Selection<'_> {
 
         // A former editor must neither end a proposal nor read a draft's title in the response.
         let is_refused = |uid: &String| {
-            !tx.actor().has_role(PersonRole::Editor) && staff::is_policy_uid(tx.calendars(), uid)
+            !tx.actor().has_role(PersonRole::Editor) && staff::is_policy_uid(tx.state(), uid)
         };
         if uids.iter().any(is_refused) {
             omitted.insert("changes to policies");

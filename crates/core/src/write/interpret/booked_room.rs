@@ -15,11 +15,10 @@ use fasti_events::overrides::OVERRIDES;
 use fasti_events::parsed::Event;
 use fasti_policy::parts;
 use fasti_replication::bodies::resource::ResourceKind;
-use fasti_replication::replica::Replica;
 use serde_json::{Value, json};
 
 use crate::model::{ImportEdit, Observation};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::present::{BOOKED, ROOM_SEPARATOR, has_location};
 use crate::state::rules::effective;
 
@@ -42,13 +41,7 @@ pub(crate) enum InputKind {
 }
 
 /// Removes the room from an event and its occurrences. Returns whether the event had it.
-pub(crate) fn remove(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    event: &mut Object,
-    source: InputKind,
-) -> bool {
+pub(crate) fn remove(state: State<'_>, uid: &str, event: &mut Object, source: InputKind) -> bool {
     let is_marked = remove_room_flags(event);
     // Besides the rooms that are booked, those whose bookings changed since this time count.
     let since = match source {
@@ -63,12 +56,12 @@ pub(crate) fn remove(
     if !may_have_room || parts::is_part(uid) {
         return false;
     }
-    let names = room_names(calendars, uid, since);
+    let names = room_names(state, uid, since);
     if names.is_empty() {
         return false;
     }
 
-    match effective::scheduled(log, calendars, uid) {
+    match effective::scheduled(state, uid) {
         Some(stored) if !has_location(stored.object()) => {
             remove_named(event, stored.object(), &names)
         }
@@ -117,16 +110,11 @@ fn patched_locations(series: &Value, patch: &Object) -> Option<Value> {
 }
 
 /// Removes the room from both versions of a synced calendar's item: the new one, and the one from its last sync.
-pub(crate) fn remove_from_copy(
-    log: &Replica,
-    calendars: &CalendarState,
-    edit: &mut ImportEdit,
-    observed: &Observation,
-) {
+pub(crate) fn remove_from_copy(state: State<'_>, edit: &mut ImportEdit, observed: &Observation) {
     let ImportEdit { uid, event, before, .. } = edit;
     // Another office may have written the room of a booking that this one lacks.
     if !observed.booked_rooms.is_empty() {
-        let stored = effective::scheduled(log, calendars, uid).map(Event::into_object);
+        let stored = effective::scheduled(state, uid).map(Event::into_object);
         let stored = stored.unwrap_or_default();
         for version in event.iter_mut().chain(before.iter_mut().map(|(before, _)| before)) {
             remove_named(version, &stored, &observed.booked_rooms);
@@ -135,12 +123,12 @@ pub(crate) fn remove_from_copy(
 
     // A copy that had the room at its last sync may still have it, however long ago the booking ended.
     let may_repeat = match before {
-        Some((before, _)) => remove(log, calendars, uid, before, InputKind::Archive),
+        Some((before, _)) => remove(state, uid, before, InputKind::Archive),
         None => true,
     };
     if let Some(event) = event {
         let source = if may_repeat { InputKind::Archive } else { InputKind::Current };
-        remove(log, calendars, uid, event, source);
+        remove(state, uid, event, source);
     }
 }
 
@@ -174,8 +162,8 @@ pub(super) fn location_members(part: &Object) -> Object {
 }
 
 /// All names, present and former, of the rooms that an event books or whose bookings changed since a Unix time in milliseconds.
-fn room_names(calendars: &CalendarState, uid: &str, since: i64) -> Vec<String> {
-    let bookings = calendars.bookings();
+fn room_names(state: State<'_>, uid: &str, since: i64) -> Vec<String> {
+    let bookings = state.calendars.bookings();
     let names = RefCell::new(Vec::new());
     for room in bookings.of_event(uid).filter_map(|id| bookings.register(&id)) {
         if room.description().kind != ResourceKind::Room {

@@ -16,7 +16,7 @@ use fasti_events::time_fields::START;
 
 use super::Request;
 use super::target::{EditTarget, Resolved};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::{room_zones, wanted};
 
 /// Adds the zone if the edit needs one. Returns a warning if it books a room at hours that may not be the room's own.
@@ -25,7 +25,8 @@ pub(super) fn record(
     target: &EditTarget<'_>,
     resolved: &mut Resolved,
 ) -> Option<String> {
-    let Request { log, calendars, channel, time, .. } = request;
+    let Request { state, channel, time, .. } = request;
+    let calendars = state.calendars;
     let (Resolved::Current(edits) | Resolved::Concurrent { edits, .. }) = resolved else {
         return None;
     };
@@ -55,7 +56,7 @@ pub(super) fn record(
             after = room_zones::in_zone(&after, target.fields()[ZONE].as_str()?);
         }
     } else if !edits.contains_key(ZONE)
-        && books_new_hours(calendars, room, uid, before, &after)
+        && books_new_hours(state, room, uid, before, &after)
         && let Some(zone) = room_zones::of_room(calendars, room)
     {
         edits.insert(ZONE.into(), Some(Leaf::Text(zone.into())));
@@ -63,22 +64,22 @@ pub(super) fn record(
     }
 
     // Only the rooms that this edit adds get a warning. Reinstating a canceled event adds all of its rooms.
-    let invited_before = wanted::invited_unless_canceled(calendars, uid, before).ids();
-    let invited = wanted::invited_unless_canceled(calendars, uid, Some(&after)).ids();
+    let invited_before = wanted::invited_unless_canceled(state, uid, before).ids();
+    let invited = wanted::invited_unless_canceled(state, uid, Some(&after)).ids();
     let mut added =
         invited.difference(&invited_before).filter_map(|id| calendars.bookings().register(id));
-    added.find_map(|room| room_zones::warning(log, calendars, room, &after, time))
+    added.find_map(|room| room_zones::warning(state, room, &after, time))
 }
 
 /// Whether an edit asks for new hours. A new title does not, even if the room's owner has canceled the booking.
 fn books_new_hours(
-    calendars: &CalendarState,
+    state: State<'_>,
     room: ResourceBookings<'_>,
     uid: &str,
     before: Option<&Event>,
     after: &Event,
 ) -> bool {
-    if room_zones::keeps_legacy_utc_booking(calendars, uid, before, after) {
+    if room_zones::keeps_legacy_utc_booking(state.calendars, uid, before, after) {
         return false;
     }
     // A new event asks for new hours, and so does one that had exact times.
@@ -88,7 +89,7 @@ fn books_new_hours(
 
     let is_moved = before.object().get(START) != after.object().get(START);
     let was_invited =
-        wanted::invited_unless_canceled(calendars, uid, Some(before)).ids().contains(&room.id);
+        wanted::invited_unless_canceled(state, uid, Some(before)).ids().contains(&room.id);
     let was_never_booked = room.books(uid).next().is_none();
     is_moved || !was_invited || was_never_booked
 }

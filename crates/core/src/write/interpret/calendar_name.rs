@@ -6,11 +6,10 @@ use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
 use fasti_events::event::{Flat, Leaf};
 use fasti_events::place::{CALENDAR, is_name};
-use fasti_replication::replica::Replica;
 
 use super::change::Change;
 use super::target::Resolved;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::names;
 
 /// How a change names a calendar.
@@ -39,8 +38,7 @@ impl Naming {
 
 /// Returns the warning for the writer. `fields` is the event before the edit.
 pub(super) fn resolve(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     actor: &Actor,
     naming: Naming,
     fields: &Flat,
@@ -52,7 +50,7 @@ pub(super) fn resolve(
     let name = edits.get(CALENDAR).and_then(|leaf| leaf.as_ref()?.as_str());
     let Some(name) = name.filter(|name| is_name(name)) else { return Ok(None) };
 
-    let (id, warning) = match names::event_calendar(log, calendars, actor, name) {
+    let (id, warning) = match names::event_calendar(state, actor, name) {
         Ok(found) => found,
         Err(_) if naming == Naming::Configured => return Ok(None),
         Err(error) => return Err(error),

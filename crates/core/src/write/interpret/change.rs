@@ -16,7 +16,6 @@ use fasti_events::status::Status;
 use fasti_policy::effects::Named;
 use fasti_policy::write_back::WriteBack;
 use fasti_policy::{FieldOutcome, PolicyEvent};
-use fasti_replication::replica::Replica;
 use fasti_replication::statement::annotation::{Cause, FieldNotes};
 use jiff::civil::Date;
 use serde_json::{Value, json};
@@ -27,7 +26,7 @@ use super::privacy::deleted_calendar;
 use super::target::{EditTarget, Resolved, check_condition};
 use super::{import, publication, write_back};
 use crate::model::{ImportEdit, Observation};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::record::PolicyRecord;
 
@@ -171,8 +170,7 @@ pub(super) struct Remarks {
 
 /// Turns a change into edits of its target's fields, and checks its precondition.
 pub(super) fn resolve(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     change: Change<'_>,
     condition: &Condition,
@@ -180,35 +178,34 @@ pub(super) fn resolve(
     let fields = target.fields();
 
     // If the request has the effective version's ETag, its precondition is met, and the working copy only has to exist.
-    let seen_effective = effective_with_etag(log, calendars, target, condition);
+    let seen_effective = effective_with_etag(state, target, condition);
     let on_working_copy = if seen_effective.is_some() { &Condition::Exists } else { condition };
 
     let mut remarks = Remarks::default();
     let edits = match change {
         // Only these two can have another result than edits of the current version.
         Change::Import { edit, observed, branch_log } => {
-            let resolved = import::compare(log, calendars, target, edit, observed, branch_log)?;
+            let resolved = import::compare(state, target, edit, observed, branch_log)?;
             return Ok((resolved, remarks));
         }
         Change::Reclassify => return Ok((Resolved::Reclassify, remarks)),
 
         Change::Publish(publication) => {
             check_condition(on_working_copy, target.current())?;
-            publication::edits(log, calendars, target, publication, None)?
+            publication::edits(state, target, publication, None)?
         }
         Change::Adopt { publication, adopted } => {
             check_condition(on_working_copy, target.current())?;
-            publication::publisher_edits(log, calendars, target, publication, adopted)?
+            publication::publisher_edits(state, target, publication, adopted)?
         }
         Change::WriteBack(changes) => {
             check_condition(on_working_copy, target.current())?;
-            let (edits, merges) = write_back::edits(log, calendars, target, changes)?;
+            let (edits, merges) = write_back::edits(state, target, changes)?;
             remarks.merges = merges;
             edits
         }
         Change::PolicyRow { publication, periods, cleared, .. } => {
-            let mut edits =
-                publication::edits(log, calendars, target, publication, periods.as_ref())?;
+            let mut edits = publication::edits(state, target, publication, periods.as_ref())?;
             let paths =
                 fields.keys().filter(|path| cleared.iter().any(|field| is_within(path, field)));
             edits.extend(paths.map(|path| (path.clone(), None)));
@@ -216,17 +213,15 @@ pub(super) fn resolve(
         }
 
         Change::Replace(event) | Change::ReplaceFromFile(event) => {
-            let saved =
-                save::replace(log, calendars, target, event, seen_effective, on_working_copy)?;
+            let saved = save::replace(state, target, event, seen_effective, on_working_copy)?;
             remarks.keep_outcomes(saved)
         }
         Change::Patch(patch) => {
-            let saved =
-                save::patch(log, calendars, target, patch, seen_effective, on_working_copy)?;
+            let saved = save::patch(state, target, patch, seen_effective, on_working_copy)?;
             remarks.keep_outcomes(saved)
         }
         Change::Upload { event, place, .. } => {
-            let saved = save::upload(log, calendars, target, &event, &place, condition)?;
+            let saved = save::upload(state, target, &event, &place, condition)?;
             remarks.keep_outcomes(saved)
         }
 
@@ -235,10 +230,10 @@ pub(super) fn resolve(
             let kind = target.existing(on_working_copy)?.event.kind();
             event::merge_patch(fields, &Status::cancellation(kind))?
         }
-        Change::Remove => remove(log, calendars, target, condition)?,
-        Change::Choose { path, value } => choice::edits(log, calendars, target, path, value)?,
+        Change::Remove => remove(state, target, condition)?,
+        Change::Choose { path, value } => choice::edits(state, target, path, value)?,
         Change::Revert(content) | Change::Reinstate(content) => {
-            revert(log, calendars, target.uid(), fields, &content)?
+            revert(state, target.uid(), fields, &content)?
         }
         Change::Fields(edits) | Change::Undo(edits) => edits,
         Change::Carry(edits, merges) => {
@@ -262,8 +257,7 @@ impl Remarks {
 /// The effective version, if the precondition has its ETag and not the working copy's. A program shows in this way that it
 /// read that version.
 fn effective_with_etag(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     condition: &Condition,
 ) -> Option<WorkingCopy> {
@@ -271,17 +265,16 @@ fn effective_with_etag(
     if check_condition(condition, target.current()).is_ok() {
         return None;
     }
-    target.effective(log, calendars).filter(|effective| etags.contains(&effective.etag))
+    target.effective(state).filter(|effective| etags.contains(&effective.etag))
 }
 
 /// The edits that cancel an event and remove it from its calendar.
 fn remove(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     condition: &Condition,
 ) -> Result<FieldEdits, CommandError> {
-    let effective = target.effective(log, calendars);
+    let effective = target.effective(state);
     let Some(listed) = target.listed(effective.as_ref()) else {
         return Err(CommandError::UnknownEvent(target.uid().to_owned()));
     };
@@ -294,8 +287,7 @@ fn remove(
 
 /// The edits that restore earlier `content`. The preserved iCalendar lines stay as they are.
 fn revert(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     fields: &Flat,
     content: &Object,
@@ -306,7 +298,7 @@ fn revert(
     let mut edits = event::replace(fields, &wanted);
 
     // Restoring a published policy is no second start.
-    if PolicyRecord::now(log, calendars, uid).lifecycle.was_only_published()
+    if PolicyRecord::now(state, uid).lifecycle.was_only_published()
         && edits.contains_key(Policy::KIND_PATH)
     {
         let update = Leaf::Text(PolicyKind::Update.as_str().into());

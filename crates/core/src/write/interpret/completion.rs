@@ -29,6 +29,7 @@ use super::privacy::{self, PrivateUpdate};
 use super::target::EditTarget;
 use super::{Channel, Edit, EditImpact, Interpretation, Request};
 use super::{import, invited_rooms, ownership, review, terms};
+use crate::state::State;
 use crate::state::calendars::working_copy::add_derived;
 use crate::state::rules::conflicts;
 
@@ -48,7 +49,7 @@ pub(super) fn of_current_version(
     target: EditTarget<'_>,
     mut edits: FieldEdits,
 ) -> Result<Interpretation, CommandError> {
-    let Request { log, calendars, time, .. } = request;
+    let Request { state, time, .. } = request;
     let uid = target.uid();
     let exists = target.current().is_some();
     check_mergeable(request, uid)?;
@@ -73,15 +74,14 @@ pub(super) fn of_current_version(
     // In three cases only a merge can tell the ETag: an edit with only removals leaves no value that dates it, an orphan may
     // regain its occurrence, and a response may regain the time in its stamp.
     let writes_value = edits.values().any(Option::is_some);
-    let is_predictable =
-        writes_value && !conflicts::has_orphans(calendars, uid) && !may_have_responses;
+    let is_predictable = writes_value && !conflicts::has_orphans(state, uid) && !may_have_responses;
     edits.extend(stamps);
 
     let (shared, private) = privacy::divide(request, &target, edits)?;
     let mut is_secret = false;
     if let Some(PrivateUpdate::Set(overlay)) = &private {
         is_secret = overlay.is_secret();
-        warnings.extend(ownership::warn_of_remote_invitees(log, calendars, &after, is_secret));
+        warnings.extend(ownership::warn_of_remote_invitees(state, &after, is_secret));
     }
     if !is_secret {
         // This edit may itself move the series.
@@ -111,7 +111,7 @@ pub(super) fn of_earlier_version(
     edits.extend(stamps.unwrap_or_default());
     complete_amendments(request, &target, &mut edits)?;
     if after.contains_key(Policy::FIELD) {
-        review::hold_back_branch_if_needed(request.log, request.calendars, uid, &mut edits);
+        review::hold_back_branch_if_needed(request.state, uid, &mut edits);
     }
 
     let before = target.into_current().map(|current| current.event);
@@ -120,7 +120,7 @@ pub(super) fn of_earlier_version(
 }
 
 fn check_mergeable(request: Request<'_>, uid: &str) -> Result<(), CommandError> {
-    match request.calendars.documents().problem(request.log.graph(), uid) {
+    match request.state.calendars.documents().problem(request.state.log.graph(), uid) {
         Some(problem) => Err(CommandError::NotAllowed(format!(
             "this version of Fasti cannot merge event {uid:?} ({problem}): upgrade this node, then edit it"
         ))),
@@ -134,20 +134,20 @@ fn prepare(
     target: &EditTarget<'_>,
     edits: &mut FieldEdits,
 ) -> Result<Vec<String>, CommandError> {
-    let Request { log, calendars, user, channel, .. } = request;
+    let Request { state, user, channel, .. } = request;
 
     schedule_input::normalize(target.fields(), edits)?;
-    invited_rooms::update_location(calendars, target, edits)?;
+    invited_rooms::update_location(state, target, edits)?;
     if channel.is_app() {
         responses::follow_series(target.fields(), edits);
     }
 
     let mut warnings = Vec::new();
-    warnings.extend(privacy::protect_occurrences(log, calendars, target, edits)?);
+    warnings.extend(privacy::protect_occurrences(state, target, edits)?);
     if let Some(user) = user {
-        ownership::check(log, calendars, target, user, edits)?;
+        ownership::check(state, target, user, edits)?;
     }
-    warnings.extend(ownership::warn_of_private_version(log, calendars, target.uid(), edits));
+    warnings.extend(ownership::warn_of_private_version(state, target.uid(), edits));
     Ok(warnings)
 }
 
@@ -158,8 +158,6 @@ fn complete(
     edits: &mut FieldEdits,
     warnings: &mut Vec<String>,
 ) -> Result<Completed, CommandError> {
-    let Request { log, calendars, .. } = request;
-
     // Each step reads the edits that the earlier ones added. Overrides follow a moved series before their responses are reset.
     let mut after = target.after(edits)?;
     series_edit::complete(target.fields(), &mut after, edits);
@@ -180,7 +178,7 @@ fn complete(
     if let Some(policy) = target.current().filter(|current| current.event.policy().is_some()) {
         let before = policy.event.object();
         warnings.extend(advice::on_edit(before, &after, edits));
-        review::hold_back_if_revoked(log, calendars, target.uid(), edits);
+        review::hold_back_if_revoked(request.state, target.uid(), edits);
     }
 
     // This comes last, because the steps above read the edits of amendments as they were requested.
@@ -195,7 +193,8 @@ fn complete_responses(
     target: &EditTarget<'_>,
     edits: &mut FieldEdits,
 ) -> Option<FieldEdits> {
-    let Request { log, calendars, user, channel, .. } = request;
+    let Request { user, channel, .. } = request;
+    let State { log, calendars } = request.state;
     let before = target.fields();
     if before.is_empty() || !target.may_have_participants(edits) {
         return None;
@@ -223,10 +222,10 @@ fn complete_amendments(
     target: &EditTarget<'_>,
     edits: &mut FieldEdits,
 ) -> Result<(), CommandError> {
-    let Request { log, calendars, .. } = request;
+    let state = request.state;
     if edits.keys().any(|path| path.starts_with(event::AMENDMENTS)) {
-        terms::check_stay(log, calendars, target, edits)?;
-        marks::store(&calendars.local_fields(log.graph(), target.uid()), edits);
+        terms::check_stay(state, target, edits)?;
+        marks::store(&state.calendars.local_fields(state.log.graph(), target.uid()), edits);
     }
     Ok(())
 }
@@ -241,7 +240,7 @@ fn replace_orphans(request: Request<'_>, target: &EditTarget<'_>, edits: &mut Fi
         return;
     }
 
-    let stored = request.calendars.local_fields(request.log.graph(), target.uid());
+    let stored = request.state.calendars.local_fields(request.state.log.graph(), target.uid());
     for path in stored.into_keys() {
         let is_hidden = !target.fields().contains_key(&path);
         if is_hidden && overrides::recurrence_id(&path).is_some_and(|id| written_ids.contains(id)) {

@@ -36,7 +36,6 @@ use fasti_events::series_edit;
 use fasti_events::series_move::Move;
 use fasti_events::status::Status;
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 use fasti_replication::replica::erasures::is_erased;
 use serde_json::json;
 
@@ -48,7 +47,7 @@ use self::wanted::{difference, drop_late_write, drop_resource_responses, keep_pr
 use super::target::{EditTarget, Resolved};
 use super::{privacy, seen};
 use crate::model::{CopyOwner, ImportEdit, Observation, Scheduling};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::documents::edit_of;
 use crate::state::calendars::rows::Effective;
 use crate::state::calendars::working_copy::WorkingCopy;
@@ -59,8 +58,7 @@ use crate::state::rules::{effective, history};
 
 /// An import of an event that exists here.
 struct Comparison<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     target: &'a EditTarget<'a>,
     current: &'a WorkingCopy,
     import: &'a ImportEdit,
@@ -71,8 +69,7 @@ struct Comparison<'a> {
 
 /// Turns a system's copy into edits of the current version, or of the earlier one that the system had.
 pub(super) fn compare(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     import: &ImportEdit,
     observed: &Observation,
@@ -81,10 +78,9 @@ pub(super) fn compare(
     check_uid(target.uid())?;
     let mut resolved = match target.current() {
         Some(current) => {
-            Comparison { log, calendars, target, current, import, observed, branch_log }
-                .resolve()?
+            Comparison { state, target, current, import, observed, branch_log }.resolve()?
         }
-        None => create(log, calendars, target, import)?,
+        None => create(state, target, import)?,
     };
 
     // A calendar with an unknown owner may hold only an invitation. `UNVERIFIED` lets the organizer's copy overrule it.
@@ -101,7 +97,7 @@ pub(super) fn compare(
 
 impl Comparison<'_> {
     fn resolve(&self) -> Result<Resolved, CommandError> {
-        let Self { log, calendars, target, current, import, observed, .. } = *self;
+        let Self { state, target, current, import, observed, .. } = *self;
         let uid = target.uid();
 
         if let Some(address) = import.owner.invitee() {
@@ -109,43 +105,42 @@ impl Comparison<'_> {
         }
         if organizer::replaces_other_copies(current, import, observed) {
             let copy = import.event.as_ref();
-            let edits =
-                organizer::replace_external(calendars, target, current.event.object(), copy)?;
+            let edits = organizer::replace_external(state, target, current.event.object(), copy)?;
             return Ok(Resolved::Current(edits));
         }
 
-        let Effective { event: effective, is_hidden, .. } = effective::of(log, calendars, current);
+        let Effective { event: effective, is_hidden, .. } = effective::of(state, current);
         // Fasti itself cancels the copy of a policy that this office must not show. A restored node has no record of that.
         let is_canceled = import.event.as_ref().is_some_and(Status::has_cancellation);
         if is_hidden && is_canceled && import.before.is_none() {
-            return Ok(Resolved::Outdated(history::heads(log, calendars, uid)));
+            return Ok(Resolved::Outdated(history::heads(state, uid)));
         }
 
         let mut wanted = self.wanted_edits(effective.as_ref())?;
-        let seen = base::heads(log, calendars, import, observed);
+        let seen = base::heads(state, import, observed);
         // The copy is from before an erasure, and must not bring back the erased content.
-        let subject = calendars.documents().about(uid);
-        if !seen.is_empty() && is_erased(log.graph(), calendars, &subject, &seen) {
+        let subject = state.calendars.documents().about(uid);
+        if !seen.is_empty() && is_erased(state.log.graph(), state.calendars, &subject, &seen) {
             return Ok(Resolved::Outdated(self.hashes(&seen)));
         }
-        if drop_late_write(log, calendars, target, &observed.unwritten_since, &mut wanted) {
+        if drop_late_write(state, target, &observed.unwritten_since, &mut wanted) {
             return Ok(Resolved::Outdated(observed.unwritten_since.clone()));
         }
 
-        privacy::protect_occurrences(log, calendars, target, &mut wanted)?;
+        privacy::protect_occurrences(state, target, &mut wanted)?;
         self.place_in_history(wanted, &seen, effective.is_some())
     }
 
     /// Returns the edits from the copy of the attendee or room with this address. A copy from before the meeting moved
     /// gives none.
     fn invitees_edits(&self, address: &str) -> Result<FieldEdits, CommandError> {
-        let Self { log, calendars, target, current, import, observed, .. } = *self;
+        let Self { state, target, current, import, observed, .. } = *self;
         let event = current.event.object();
-        if answers_earlier_time(log, calendars, event, import) {
+        if answers_earlier_time(state, event, import) {
             return Ok(FieldEdits::new());
         }
 
-        let mut edits = invitee::edits(log, calendars, target, event, import, address)?;
+        let mut edits = invitee::edits(state, target, event, import, address)?;
         // These services ask again after a move, so a moved copy's response is to its new time.
         if observed.scheduling == Scheduling::Service && current.event.policy().is_none() {
             let meeting = event::edited(target.fields().clone(), &edits);
@@ -156,7 +151,7 @@ impl Comparison<'_> {
 
     /// The changes in the copy that count as its user's edits.
     fn wanted_edits(&self, effective: Option<&WorkingCopy>) -> Result<FieldEdits, CommandError> {
-        let Self { log, calendars, target, current, import, .. } = *self;
+        let Self { state, target, current, import, .. } = *self;
         let uid = target.uid();
         let shown = &effective.unwrap_or(current).event;
         let mut wanted = difference(shown, import)?;
@@ -165,25 +160,25 @@ impl Comparison<'_> {
         // A response to the meeting's old time must not count for its new one.
         if import.owner == CopyOwner::Shared
             && wanted.keys().any(|path| is_response(path))
-            && answers_earlier_time(log, calendars, current.event.object(), import)
+            && answers_earlier_time(state, current.event.object(), import)
         {
             wanted.retain(|path, leaf| leaf.is_none() || !is_response(path));
         }
         drop_resource_responses(shown.object(), &mut wanted);
 
         // The system's copy may have labels and notes from before the latest decision.
-        let may_have_labels = effective.is_some() || calendars.approvals().knows(uid);
+        let may_have_labels = effective.is_some() || state.calendars.approvals().knows(uid);
         if may_have_labels && let Some(after) = &import.event {
             let before = import.before.as_ref().map_or(shown.object(), |(before, _)| before);
             wanted = seen::rebase(target, before, after, wanted)?;
         }
 
         if import.before.is_none()
-            && has_private_part(calendars, uid, target.fields(), &FieldEdits::new())
+            && has_private_part(state, uid, target.fields(), &FieldEdits::new())
         {
-            keep_private_details(calendars, target, &mut wanted)?;
+            keep_private_details(state, target, &mut wanted)?;
         }
-        organizer::complete(calendars, target.fields(), import, &mut wanted);
+        organizer::complete(state, target.fields(), import, &mut wanted);
         Ok(wanted)
     }
 
@@ -194,14 +189,14 @@ impl Comparison<'_> {
         seen: &[Index],
         has_effective_version: bool,
     ) -> Result<Resolved, CommandError> {
-        let Self { log, calendars, target, import, .. } = *self;
+        let Self { state, target, import, .. } = *self;
         let uid = target.uid();
         let fields = target.fields();
-        let is_sequential = self.hashes(seen) == history::heads(log, calendars, uid)
+        let is_sequential = self.hashes(seen) == history::heads(state, uid)
             || self.rebase_over_responses(seen, &mut wanted);
 
         // Private details have no history, and so no concurrent values.
-        if has_private_part(calendars, uid, fields, &wanted) {
+        if has_private_part(state, uid, fields, &wanted) {
             // If the series has moved here, its occurrences have other IDs than in the system's copy.
             if let Some((common_version, _)) = &import.before
                 && !wanted.contains_key("start")
@@ -212,11 +207,11 @@ impl Comparison<'_> {
             return self.sequential(&wanted, FieldEdits::new());
         }
 
-        let was_seen = |at: Index| log.graph().is_ancestor(at, seen);
+        let was_seen = |at: Index| state.log.graph().is_ancestor(at, seen);
         let base = if is_sequential {
             fields
         } else {
-            &history::fields_at(log, calendars, uid, was_seen).unwrap_or_default()
+            &history::fields_at(state, uid, was_seen).unwrap_or_default()
         };
         let marks = if has_effective_version {
             self.merge_with_pending(base, &mut wanted)
@@ -266,15 +261,15 @@ impl Comparison<'_> {
     ///
     /// Returns the mark that lists a replaced change as a conflict, or no edits if none was replaced.
     fn merge_with_pending(&self, base: &Flat, wanted: &mut FieldEdits) -> FieldEdits {
-        let Self { log, calendars, target, current, import, .. } = *self;
+        let Self { state, target, current, import, .. } = *self;
         let Some((common_version, _)) = &import.before else { return FieldEdits::new() };
-        let record = PolicyRecord::now(log, calendars, target.uid());
+        let record = PolicyRecord::now(state, target.uid());
         if record.version_to_restore().is_none() {
             return FieldEdits::new();
         }
 
         let merges = !record.applies_edits_at_once();
-        let merge_level = merges.then(|| log.levels().active());
+        let merge_level = merges.then(|| state.log.levels().active());
         seen::merge_copy(common_version, current.event.object(), base, merge_level, wanted)
     }
 
@@ -300,7 +295,7 @@ impl Comparison<'_> {
         mut edits: FieldEdits,
         marks: FieldEdits,
     ) -> Result<Resolved, CommandError> {
-        let Self { log, calendars, target, import, branch_log, .. } = *self;
+        let Self { state, target, import, branch_log, .. } = *self;
         let uid = target.uid();
         let fields = target.fields();
 
@@ -316,7 +311,7 @@ impl Comparison<'_> {
         if edits.is_empty() {
             return Ok(Resolved::Outdated(match import.before {
                 Some(_) => self.hashes(seen),
-                None => history::heads(log, calendars, uid),
+                None => history::heads(state, uid),
             }));
         }
 
@@ -341,7 +336,7 @@ impl Comparison<'_> {
         }
 
         edits.extend(marks);
-        let branch = branch::position(log, calendars, uid, seen, branch_log);
+        let branch = branch::position(state, uid, seen, branch_log);
         Ok(Resolved::Concurrent { edits, branch, after })
     }
 
@@ -355,8 +350,8 @@ impl Comparison<'_> {
 
     /// The fields of the edits that the system has not seen.
     fn unseen_fields(&self, seen: &[Index]) -> impl Iterator<Item = (String, Option<Leaf>)> {
-        let graph = self.log.graph();
-        history::edits(self.log, self.calendars, self.target.uid())
+        let graph = self.state.log.graph();
+        history::edits(self.state, self.target.uid())
             .into_iter()
             .filter(move |at| !graph.is_ancestor(*at, seen))
             .filter_map(move |at| edit_of(graph, at))
@@ -364,7 +359,7 @@ impl Comparison<'_> {
     }
 
     fn hashes(&self, entries: &[Index]) -> Vec<EntryHash> {
-        entries.iter().map(|at| self.log.graph().node(*at).hash).collect()
+        entries.iter().map(|at| self.state.log.graph().node(*at).hash).collect()
     }
 }
 
@@ -377,13 +372,12 @@ fn changes_content(fields: &Flat, edits: &FieldEdits) -> bool {
 
 /// Imports an event that does not exist here. A deleted or canceled copy, or an invitee's declined one, creates nothing.
 fn create(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     import: &ImportEdit,
 ) -> Result<Resolved, CommandError> {
     // The system's copy of an erased event is about to be deleted.
-    if import.before.is_some() && history::was_erased(log, calendars, target.uid()) {
+    if import.before.is_some() && history::was_erased(state, target.uid()) {
         return Ok(Resolved::Absent);
     }
     let mut event = import.event.clone().filter(|event| Status::of(event) != Status::Canceled);

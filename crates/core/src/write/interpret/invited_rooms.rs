@@ -17,19 +17,20 @@ use serde_json::{Value, json};
 
 use super::booked_room::{LOCATIONS, is_of_locations, location_members};
 use super::target::EditTarget;
-use crate::state::CalendarState;
 use crate::state::present::ROOM_SEPARATOR;
 use crate::state::rules::invitations::Invited;
+use crate::state::{CalendarState, State};
 
 /// Stands for the whole series where the ID of one occurrence is expected.
 const SERIES: &str = "";
 
 /// Adds the changes of location to edits of the current version.
 pub(super) fn update_location(
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     edits: &mut FieldEdits,
 ) -> Result<(), CommandError> {
+    let calendars = state.calendars;
     if !edits.keys().any(|path| path.contains(PARTICIPANTS)) {
         return Ok(());
     }

@@ -32,7 +32,6 @@ use fasti_events::personal::{Aspect, ETAG_SEPARATOR, Personal};
 use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED, content};
 use fasti_events::status::Status;
 use fasti_events::timing;
-use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use super::change::Change;
@@ -40,7 +39,7 @@ use super::personal::{self, WithoutPersonalData};
 use super::seen;
 use super::target::{EditTarget, check_condition};
 use super::{attendee, others};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::meetings::{self, Role};
 use crate::state::rules::{policies, room_status};
@@ -63,8 +62,7 @@ pub(super) enum Replicated<'a> {
 
 /// Divides one user's change, and collects their new personal data.
 struct Divider<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     target: &'a EditTarget<'a>,
     user: &'a User,
     /// The user's personal data about the event. It starts as the stored data, and the methods update it.
@@ -99,8 +97,7 @@ struct Saver {
 /// `user` is `None` for an actor that is no user, such as a program with the node's token. It has no personal data, so its
 /// personal values go to the shared layer, where they are the defaults for all users.
 pub(super) fn divide<'a>(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     user: Option<&User>,
     change: Change<'a>,
@@ -111,10 +108,10 @@ pub(super) fn divide<'a>(
         return Ok(Layers { replicated, personal: None });
     };
 
-    let stored = calendars.people().personal(target.uid(), user);
+    let stored = state.calendars.people().personal(target.uid(), user);
     let is_from_app = matches!(change, Change::Upload { .. });
     let condition = shared_condition(condition, &stored, is_from_app);
-    let mut divider = Divider { log, calendars, target, user, personal: stored.clone(), condition };
+    let mut divider = Divider { state, target, user, personal: stored.clone(), condition };
     let replicated = divider.divide(change)?;
 
     let personal = (divider.personal != stored).then_some(divider.personal);
@@ -203,8 +200,8 @@ impl Divider<'_> {
         place: Place,
         merges_responses: bool,
     ) -> Result<Replicated<'a>, CommandError> {
-        let Self { log, calendars, target, .. } = *self;
-        let effective = target.effective(log, calendars);
+        let Self { state, target, .. } = *self;
+        let effective = target.effective(state);
         let Some(listed) = target.listed(effective.as_ref()) else {
             // The save creates the event, or brings back a deleted one.
             self.check_restoration()?;
@@ -222,7 +219,7 @@ impl Divider<'_> {
 
         if saver.role == Role::Attendee
             && base.is_whole
-            && meetings::is_saved_invitation(calendars, target.uid(), stored)
+            && meetings::is_saved_invitation(state, target.uid(), stored)
         {
             self.split_invitation(shown, &mut event, &saver);
         }
@@ -240,8 +237,8 @@ impl Divider<'_> {
         self.keep_others_responses(&mut event, &base, &saver, merges_responses)?;
 
         // Apps write unchanged values in their own way, which must not count as an edit.
-        let is_official =
-            listed.event.policy().is_some() || policies::has_approvals(calendars, target.uid());
+        let is_official = listed.event.policy().is_some()
+            || policies::has_approvals(state.calendars, target.uid());
         if is_official || has_personal_change || has_participants(stored) {
             timing::keep_wording(shown, &mut event);
         }
@@ -259,19 +256,19 @@ impl Divider<'_> {
     }
 
     fn saver(&self, listed: &WorkingCopy, shown: &Object, saved: &Object) -> Saver {
-        let Self { calendars, target, user, .. } = *self;
+        let Self { state, target, user, .. } = *self;
         let uid = target.uid();
         let stored = listed.event.object();
 
-        let joins = meetings::joins(calendars, uid, stored, saved, user);
-        let role = match meetings::role(calendars, uid, stored, user) {
+        let joins = meetings::joins(state, uid, stored, saved, user);
+        let role = match meetings::role(state, uid, stored, user) {
             _ if joins => Role::Attendee,
             // A policy belongs to no one user, even if it has attendees. `rules::staff` decides who may edit it.
             Role::Bystander if listed.event.policy().is_some() => Role::Colleague,
             role => role,
         };
         let relays_update = role == Role::Attendee
-            && meetings::is_external(calendars, uid, stored)
+            && meetings::is_external(state, uid, stored)
             && attendee::is_organizers_update(shown, saved);
         Saver { role, joins, relays_update }
     }
@@ -284,10 +281,10 @@ impl Divider<'_> {
         saver: &Saver,
         merges_responses: bool,
     ) -> Result<(), CommandError> {
-        let Self { calendars, user, .. } = *self;
+        let Self { state, user, .. } = *self;
         let is_kept = |address: &str, was_invited: bool| {
             let may_be_outdated = merges_responses && was_invited && !user.has_address(address);
-            meetings::is_colleague(calendars, user, address) || may_be_outdated
+            meetings::is_colleague(state, user, address) || may_be_outdated
         };
 
         // The responses to a moved series are reset, and its occurrences have new IDs.
@@ -298,17 +295,17 @@ impl Divider<'_> {
     }
 
     fn saved_over(&self, listed: &WorkingCopy, saved: &Object, place: &Place) -> SavedOver {
-        let Self { log, calendars, target, .. } = *self;
+        let Self { state, target, .. } = *self;
         let uid = target.uid();
         let stored = listed.event.object();
 
         let mut shown = content(stored);
-        room_status::notes(log, calendars, uid, &listed.event, None).set_location(&mut shown);
+        room_status::notes(state, uid, &listed.event, None).set_location(&mut shown);
         let shown = ical::as_read(&shown);
 
         SavedOver {
             is_in_place: Place::of(uid, stored).as_ref() == Some(place)
-                || calendars.projection().uid_at(place).as_deref() == Some(uid),
+                || state.calendars.projection().uid_at(place).as_deref() == Some(uid),
             is_current: matches!(self.condition, Condition::Matches(_)),
             is_whole: !saved.contains_key("recurrenceId") || shown.contains_key("recurrenceId"),
             shown,
@@ -321,9 +318,9 @@ impl Divider<'_> {
     /// other users back to `saved`, and stores its details as personal data. The details are shared only if the save is an
     /// organizer's update, and comes from the user to whom the event belongs.
     fn split_invitation(&mut self, shown: &Object, saved: &mut Object, saver: &Saver) {
-        let Self { calendars, target, user, .. } = *self;
-        attendee::add_missing(shown, saved, |address| meetings::is_user(calendars, address));
-        if saver.relays_update && calendars.people().of(target.uid()).belongs_to(user) {
+        let Self { state, target, user, .. } = *self;
+        attendee::add_missing(shown, saved, |address| meetings::is_user(state, address));
+        if saver.relays_update && state.calendars.people().of(target.uid()).belongs_to(user) {
             self.personal.aspects.remove(&Aspect::Details);
         } else {
             personal::split_aspect(Aspect::Details, saved, shown, &mut self.personal);
@@ -380,15 +377,15 @@ impl Divider<'_> {
     /// Refuses the save of a deleted meeting by an attendee or an uninvited user, unless it is an outsider's invitation
     /// that a user saved. A late response must not bring the meeting back (RFC 5546, section 2.1.5).
     fn check_restoration(&self) -> Result<(), CollectionError> {
-        let Self { calendars, target, user, .. } = *self;
+        let Self { state, target, user, .. } = *self;
         let Some(copy) = target.current().filter(|copy| copy.event.policy().is_none()) else {
             return Ok(());
         };
         let uid = target.uid();
         let event = copy.event.object();
-        match meetings::role(calendars, uid, event, user) {
+        match meetings::role(state, uid, event, user) {
             Role::Attendee | Role::Bystander
-                if !meetings::is_saved_invitation(calendars, uid, event) =>
+                if !meetings::is_saved_invitation(state, uid, event) =>
             {
                 Err(CollectionError::OrganizerOnly("restore it after its deletion"))
             }
@@ -400,12 +397,12 @@ impl Divider<'_> {
     /// 6638, section 3.2.2.4) and hides it from their own calendar. Both attendees and uninvited users can hide a canceled
     /// meeting.
     fn remove<'a>(&mut self) -> Result<Replicated<'a>, CommandError> {
-        let Self { log, calendars, target, user, .. } = *self;
-        let effective = target.effective(log, calendars);
+        let Self { state, target, user, .. } = *self;
+        let effective = target.effective(state);
         let removal = Replicated::Shared(Change::Remove, self.condition.clone());
         let Some(listed) = target.listed(effective.as_ref()) else { return Ok(removal) };
         let event = listed.event.object();
-        match meetings::role(calendars, target.uid(), event, user) {
+        match meetings::role(state, target.uid(), event, user) {
             Role::Organizer | Role::Colleague => Ok(removal),
             _ if Status::of(event) == Status::Canceled => {
                 self.check_listed(listed)?;
@@ -429,7 +426,7 @@ impl Divider<'_> {
 
     /// Whether the precondition holds for the working copy or for the effective version.
     fn holds_for_any_version(&self) -> bool {
-        let effective = || self.target.effective(self.log, self.calendars);
+        let effective = || self.target.effective(self.state);
         self.target.existing(&self.condition).is_ok()
             || effective().is_some_and(|copy| self.condition.holds(Some(&copy.etag)))
     }
@@ -441,7 +438,7 @@ impl Divider<'_> {
             |copy: &WorkingCopy| copy.event.object().get(REMOVED) != Some(&Value::Bool(true));
         self.target.current().is_some_and(is_live)
             || id == DEFAULT_CALENDAR
-            || !self.calendars.projection().events_in(id, 1).is_empty()
+            || !self.state.calendars.projection().events_in(id, 1).is_empty()
     }
 }
 

@@ -14,12 +14,11 @@ use fasti_events::place::content;
 use fasti_events::room_label::remove_room_labels;
 use fasti_events::schedule_input;
 use fasti_policy::parts;
-use fasti_replication::replica::Replica;
 
 use super::change::Change;
 use super::layers::{self, Layers, Replicated};
 use super::target::{EditTarget, check_condition};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::{meetings, room_status, staff};
 
@@ -34,8 +33,7 @@ pub(crate) struct MeetingInput {
 impl MeetingInput {
     /// `None` unless the change edits the shared fields of a policy's meeting.
     pub(crate) fn of(
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         actor: &Actor,
         uid: &str,
         change: &Change<'_>,
@@ -44,14 +42,14 @@ impl MeetingInput {
         if !parts::is_meeting(uid) {
             return Ok(None);
         }
-        let target = EditTarget::load(log, calendars, uid);
+        let target = EditTarget::load(state, uid);
         let Some(current) = target.current() else { return Ok(None) };
 
         let change = match change {
             Change::Replace(event) => Change::Replace(without_additions(event)),
             Change::Patch(patch) => Change::Patch(without_additions(patch)),
             Change::Upload { event, place, .. }
-                if calendars.projection().uid_at(place).as_deref() == Some(uid) =>
+                if state.calendars.projection().uid_at(place).as_deref() == Some(uid) =>
             {
                 let event = without_additions(event);
                 Change::Upload { event, place: place.clone(), merges_responses: false }
@@ -59,16 +57,16 @@ impl MeetingInput {
             _ => return Ok(None),
         };
 
-        let user = meetings::user(log, actor);
+        let user = meetings::user(state.log, actor);
         let Layers { replicated, personal } =
-            layers::divide(log, calendars, &target, user.as_ref(), change, condition)?;
+            layers::divide(state, &target, user.as_ref(), change, condition)?;
         let Replicated::Shared(change, condition) = replicated else { return Ok(None) };
-        staff::check_target(log, calendars, actor, uid)?;
+        staff::check_target(state, actor, uid)?;
         check_condition(&condition, Some(current))?;
 
         let stored = current.event.object();
         let (before, after) = match change {
-            Change::Upload { event, .. } => (as_in_calendars(log, calendars, current), event),
+            Change::Upload { event, .. } => (as_in_calendars(state, current), event),
             Change::Replace(event) => (stored.clone(), replaced(stored, &event)?),
             Change::Patch(patch) => (stored.clone(), patched(stored, &patch)?),
             _ => return Ok(None),
@@ -78,13 +76,9 @@ impl MeetingInput {
 }
 
 /// A series as this office's calendars have it.
-pub(crate) fn as_in_calendars(
-    log: &Replica,
-    calendars: &CalendarState,
-    series: &WorkingCopy,
-) -> Object {
+pub(crate) fn as_in_calendars(state: State<'_>, series: &WorkingCopy) -> Object {
     let mut shown = content(series.event.object());
-    room_status::notes(log, calendars, &series.uid, &series.event, None).set_location(&mut shown);
+    room_status::notes(state, &series.uid, &series.event, None).set_location(&mut shown);
     ical::as_read(&shown)
 }
 

@@ -16,7 +16,7 @@ use fasti_policy::outcomes::{FieldOutcome, OutcomeKind};
 
 use super::EditImpact;
 use super::attendee::occurrences_among;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::meetings;
 
 /// The addresses that a message lists.
@@ -108,7 +108,7 @@ fn kept_address<'a>(
 /// Removes the changes to other users' responses from a user's edits. Returns the event as it was requested, or `None` if
 /// the edits had no such change.
 pub(super) fn keep_in_edits(
-    calendars: &CalendarState,
+    state: State<'_>,
     user: &User,
     fields: &Flat,
     edits: &mut FieldEdits,
@@ -116,7 +116,7 @@ pub(super) fn keep_in_edits(
     let requested = event::unflatten(&event::edited(fields.clone(), edits));
     let mut kept = requested.clone();
     keep(&event::unflatten(fields), &mut kept, &|address, _| {
-        meetings::is_colleague(calendars, user, address)
+        meetings::is_colleague(state, user, address)
     })?;
     if kept == requested {
         return Ok(None);

@@ -14,11 +14,10 @@ use fasti_events::origin::{INVITE, is_invited_elsewhere};
 use fasti_events::place::{CALENDAR, CALENDAR_UIDS, KNOWN_AS, Place, is_calendar};
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
-use fasti_replication::replica::Replica;
 
 use super::Request;
 use super::target::EditTarget;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::meetings::{self, Role};
 use crate::state::rules::{history, privacy};
 
@@ -29,8 +28,7 @@ const LISTED_MAX: usize = 10;
 
 /// Refuses a user's edit that would take an event from its owner, or put it into another user's private calendar.
 pub(super) fn check(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     user: &User,
     edits: &FieldEdits,
@@ -38,7 +36,7 @@ pub(super) fn check(
     let uid = target.uid();
     if let Some(calendar) = edits.get(CALENDAR).and_then(|leaf| leaf.as_ref()?.as_str()) {
         let calendar = format!("{CALENDAR_UIDS}{calendar}");
-        if meetings::people_if_restricted(calendars, &calendar)
+        if meetings::people_if_restricted(state, &calendar)
             .is_some_and(|people| !people.belongs_to(user))
         {
             return Err(meetings::private_to_another_user(&calendar));
@@ -47,7 +45,7 @@ pub(super) fn check(
 
     let listed = target.current().filter(|copy| Place::of(uid, copy.event.object()).is_some());
     let Some(event) = listed.map(|copy| copy.event.object()) else { return Ok(()) };
-    let privacy_of = |fields| privacy::effective(calendars, uid, fields);
+    let privacy_of = |fields| privacy::effective(state, uid, fields);
     let after = event::edited(target.fields().clone(), edits);
     let becomes_private = !is_calendar(uid)
         && privacy_of(target.fields()) == Privacy::Public
@@ -56,13 +54,13 @@ pub(super) fn check(
         return Ok(());
     }
 
-    match meetings::role(calendars, uid, event, user) {
+    match meetings::role(state, uid, event, user) {
         Role::Organizer => Ok(()),
         // A colleague is any user but the creator of an event without attendees.
-        Role::Colleague if is_from_system(log, calendars, uid) => Err(CommandError::NotAllowed(
-            format!("event {uid:?} comes from a connected calendar; make it private there"),
-        )),
-        Role::Colleague if calendars.people().of(uid).author.is_none() => Ok(()),
+        Role::Colleague if is_from_system(state, uid) => Err(CommandError::NotAllowed(format!(
+            "event {uid:?} comes from a connected calendar; make it private there"
+        ))),
+        Role::Colleague if state.calendars.people().of(uid).author.is_none() => Ok(()),
         _ => Err(CommandError::NotAllowed(format!(
             "only the user who organizes or created event {uid:?} can make it private"
         ))),
@@ -71,8 +69,7 @@ pub(super) fn check(
 
 /// Warns if an edit makes an event public while another office keeps a private version of it.
 pub(super) fn warn_of_private_version(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     edits: &FieldEdits,
 ) -> Option<String> {
@@ -81,14 +78,14 @@ pub(super) fn warn_of_private_version(
         return None;
     }
     let is_private_elsewhere =
-        privacy::owners(log, calendars, uid).iter().any(|owner| *owner != log.origin());
+        privacy::owners(state, uid).iter().any(|owner| *owner != state.log.origin());
     is_private_elsewhere.then(|| STAYS_PRIVATE.to_owned())
 }
 
 /// Turns mail off for a meeting that an app saves on an outsider's behalf, and for a second copy of a meeting. Turns it on
 /// again when the organizer edits a meeting that came from a file. An edit that sets `INVITE` itself is left alone.
 pub(super) fn set_inviter(request: Request<'_>, target: &EditTarget<'_>, edits: &mut FieldEdits) {
-    let Request { log, calendars, user, channel, .. } = request;
+    let Request { state, user, channel, .. } = request;
     if edits.is_empty() || edits.get(INVITE).is_some_and(Option::is_some) {
         return;
     }
@@ -107,7 +104,7 @@ pub(super) fn set_inviter(request: Request<'_>, target: &EditTarget<'_>, edits: 
         true
     } else if is_organizer {
         // A second copy and a synced meeting stay off, because their original invites.
-        let has_original = || is_second_copy || is_from_system(log, calendars, target.uid());
+        let has_original = || is_second_copy || is_from_system(state, target.uid());
         was_mail_off && has_original()
     } else if was_mail_off && user.is_some() {
         // Replacing the whole event must not turn mail on by omitting the member.
@@ -115,7 +112,7 @@ pub(super) fn set_inviter(request: Request<'_>, target: &EditTarget<'_>, edits: 
     } else if is_invited_elsewhere(&after) {
         true
     } else {
-        channel.is_app() && user.is_some() && has_outside_organizer(calendars, target, &meeting)
+        channel.is_app() && user.is_some() && has_outside_organizer(state, target, &meeting)
     };
 
     match (was_mail_off, is_mail_off) {
@@ -128,38 +125,33 @@ pub(super) fn set_inviter(request: Request<'_>, target: &EditTarget<'_>, edits: 
 }
 
 /// Whether a connected system created the event.
-fn is_from_system(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-    let creator = history::edits(log, calendars, uid).first().and_then(|at| log.person_of(*at));
+fn is_from_system(state: State<'_>, uid: &str) -> bool {
+    let creator = history::edits(state, uid).first().and_then(|at| state.log.person_of(*at));
     creator.is_some_and(|name| name.starts_with(SYSTEM_PREFIX))
 }
 
 /// Whether the organizer of `meeting`, which is the target after the edit, is none of the network's users.
-fn has_outside_organizer(
-    calendars: &CalendarState,
-    target: &EditTarget<'_>,
-    meeting: &Meeting,
-) -> bool {
+fn has_outside_organizer(state: State<'_>, target: &EditTarget<'_>, meeting: &Meeting) -> bool {
     match target.current().map(|copy| copy.event.object()) {
         Some(before) if Meeting::of(before).organizer() == meeting.organizer() => {
-            meetings::is_external(calendars, target.uid(), before)
+            meetings::is_external(state, target.uid(), before)
         }
-        _ => meeting.organizer().is_some_and(|address| !meetings::is_user(calendars, address)),
+        _ => meeting.organizer().is_some_and(|address| !meetings::is_user(state, address)),
     }
 }
 
 /// Tells the organizer of a private meeting which invitees will not see its details.
 pub(super) fn warn_of_remote_invitees(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     after: &Object,
     is_secret: bool,
 ) -> Option<String> {
-    let own_domain = address::of_person("_", &log.address_name_of(&log.office()));
+    let own_domain = address::of_person("_", &state.log.address_name_of(&state.log.office()));
     let is_remote = |address: &&str| {
         let has_other_offices_domain = address::is_of_network(address)
-            && !calendars.directory().is_local(address)
+            && !state.calendars.directory().is_local(address)
             && address.rsplit('@').next() != own_domain.rsplit('@').next();
-        calendars.directory().is_remote(address) || has_other_offices_domain
+        state.calendars.directory().is_remote(address) || has_other_offices_domain
     };
     let meeting = Meeting::of(after);
     let remote: BTreeSet<&str> = meeting.attendees().filter(is_remote).collect();

@@ -15,11 +15,10 @@ use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, REMOVED, is_calendar}
 use fasti_events::privacy::{Privacy, is_shared, redact};
 use fasti_events::status::Status;
 use fasti_policy::{self as policy, POLICIES};
-use fasti_replication::replica::Replica;
 
 use super::Request;
 use super::target::EditTarget;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::private::Overlay;
 use crate::state::rules::privacy::{changes_privacy, effective, has_private_part};
 use crate::state::rules::{holds, policies};
@@ -37,10 +36,10 @@ pub(super) fn divide(
     target: &EditTarget<'_>,
     mut edits: FieldEdits,
 ) -> Result<(FieldEdits, Option<PrivateUpdate>), CommandError> {
-    let Request { log, calendars, time, is_catching_up, .. } = request;
+    let Request { state, time, is_catching_up, .. } = request;
     let uid = target.uid();
-    let graph = log.graph();
-    if !has_private_part(calendars, uid, target.fields(), &edits) {
+    let graph = state.log.graph();
+    if !has_private_part(state, uid, target.fields(), &edits) {
         if is_calendar(uid) {
             edits.remove(Privacy::FIELD);
         }
@@ -48,16 +47,16 @@ pub(super) fn divide(
     }
 
     // Includes orphaned overrides, which would otherwise be deleted.
-    let after = event::edited(calendars.local_fields(graph, uid), &edits);
-    let shared = calendars.shared_fields(graph, uid);
-    let overlay = calendars.private().get(uid);
-    let privacy = effective(calendars, uid, &after);
+    let after = event::edited(state.calendars.local_fields(graph, uid), &edits);
+    let shared = state.calendars.shared_fields(graph, uid);
+    let overlay = state.calendars.private().get(uid);
+    let privacy = effective(state, uid, &after);
 
     // A *foreign* event is one that another office made private. Its fields stay shared, but this office's additions do not,
     // and its privacy never blocks an edit.
     let is_foreign = overlay.is_none() && !shared.is_empty() && !changes_privacy(&edits);
     if !is_foreign && privacy != Privacy::Public {
-        check_may_be_private(log, calendars, uid, &after, privacy, shared.is_empty())?;
+        check_may_be_private(state, uid, &after, privacy, shared.is_empty())?;
     }
 
     let new_shared = match privacy {
@@ -81,7 +80,7 @@ pub(super) fn divide(
     let is_deleted = is_secret && after.get(REMOVED) == Some(&Leaf::Bool(true));
     if let Some(overlay) = &overlay {
         let edit = holds::PrivateEdit { uid, overlay, after: &after, deletes: is_deleted };
-        holds::check_private_edit(log, calendars, edit, is_catching_up)?;
+        holds::check_private_edit(state, edit, is_catching_up)?;
     }
 
     let is_all_shared = is_foreign && new_shared == after;
@@ -111,8 +110,7 @@ pub(super) fn divide(
 /// JSCalendar has one privacy setting per series (RFC 8984, section 4.3.5), but calendar apps let users mark one
 /// occurrence. Ignoring the setting would publish the text that it protects.
 pub(super) fn protect_occurrences(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     edits: &mut FieldEdits,
 ) -> Result<Option<String>, CommandError> {
@@ -126,13 +124,14 @@ pub(super) fn protect_occurrences(
         return Ok(None);
     }
 
-    let before = effective(calendars, target.uid(), target.fields());
+    let before = effective(state, target.uid(), target.fields());
     let settings =
         edits.iter().filter_map(|(path, leaf)| Some(Privacy::of_mark(path, leaf.as_ref()?)));
     let written_setting = settings.max().unwrap_or(Privacy::Public);
 
     let creator = target.current().and_then(|copy| copy.creator);
-    let is_ours = creator.is_none_or(|office| log.roster().keys(&log.origin()).contains(&office));
+    let is_ours =
+        creator.is_none_or(|office| state.log.roster().keys(&state.log.origin()).contains(&office));
     if !is_ours && before == Privacy::Public {
         if written_setting == Privacy::Public {
             return Ok(None);
@@ -151,8 +150,8 @@ pub(super) fn protect_occurrences(
         // Reading iCalendar has already given the series the setting of its occurrence.
         Privacy::Secret => written_setting == Privacy::Secret,
     };
-    let is_shared_series =
-        before != Privacy::Secret && !calendars.shared_fields(log.graph(), target.uid()).is_empty();
+    let is_shared_series = before != Privacy::Secret
+        && !state.calendars.shared_fields(state.log.graph(), target.uid()).is_empty();
     if hides_series && is_shared_series {
         return Err(invalid(
             Privacy::FIELD,
@@ -175,8 +174,7 @@ pub(super) fn deleted_calendar() -> Flat {
 /// Refuses a private policy, a private calendar that is already shared, and a secret event with bookings. `is_new` is true
 /// if the log has no fields of the event or calendar.
 fn check_may_be_private(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     fields: &Flat,
     privacy: Privacy,
@@ -186,19 +184,19 @@ fn check_may_be_private(
         if [DEFAULT_CALENDAR, POLICIES].contains(&calendar) {
             return true;
         }
-        if calendars.private().contains(uid) {
+        if state.calendars.private().contains(uid) {
             return false;
         }
-        !is_new || !calendars.projection().events_in(calendar, 1).is_empty()
+        !is_new || !state.calendars.projection().events_in(calendar, 1).is_empty()
     };
 
-    let problem = if policy::is_policy(uid, fields)
-        || policies::id_of(log, calendars, uid).is_some()
-    {
+    let problem = if policy::is_policy(uid, fields) || policies::id_of(state, uid).is_some() {
         "a policy cannot be private"
     } else if uid.strip_prefix(CALENDAR_UIDS).is_some_and(is_shared_calendar) {
         "this calendar is already shared with all offices; create a new private calendar and move your events there"
-    } else if privacy == Privacy::Secret && calendars.bookings().of_event(uid).next().is_some() {
+    } else if privacy == Privacy::Secret
+        && state.calendars.bookings().of_event(uid).next().is_some()
+    {
         "its bookings are visible to other offices; make it private instead, which hides everything else"
     } else {
         return Ok(());

@@ -19,13 +19,12 @@ use fasti_policy::dating::Dated;
 use fasti_policy::fields::{AMENDMENTS, REPLACES, REVIEW, SUSPENDED};
 use fasti_policy::marks::{DRAFT, REVIEW_PATH, under};
 use fasti_policy::{PolicyEvent, text};
-use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 use serde_json::json;
 
 use super::target::EditTarget;
 use super::terms;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{office_names, policies};
 
@@ -41,14 +40,13 @@ enum Extent {
 ///
 /// `periods` is the policy with only the amendments that the publication may correct. `None` means those begun by today.
 pub(super) fn edits(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     publication: &PolicyEvent,
     periods: Option<&Object>,
 ) -> Result<FieldEdits, CommandError> {
     let extent = if periods.is_some() { Extent::WholeRecord } else { Extent::Unknown };
-    edits_in(log, calendars, target, publication, periods, extent)
+    edits_in(state, target, publication, periods, extent)
 }
 
 /// Returns the edits for a publisher token's publication, while the working copy differs from the `adopted` version.
@@ -56,8 +54,7 @@ pub(super) fn edits(
 /// A correction goes to the period that supplies the field in `adopted`, even if a pending change adds or removes
 /// amendments.
 pub(super) fn publisher_edits(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     publication: &PolicyEvent,
     adopted: &Object,
@@ -65,7 +62,7 @@ pub(super) fn publisher_edits(
     // Build the working copy with the amendments that have begun in `adopted`, in place of its own.
     let mut fields = target.fields().clone();
     fields.retain(|path, _| !path.starts_with(event::AMENDMENTS));
-    let begun = amendments::begun(adopted, calendars.today());
+    let begun = amendments::begun(adopted, state.calendars.today());
     for (path, leaf) in event::flatten(adopted)? {
         if amendments::locate(&path).is_some_and(|(day, _)| begun.contains_key(&day)) {
             let leaf = target.fields().get(&path).cloned().unwrap_or(leaf);
@@ -74,12 +71,11 @@ pub(super) fn publisher_edits(
     }
 
     let periods = event::unflatten(&fields);
-    edits_in(log, calendars, target, publication, Some(&periods), Extent::Unknown)
+    edits_in(state, target, publication, Some(&periods), Extent::Unknown)
 }
 
 fn edits_in(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     publication: &PolicyEvent,
     periods: Option<&Object>,
@@ -89,13 +85,13 @@ fn edits_in(
     let present = target.current().map(|copy| copy.event.object());
     let Dated { correction, mut amendments, stay, review } = Dated::of(publication, present)?;
     let amended = present.filter(|event| AMENDMENTS.value(event).is_some());
-    let today = calendars.today();
+    let today = state.calendars.today();
 
     // First the correction.
     let mut edits = match periods.or(amended) {
         None => {
             let edits = event::merge_patch(fields, &correction.patch(present)?)?;
-            terms::resolve(log, calendars, fields, edits)?
+            terms::resolve(state, fields, edits)?
         }
         // If an amendment in force has raised a limit, an undated limit corrects that amendment, and not the first period.
         Some(event) => {
@@ -105,7 +101,7 @@ fn edits_in(
             let shown = amendments::on(event, day);
             let before = event::flatten(&shown)?;
             let edits = event::merge_patch(&before, &correction.patch(Some(&shown))?)?;
-            let edits = terms::resolve(log, calendars, &before, edits)?;
+            let edits = terms::resolve(state, &before, edits)?;
 
             // A correction must not disappear with an amendment that this publication removes.
             let removed = amendments.iter().filter(|(_, fields)| fields.is_none());
@@ -116,14 +112,14 @@ fn edits_in(
 
     // An undated stay becomes an amendment from today.
     if let Some(stay) = stay {
-        let stay = terms::stay(log, SUSPENDED.name, &stay)?.to_json();
+        let stay = terms::stay(state.log, SUSPENDED.name, &stay)?.to_json();
         let current =
             amended.and_then(|event| SUSPENDED.value(&amendments::on(event, today)).cloned());
         // Whole records repeat the delivered stay. Storing it would add an amendment on each day that they are published.
         let looks_like_record = publication.start.is_some() && amendments.is_empty();
         let may_repeat = extent == Extent::WholeRecord || looks_like_record;
-        let is_repeat =
-            may_repeat && office_names::is_repeat(log, &current.unwrap_or(json!(false)), &stay);
+        let is_repeat = may_repeat
+            && office_names::is_repeat(state.log, &current.unwrap_or(json!(false)), &stay);
         if !is_repeat {
             let amendment = amendments.entry(today).or_default().get_or_insert_default();
             amendment.insert(SUSPENDED.name.into(), stay);
@@ -131,14 +127,14 @@ fn edits_in(
     }
 
     // Then the dated fields. `review` asks for a draft or a proposal in place of an immediate change.
-    let dated = terms::resolve(log, calendars, fields, amendment_edits(fields, amendments)?)?;
+    let dated = terms::resolve(state, fields, amendment_edits(fields, amendments)?)?;
     add_dated(&mut edits, dated)?;
-    check_review(log, calendars, target, review, &edits)?;
+    check_review(state, target, review, &edits)?;
 
     if edits.keys().any(|path| is_substantive(path)) {
-        keep_approved_spelling(log, calendars, target.uid(), &mut edits)?;
+        keep_approved_spelling(state, target.uid(), &mut edits)?;
         target.open_requests(&mut edits);
-        text::fit(fields, &mut edits, log.capacity().bytes);
+        text::fit(fields, &mut edits, state.log.capacity().bytes);
         if let Some(review) = review {
             edits.insert(REVIEW_PATH.to_owned(), Some(Leaf::Text(review.into())));
         }
@@ -192,20 +188,19 @@ fn add_dated(edits: &mut FieldEdits, dated: FieldEdits) -> Result<(), CommandErr
 
 /// Refuses a draft of an existing policy, and a replacement of another policy that no approver would see.
 fn check_review(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     review: Option<&str>,
     edits: &FieldEdits,
 ) -> Result<(), CommandError> {
-    let is_draft = || PolicyRecord::now(log, calendars, target.uid()).lifecycle.is_hidden();
+    let is_draft = || PolicyRecord::now(state, target.uid()).lifecycle.is_hidden();
     if review == Some(DRAFT) && target.current().is_some() && !is_draft() {
         let problem = "only a new policy can be a draft; submit the change as a \"proposal\"";
         return Err(invalid(REVIEW.name, problem));
     }
 
     let Some(Some(Leaf::Text(id))) = edits.get(&REPLACES.path()) else { return Ok(()) };
-    if !policies::find(log, calendars, id).is_ok_and(|other| other.uid != target.uid()) {
+    if !policies::find(state, id).is_ok_and(|other| other.uid != target.uid()) {
         return Err(invalid(REPLACES.name, format!("there is no other policy {id:?}")));
     }
     if review.is_none() && !is_draft() {
@@ -218,15 +213,14 @@ fn check_review(
 /// Replaces each edited value that means the same as the approved one, such as 12000.0 for 12000, with the approved
 /// spelling. A return to the approved value must end the pending change, however it is spelled.
 fn keep_approved_spelling(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     edits: &mut FieldEdits,
 ) -> Result<(), CommandError> {
-    if !calendars.approvals().knows(uid) {
+    if !state.calendars.approvals().knows(uid) {
         return Ok(());
     }
-    let record = PolicyRecord::now(log, calendars, uid);
+    let record = PolicyRecord::now(state, uid);
     let Some(approved) = record.lifecycle.separate_content() else { return Ok(()) };
 
     for (path, old) in event::flatten(approved)? {

@@ -6,9 +6,8 @@
 
 use fasti_events::event::{self, FieldEdits, Leaf};
 use fasti_policy::{amendments, marks};
-use fasti_replication::replica::Replica;
 
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::conflicts::sides;
 use crate::state::rules::record::PolicyRecord;
 
@@ -22,13 +21,12 @@ pub(super) fn propose(edits: &mut FieldEdits) {
 ///
 /// This applies only to a policy that was published and never approved.
 pub(super) fn hold_back_choice_if_needed(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     path: &str,
     edits: &mut FieldEdits,
 ) {
-    let record = PolicyRecord::now(log, calendars, uid);
+    let record = PolicyRecord::now(state, uid);
     let Some(adopted) = record.adopted() else { return };
     if record.lifecycle.was_approved() || record.lifecycle.held_back().is_empty() {
         return;
@@ -53,31 +51,22 @@ pub(super) fn hold_back_choice_if_needed(
 ///
 /// Adoption reads only an edit's ancestors, and a branch's ancestors may not include the setting that requires approval, or
 /// the policy's revocation. Without a common version, they do not even include the draft or the first proposal.
-pub(super) fn hold_back_branch_if_needed(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    edits: &mut FieldEdits,
-) {
-    let record = PolicyRecord::now(log, calendars, uid);
+pub(super) fn hold_back_branch_if_needed(state: State<'_>, uid: &str, edits: &mut FieldEdits) {
+    let record = PolicyRecord::now(state, uid);
     let is_unpublished = record.scope.edits(uid).iter().all(|at| record.lifecycle.holds_back(*at));
-    if is_unpublished || calendars.settings().requires_approval(log.graph(), &|_| true) {
+    if is_unpublished || state.calendars.settings().requires_approval(state.log.graph(), &|_| true)
+    {
         propose(edits);
     } else {
-        hold_back_if_revoked(log, calendars, uid, edits);
+        hold_back_if_revoked(state, uid, edits);
     }
 }
 
 /// Makes edits of a revoked policy await approval. If it was never approved, they would otherwise change its past terms.
-pub(super) fn hold_back_if_revoked(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    edits: &mut FieldEdits,
-) {
-    if calendars.approvals().knows(uid)
+pub(super) fn hold_back_if_revoked(state: State<'_>, uid: &str, edits: &mut FieldEdits) {
+    if state.calendars.approvals().knows(uid)
         && edits.keys().any(|path| amendments::is_substantive(path))
-        && is_revoked_publication(&PolicyRecord::now(log, calendars, uid))
+        && is_revoked_publication(&PolicyRecord::now(state, uid))
     {
         propose(edits);
     }
@@ -87,13 +76,8 @@ pub(super) fn hold_back_if_revoked(
 ///
 /// The caller uses this when it derives a last day that the user did not set. That day follows from the pending days, and
 /// would otherwise take effect at once.
-pub(super) fn hold_back_if_days_pending(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    edits: &mut FieldEdits,
-) {
-    let record = PolicyRecord::now(log, calendars, uid);
+pub(super) fn hold_back_if_days_pending(state: State<'_>, uid: &str, edits: &mut FieldEdits) {
+    let record = PolicyRecord::now(state, uid);
     let [adopted_days, working_days] =
         [record.timeline(), record.working_timeline()].map(|days| (days.first, days.last));
     if record.lifecycle.was_only_published() && adopted_days != working_days {

@@ -24,15 +24,15 @@ pub(super) fn edit(
     change: Change<'_>,
     condition: &Condition,
 ) -> Result<Interpretation, CommandError> {
-    let Request { log, calendars, actor, channel, .. } = request;
+    let Request { state, actor, channel, .. } = request;
     let fields = target.fields();
 
     let naming = Naming::of(&change);
-    let office_warnings = office_warnings(log, &change);
-    let (mut resolved, remarks) = change::resolve(log, calendars, &target, change, condition)?;
+    let office_warnings = office_warnings(state.log, &change);
+    let (mut resolved, remarks) = change::resolve(state, &target, change, condition)?;
 
     let mut warnings = Vec::new();
-    warnings.extend(calendar_name::resolve(log, calendars, actor, naming, fields, &mut resolved)?);
+    warnings.extend(calendar_name::resolve(state, actor, naming, fields, &mut resolved)?);
     descriptions::keep_in_step(fields, &mut resolved)?;
     // Other changes restore or choose stored values, which must stay exactly as they were.
     let may_book = !matches!(channel, Channel::Other);
@@ -110,7 +110,7 @@ fn apply_meeting_rules(
 
     let requested = match (request.channel, request.user) {
         (Channel::Api, Some(user)) => {
-            others::keep_in_edits(request.calendars, user, target.fields(), edits)?
+            others::keep_in_edits(request.state, user, target.fields(), edits)?
         }
         _ => None,
     };

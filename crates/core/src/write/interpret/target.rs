@@ -11,10 +11,10 @@ use fasti_events::participant::PARTICIPANTS;
 use fasti_events::place::{Place, is_calendar};
 use fasti_policy::{self as policy, amendments, marks, parts, text};
 use fasti_replication::log::entry::Capacity;
-use fasti_replication::replica::{Branch, Replica};
+use fasti_replication::replica::Branch;
 use jiff::civil::Date;
 
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
 use crate::state::rules::effective;
 use crate::state::rules::names::check_uid;
@@ -47,33 +47,32 @@ pub(super) enum Resolved {
 }
 
 impl<'a> EditTarget<'a> {
-    pub(crate) fn load(log: &Replica, calendars: &CalendarState, uid: &'a str) -> Self {
-        let fields = calendars.visible_fields(log.graph(), uid);
+    pub(crate) fn load(state: State<'_>, uid: &'a str) -> Self {
+        let fields = state.calendars.visible_fields(state.log.graph(), uid);
         Self {
             uid,
             fields,
-            current: calendars.event(log, uid),
-            capacity: log.capacity(),
-            today: calendars.today(),
+            current: state.event(uid),
+            capacity: state.log.capacity(),
+            today: state.calendars.today(),
         }
     }
 
     /// Returns a target that treats `event` as the working copy, in place of the stored one.
     pub(crate) fn predicted(
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         uid: &'a str,
         event: &Object,
     ) -> Result<Self, CommandError> {
         let mut content = event.clone();
         remove_derived(&mut content);
-        let current = Some(WorkingCopy::new(uid, Some(log.office()), event.clone()));
+        let current = Some(WorkingCopy::new(uid, Some(state.log.office()), event.clone()));
         Ok(Self {
             uid,
             fields: event::flatten(&content)?,
             current,
-            capacity: log.capacity(),
-            today: calendars.today(),
+            capacity: state.log.capacity(),
+            today: state.calendars.today(),
         })
     }
 
@@ -81,7 +80,7 @@ impl<'a> EditTarget<'a> {
         self.uid
     }
 
-    /// The visible fields, including private details. Unlike [`CalendarState::local_fields`], they lack marks and orphans.
+    /// The visible fields, including private details. Unlike `CalendarState::local_fields`, they lack marks and orphans.
     pub(crate) fn fields(&self) -> &Flat {
         &self.fields
     }
@@ -101,12 +100,8 @@ impl<'a> EditTarget<'a> {
     }
 
     /// The effective version, if it differs from the working copy.
-    pub(super) fn effective(
-        &self,
-        log: &Replica,
-        calendars: &CalendarState,
-    ) -> Option<WorkingCopy> {
-        effective::of(log, calendars, self.current()?).event
+    pub(super) fn effective(&self, state: State<'_>) -> Option<WorkingCopy> {
+        effective::of(state, self.current()?).event
     }
 
     /// Returns the version that calendar apps have: `effective` if there is one, or else the working copy. `None` if the
@@ -234,11 +229,11 @@ impl<'a> EditTarget<'a> {
 
 /// Refuses a direct edit of a *part*: an event that is derived from a policy, such as its meeting or a deadline. Parts
 /// change only with the policy.
-pub(crate) fn check_not_part(calendars: &CalendarState, uid: &str) -> Result<(), CommandError> {
+pub(crate) fn check_not_part(state: State<'_>, uid: &str) -> Result<(), CommandError> {
     if !parts::is_part(uid) {
         return Ok(());
     }
-    Err(match effective::source(calendars, uid) {
+    Err(match effective::source(state.calendars, uid) {
         source if source == uid => {
             invalid("uid", format!("UIDs that begin with {:?} are reserved", parts::UID_PREFIX))
         }

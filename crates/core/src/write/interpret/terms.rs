@@ -21,14 +21,13 @@ use serde_json::Value;
 pub(super) use self::values::stay;
 use self::values::validate;
 use super::target::EditTarget;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::{adoption, office_names};
 
 /// Validates the edits and returns them in their stored form, without those that only repeat a stored value. `fields` is
 /// the event before them.
 pub(super) fn resolve(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     fields: &Flat,
     mut edits: FieldEdits,
 ) -> Result<FieldEdits, CommandError> {
@@ -51,8 +50,8 @@ pub(super) fn resolve(
     }
 
     for (path, leaf) in written {
-        let stored = validate(log, calendars, &path, leaf)?;
-        if is_unchanged(log, &path, fields.get(&path), stored.as_ref()) {
+        let stored = validate(state, &path, leaf)?;
+        if is_unchanged(state.log, &path, fields.get(&path), stored.as_ref()) {
             edits.remove(&path);
         } else {
             edits.insert(path, stored);
@@ -64,31 +63,25 @@ pub(super) fn resolve(
 }
 
 /// Returns the stored form of a value from a payload, or null if the value removes the field. `None` if it is invalid.
-pub(crate) fn stored_form(
-    log: &Replica,
-    calendars: &CalendarState,
-    path: &str,
-    leaf: Leaf,
-) -> Option<Value> {
-    let stored = validate(log, calendars, path, leaf).ok()?;
+pub(crate) fn stored_form(state: State<'_>, path: &str, leaf: Leaf) -> Option<Value> {
+    let stored = validate(state, path, leaf).ok()?;
     Some(stored.map_or(Value::Null, |leaf| leaf.to_json()))
 }
 
 /// Refuses a change to a stay, unless this office created the policy or is an approver.
 pub(super) fn check_stay(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     edits: &FieldEdits,
 ) -> Result<(), CommandError> {
     let is_stay = |path: &String| Term::at(path).is_some_and(|term| term.kind == Kind::Stay);
-    if !edits.keys().any(is_stay) || log.has_role(Role::Approver) {
+    if !edits.keys().any(is_stay) || state.log.has_role(Role::Approver) {
         return Ok(());
     }
-    match adoption::Scope::now(log, calendars).creator(target.uid()) {
-        Some(creator) if creator != log.origin() => Err(CommandError::NotAllowed(format!(
+    match adoption::Scope::now(state).creator(target.uid()) {
+        Some(creator) if creator != state.log.origin() => Err(CommandError::NotAllowed(format!(
             "only {}, which created this policy, or an approver office can begin or end a stay",
-            log.current_name(&creator.first_key())
+            state.log.current_name(&creator.first_key())
         ))),
         _ => Ok(()),
     }

@@ -14,12 +14,11 @@ use fasti_events::overwrite;
 use fasti_events::time_fields::{FIRST_DAY, LAST_DAY};
 use fasti_policy::write_back::{MergedValue, WriteBack};
 use fasti_policy::{amendments, marks};
-use fasti_replication::replica::Replica;
 use fasti_replication::statement::annotation::{FieldNote, FieldNotes};
 
 use super::target::EditTarget;
 use super::{publication, seen};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::conflicts::ConflictHint;
 use crate::state::calendars::documents::undecided;
 use crate::state::rules::adoption::Scope;
@@ -27,15 +26,14 @@ use crate::state::rules::conflicts::lasting::TextEdit;
 
 /// Returns the edits with their marks, and the notes on the values that were merged.
 pub(super) fn edits(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     write_back: &WriteBack,
 ) -> Result<(FieldEdits, FieldNotes), CommandError> {
     let WriteBack { publication, collisions, periods, is_repeat, merges } = write_back;
     let uid = target.uid();
     let periods = target.current().map(|current| periods.select(current.event.object()));
-    let edits_of = |fields| publication::edits(log, calendars, target, fields, periods.as_ref());
+    let edits_of = |fields| publication::edits(state, target, fields, periods.as_ref());
     let mut edits = edits_of(publication)?;
 
     // The colliding days are added separately, because one day alone may be out of order with the stored other one.
@@ -50,10 +48,10 @@ pub(super) fn edits(
         colliding.insert(LAST_DAY.to_owned());
     }
 
-    let scope = Scope::now(log, calendars);
+    let scope = Scope::now(state);
     if *is_repeat {
         // The system has still not seen what its earlier write-back overwrote.
-        let history = calendars.documents().edits(log.graph(), uid);
+        let history = state.calendars.documents().edits(state.log.graph(), uid);
         let open = history.overwritten().into_keys().chain(undecided::paths(&history));
         colliding.extend(open.filter(|path| !stays_open_unmarked(scope, uid, path, &edits)));
     }
@@ -66,7 +64,7 @@ pub(super) fn edits(
         };
 
         // The merge has only the value that shows, so an open conflict stays open, with all of its values.
-        let is_open = has_open_conflict(calendars, uid, path);
+        let is_open = has_open_conflict(state, uid, path);
         if is_open && !stays_open_unmarked(scope, uid, path, &edits) {
             colliding.insert(path.clone());
         }
@@ -75,7 +73,7 @@ pub(super) fn edits(
     }
 
     colliding.retain(|path| edits.contains_key(path) && !seen::is_derived(path, &edits));
-    let stored = calendars.local_fields(log.graph(), uid);
+    let stored = state.calendars.local_fields(state.log.graph(), uid);
     collide_with_removals(&stored, target, &edits, &mut colliding);
 
     edits.extend(colliding.iter().map(|path| (overwrite::mark(path), None)));
@@ -95,8 +93,8 @@ fn is_result_of(merge: &MergedValue, path: &str, written: Option<&Leaf>) -> bool
         && written.is_some_and(|written| written.means(&merge.result))
 }
 
-fn has_open_conflict(calendars: &CalendarState, uid: &str, path: &str) -> bool {
-    let conflicts = calendars.conflicts();
+fn has_open_conflict(state: State<'_>, uid: &str, path: &str) -> bool {
+    let conflicts = state.calendars.conflicts();
     conflicts.has(uid, &ConflictHint::Field(path.to_owned()))
         || conflicts.has(uid, &ConflictHint::Overwritten(path.to_owned()))
 }

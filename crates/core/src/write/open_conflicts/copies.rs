@@ -156,11 +156,11 @@ impl CopyEdit<'_> {
         let NewEdit { scope, uid, .. } = self.new;
 
         // A plain value conflicts with an object, as in `budget` and `budget/amount`. Each path of either holds a side.
-        if nested::is_listed(scope.calendars, uid, path) {
+        if nested::is_listed(scope.state.calendars, uid, path) {
             return self.edits.keys().filter(|edited| covers(path, edited)).cloned().collect();
         }
         // A policy's amendment conflicts with its earlier terms. Those have another path, which a mark here cannot keep.
-        if outdated::is_listed(scope.calendars, uid, path) {
+        if outdated::is_listed(scope.state.calendars, uid, path) {
             return Vec::new();
         }
         // This is a policy's bookkeeping, such as the record that an amendment was removed.
@@ -202,10 +202,10 @@ impl CopyEdit<'_> {
     /// The fields, among those that `is_in_conflict` selects, in which the edit replaces a write at risk with another value.
     fn losses(&self, at_risk: AtRisk, is_in_conflict: impl Fn(&str) -> bool) -> Vec<String> {
         let NewEdit { scope, uid, parents, .. } = self.new;
-        let graph = scope.log.graph();
+        let graph = scope.state.log.graph();
 
         // An edit replaces only the writes of its ancestors.
-        let mut ancestors = scope.calendars.documents().edits(graph, uid);
+        let mut ancestors = scope.state.calendars.documents().edits(graph, uid);
         if let Some(parents) = parents {
             ancestors = ancestors.only(move |at| graph.is_ancestor(at, parents));
         }
@@ -245,7 +245,7 @@ impl<'a> DisputedFields<'a> {
             Conflict::Canceled { .. } => Self::Status,
             Conflict::Dropped { id, .. } => Self::Occurrence(id),
             Conflict::Split { uid } => {
-                Self::MissedBySplit(splits::missed_paths(new.scope.log, new.scope.calendars, uid))
+                Self::MissedBySplit(splits::missed_paths(new.scope.state, uid))
             }
             _ => Self::None,
         }
@@ -266,8 +266,8 @@ fn fields_shown_to_author(new: NewEdit<'_>, effect: &EditImpact) -> Flat {
     let NewEdit { scope, uid, parents, .. } = new;
     let Some(parents) = parents else { return current_fields(effect) };
 
-    let is_ancestor = |at| scope.log.graph().is_ancestor(at, parents);
-    history::fields_at(scope.log, scope.calendars, uid, is_ancestor).unwrap_or_default()
+    let is_ancestor = |at| scope.state.log.graph().is_ancestor(at, parents);
+    history::fields_at(scope.state, uid, is_ancestor).unwrap_or_default()
 }
 
 /// The event as it is stored before the edit.

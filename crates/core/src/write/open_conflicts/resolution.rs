@@ -47,7 +47,7 @@ impl Resolution {
         };
         let Some(subject) = &self.offered else { return false };
 
-        let record = PolicyRecord::now(scope.log, scope.calendars, uid);
+        let record = PolicyRecord::now(scope.state, uid);
         let Some(adopted) = record.version_to_restore() else { return false };
         if !subject.has_proposed_side(&record) {
             return false;

@@ -14,12 +14,12 @@ use fasti_replication::statement::annotation::Annotation;
 use fasti_replication::statement::{EventEdit, Statement};
 
 use super::{Record, Transaction};
-use crate::state::CalendarState;
 use crate::state::approvals::Approval;
 use crate::state::calendars::projection::Address;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::collisions::warnings::{Written, may_collide};
 use crate::state::rules::{history, policies};
+use crate::state::{CalendarState, State};
 use crate::write::interpret::{DividedEdit, Edit, EditImpact, PrivateUpdate};
 use crate::write::open_conflicts::{EndedConflict, NewEdit, OpenConflicts};
 
@@ -35,7 +35,7 @@ impl Transaction<'_> {
 
         // Only this can fail, so it comes first: a refused edit must not destroy the private details.
         let entry = if shared.is_empty() {
-            history::last_entry(self.log, self.calendars, &uid)
+            history::last_entry(self.state(), &uid)
         } else {
             self.commit_shared(&uid, shared, &mut effect, reason, branch)?
         };
@@ -100,14 +100,15 @@ impl Transaction<'_> {
             self.calendars.documents_mut().complete_schedule(self.log.graph(), uid, &mut edits);
         }
         if let Some(watch) = &mut self.notes.watch {
-            watch.before_edit(self.log, self.calendars, &self.actor, uid, &edits, effect);
+            let state = State::new(self.log, self.calendars);
+            watch.before_edit(state, &self.actor, uid, &edits, effect);
         }
 
         let open = self.keep_conflicts(uid, &mut edits, effect, branch.as_ref());
         let annotation = self.annotate(uid, &edits, effect, branch.as_ref());
         let entry = self.append_edit(uid, edits, Annotation { reason, ..annotation }, branch)?;
 
-        let warnings = open.into_warnings(Scope::now(self.log, self.calendars), uid);
+        let warnings = open.into_warnings(Scope::now(self.state()), uid);
         for warning in warnings.iter().cloned() {
             self.ended_conflicts.push(EndedConflict { uid: uid.to_owned(), warning });
         }
@@ -130,13 +131,15 @@ impl Transaction<'_> {
         effect: &mut EditImpact,
         branch: Option<&Branch>,
     ) -> OpenConflicts {
-        let scope = Scope::now(self.log, self.calendars);
+        let scope = Scope::now(self.state());
         if let Some(resolution) = &self.resolution {
             resolution.annotate(scope, edits, effect);
         }
 
         let parents = branch.map(|branch| {
-            Vec::from_iter(branch.parents.iter().filter_map(|hash| scope.log.graph().index(hash)))
+            Vec::from_iter(
+                branch.parents.iter().filter_map(|hash| scope.state.log.graph().index(hash)),
+            )
         });
 
         // The user who resolves a conflict has seen it, whichever kind of change the choice takes.
@@ -173,14 +176,7 @@ impl Transaction<'_> {
         let replaces_current_values = effect.before.is_some() && branch.is_none();
         if replaces_current_values {
             let now_micros = self.time.saturating_mul(1000);
-            self.author_time.note_later(
-                self.log,
-                self.calendars,
-                uid,
-                edits,
-                now_micros,
-                &mut fields,
-            );
+            self.author_time.note_later(self.state(), uid, edits, now_micros, &mut fields);
         }
 
         Annotation {
@@ -209,7 +205,8 @@ impl Transaction<'_> {
         branch: Option<Branch>,
     ) -> Result<EntryHash, CommandError> {
         if let Some(watch) = &mut self.notes.watch {
-            watch.before_statement(self.log, self.calendars, &self.actor, statement);
+            let state = State::new(self.log, self.calendars);
+            watch.before_statement(state, &self.actor, statement);
         }
 
         let person = self.actor.name().unwrap_or_default();

@@ -9,6 +9,7 @@ use fasti_policy::effects::Named;
 use fasti_policy::outcomes::{self, FieldOutcome, OutcomeKind};
 
 use super::Transaction;
+use crate::state::State;
 use crate::state::rules::collisions::warnings::Written;
 use crate::state::rules::removed_guests;
 
@@ -34,7 +35,8 @@ impl Transaction<'_> {
     /// Tells a command that reports its effects which values a publisher's approval is about.
     pub(crate) fn note_adoption(&mut self, uid: &str, named: &Named) {
         if let Some(watch) = &mut self.notes.watch {
-            watch.before_adoption(self.log, self.calendars, &self.actor, uid, named);
+            let state = State::new(self.log, self.calendars);
+            watch.before_adoption(state, &self.actor, uid, named);
         }
     }
 

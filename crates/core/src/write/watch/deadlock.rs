@@ -8,7 +8,7 @@ use crate::state::rules::record::PolicyRecord;
 
 /// Only approvers, and users who can take the policy over, are warned. Another editor neither causes a deadlock nor can end one.
 pub(super) fn warning(record: &PolicyRecord<'_>, actor: &Actor) -> Option<String> {
-    let is_approver = is_approving_user(record.scope.log, actor);
+    let is_approver = is_approving_user(record.scope.state.log, actor);
     let can_take_over = !take_over::offered(record, actor).is_empty();
     let is_concerned = is_approver || can_take_over;
     if !is_concerned || !deadlock::exists(record) {

@@ -93,8 +93,8 @@ struct Group {
 impl Writer {
     /// Call it before the request's first entry about the policy.
     pub(super) fn new(scope: Scope<'_>, actor: &Actor, uid: &str, edits: &FieldEdits) -> Self {
-        let graph = scope.log.graph();
-        let documents = scope.calendars.documents();
+        let graph = scope.state.log.graph();
+        let documents = scope.state.calendars.documents();
 
         let mut own_values = Flat::new();
         for path in edits.keys() {
@@ -144,7 +144,7 @@ impl Writer {
                 }
             }
 
-            let office = scope.log.current_name(&scope.log.origin_of(edit).first_key());
+            let office = scope.state.log.current_name(&scope.state.log.origin_of(edit).first_key());
             labels.entry(Group { loss, office }).or_default().insert(label(&part, path, text));
             parts.insert(part);
         }
@@ -169,7 +169,7 @@ impl Writer {
         let new_working = new_pending.as_ref().unwrap_or(&new_adopted);
 
         // A *stay* is an amendment that suspends the policy, or ends its suspension.
-        let today = scope.calendars.today();
+        let today = scope.state.calendars.today();
         let stay_days = amendments::values(&before.adopted.content, &SUSPENDED).map(|(day, _)| day);
         let current_stay_day = stay_days.filter(|day| *day <= today).last();
         let todays_stay = amendments::path_in(today, SUSPENDED.name);

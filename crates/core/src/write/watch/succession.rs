@@ -7,17 +7,15 @@ use std::collections::BTreeSet;
 use fasti_policy as policy;
 use fasti_policy::effects::succession::OwnRoom;
 use fasti_policy::effects::{Facts, differs, succession};
-use fasti_replication::replica::Replica;
 
 use super::snapshot;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::meeting_rooms::{base_uid, chosen};
 use crate::state::snapshot::Snapshot;
 
 /// A policy before and after a command.
 pub(super) struct Act<'a> {
-    pub(super) log: &'a Replica,
-    pub(super) calendars: &'a CalendarState,
+    pub(super) state: State<'a>,
     pub(super) uid: &'a str,
     pub(super) before: &'a Snapshot,
     pub(super) after: &'a Snapshot,
@@ -47,19 +45,19 @@ impl Act<'_> {
         }
         let is_superseded = !after.timeline.successors.is_empty();
         if self.is_approval && is_superseded && !differs(&before.content, &after.content) {
-            warnings.extend(succession::on_unchanged_approval(after, self.calendars.today()));
+            warnings.extend(succession::on_unchanged_approval(after, self.state.calendars.today()));
         }
         warnings
     }
 
     /// Names the predecessors that do not return if the policy is canceled or revoked.
     fn on_cancellation(&self, before: &Facts, after: &Facts) -> Vec<String> {
-        let today = self.calendars.today();
+        let today = self.state.calendars.today();
         if before.timeline.is_canceled(today) || !after.timeline.is_canceled(today) {
             return Vec::new();
         }
 
-        let predecessors = self.calendars.approvals().predecessors(self.uid);
+        let predecessors = self.state.calendars.approvals().predecessors(self.uid);
         let warning =
             |uid: &String| succession::on_cancellation(before, after, &self.adopted(uid)?, today);
         predecessors.filter_map(warning).collect()
@@ -81,7 +79,7 @@ impl Act<'_> {
     fn on_takeover(&self) -> Vec<String> {
         let before = &self.before.adopted;
         let after = &self.after.adopted;
-        let today = self.calendars.today();
+        let today = self.state.calendars.today();
         let uids = after.timeline.successors.iter().map(|later| policy::uid(&later.id));
         let successors: Vec<Facts> = uids.filter_map(|uid| self.adopted(&uid)).collect();
 
@@ -98,19 +96,24 @@ impl Act<'_> {
 
     /// The rooms that offices have chosen for this policy's meeting, and not for a successor's.
     fn rooms_not_chosen_for(&self, successor: &str) -> Vec<OwnRoom> {
-        let roster = self.log.roster();
+        let roster = self.state.log.roster();
         let offices: BTreeSet<_> =
             roster.members().keys().map(|key| roster.identity(key)).collect();
 
         let mut rooms = Vec::new();
         for office in offices {
             let key = office.first_key();
-            let kept = chosen(self.calendars, &base_uid(successor), &key);
-            let own = chosen(self.calendars, &base_uid(self.uid), &key);
+            let kept = chosen(self.state, &base_uid(successor), &key);
+            let own = chosen(self.state, &base_uid(self.uid), &key);
             for id in own.into_iter().filter(|id| !kept.contains(id)) {
-                let Some(room) = self.calendars.bookings().register(&id) else { continue };
+                let Some(room) = self.state.calendars.bookings().register(&id) else { continue };
                 let name = room.description().name.clone();
-                rooms.push(OwnRoom { id, name, office, office_name: self.log.current_name(&key) });
+                rooms.push(OwnRoom {
+                    id,
+                    name,
+                    office,
+                    office_name: self.state.log.current_name(&key),
+                });
             }
         }
         rooms
@@ -118,6 +121,6 @@ impl Act<'_> {
 
     /// Another policy after the command.
     fn adopted(&self, uid: &str) -> Option<Facts> {
-        Some(snapshot(self.log, self.calendars, uid, None)?.adopted)
+        Some(snapshot(self.state, uid, None)?.adopted)
     }
 }

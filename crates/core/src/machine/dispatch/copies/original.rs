@@ -37,7 +37,7 @@ pub(super) fn is_original(edit: &ImportEdit, observed: &Observation, existed: bo
 /// Records that a system has the original. Otherwise, making the event private would replace that with its stand-in.
 pub(super) fn record_source(node: &mut Dispatcher<'_>, system: &Actor, uid: &str) {
     let source = system.name().map(Tag::of);
-    if source.is_some() && node.calendars.event(node.log, uid).is_some() {
+    if source.is_some() && node.state().event(uid).is_some() {
         node.calendars.people_mut().update(uid, |people| people.sources.extend(source));
     }
 }

@@ -57,8 +57,7 @@ impl<'a> Sender<'a> {
         edit: &ImportEdit,
         default_role: Role,
     ) -> Self {
-        let has_stand_in =
-            meetings::is_edit_of_stand_in(node.log, node.calendars, subscription, edit);
+        let has_stand_in = meetings::is_edit_of_stand_in(node.state(), subscription, edit);
         let role = match (edit.owner.invitee(), subscription.filter.room) {
             (Some(_), _) => Role::Invitee,
             (None, Some(_)) => Role::Room,

@@ -28,11 +28,11 @@ pub(super) struct List<'a> {
 impl List<'_> {
     /// `None` if the list leaves the policy out.
     pub(super) fn item(&self, uid: &str) -> Option<ListedPolicy> {
-        let Scope { log, calendars, .. } = self.scope;
-        let stamp = match meetings::access(log, calendars, self.actor, uid) {
-            Access::Full => {
-                calendars.stamp(log, uid, log.graph().len(), |uid| self.stored.extent(uid))
-            }
+        let state = self.scope.state;
+        let stamp = match meetings::access(state, self.actor, uid) {
+            Access::Full => state
+                .calendars
+                .stamp(state.log, uid, state.log.graph().len(), |uid| self.stored.extent(uid)),
             _ => None,
         };
 
@@ -55,14 +55,15 @@ impl List<'_> {
     }
 
     fn fresh(&self, uid: &str, stamp: Option<Stamp>) -> Option<CachedPolicy> {
-        let Scope { log, calendars, .. } = self.scope;
-        let copy = calendars.event(log, uid)?;
-        let record = views::policies::visible(log, calendars, self.actor, copy)?;
+        let state = self.scope.state;
+        let copy = state.event(uid)?;
+        let record = views::policies::visible(state, self.actor, copy)?;
         let is_proposed = !record.view().proposed.is_empty();
         let openings = views::policies::openings(&record, self.actor);
         let may = views::policies::actions(self.scope, uid, &openings, self.actor);
 
-        let dated = views::terms::dated(record, &Actor::NODE, &log.origin(), calendars.today());
+        let dated =
+            views::terms::dated(record, &Actor::NODE, &state.log.origin(), state.calendars.today());
         let mut text = (self.render)(&dated);
         if let Some(stamp) = stamp {
             let basis = Basis { stamp, facts: Facts::Item { is_proposed, openings } };

@@ -13,17 +13,15 @@
 //! proofs, and Boston's receipt makes them 4. The count could return to 3 only if another proof disappeared.
 
 use fasti_replication::log::graph::{Clock, Index};
-use fasti_replication::replica::Replica;
 
 use crate::model::read_cache::{Receipts, SourceEntry};
 use crate::query::report::Cut;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::acknowledgments::stored_heads;
 
 /// The proofs that one report can see.
 pub(super) struct Proofs<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     /// The report covers the entries before this one, because its heads were once this node's.
     pub(super) length: Index,
     /// The entries that each history's last entry, and each office's last kept acknowledgment, prove it to have.
@@ -31,21 +29,24 @@ pub(super) struct Proofs<'a> {
 }
 
 impl<'a> Proofs<'a> {
-    pub(super) fn new(log: &'a Replica, calendars: &'a CalendarState, cut: &Cut) -> Self {
-        let graph = log.graph();
+    pub(super) fn new(state: State<'a>, cut: &Cut) -> Self {
+        let graph = state.log.graph();
         let mut holdings =
             Vec::from_iter(graph.ends(&cut.inside).into_iter().map(|last| graph.clock([last])));
-        let notices =
-            log.roster().offices().filter_map(|key| calendars.acknowledgments().last(key));
+        let notices = state
+            .log
+            .roster()
+            .offices()
+            .filter_map(|key| state.calendars.acknowledgments().last(key));
         holdings.extend(notices.map(|notice| graph.clock(stored_heads(graph, &notice))));
 
-        Self { log, calendars, length: cut.inside.values().sum(), holdings }
+        Self { state, length: cut.inside.values().sum(), holdings }
     }
 
     /// The evidence to cache with a row that counts the offices that have these entries.
     pub(super) fn of_entries(&self, entries: Vec<Index>) -> Receipts {
         let source = |at: Index| {
-            let node = self.log.graph().node(at);
+            let node = self.state.log.graph().node(at);
             SourceEntry { at, branch: node.branch, nth: node.nth }
         };
         let sources = Vec::from_iter(entries.into_iter().map(source));
@@ -67,7 +68,7 @@ impl<'a> Proofs<'a> {
     }
 
     fn count_receipts(&self, entry: &SourceEntry) -> usize {
-        let receipts = self.calendars.receipts().naming_at_all(entry.at);
+        let receipts = self.state.calendars.receipts().naming_at_all(entry.at);
         receipts.iter().filter(|receipt| **receipt < self.length).count()
     }
 }

@@ -24,7 +24,7 @@ pub(super) fn refusals(record: &PolicyRecord<'_>) -> Vec<PolicyRefusal> {
             }
             _ => continue,
         };
-        let by = signature(record.scope.log, *at);
+        let by = signature(record.scope.state.log, *at);
         all.push(PolicyRefusal { by, version, reason, effects: Effects::default() });
     }
     all.sort_by_key(|refusal| (refusal.by.time, refusal.by.entry));
@@ -34,8 +34,8 @@ pub(super) fn refusals(record: &PolicyRecord<'_>) -> Vec<PolicyRefusal> {
 /// The approvals that were given while the four-eyes rule was off, oldest first.
 pub(super) fn without_four_eyes(record: &PolicyRecord<'_>) -> Vec<UncheckedApproval> {
     let scope = record.scope;
-    let log = scope.log;
-    let approvals = scope.calendars.approvals();
+    let log = scope.state.log;
+    let approvals = scope.state.calendars.approvals();
 
     let mut all = Vec::new();
     for approval in approvals_in(&record.statements) {

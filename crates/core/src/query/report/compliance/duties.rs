@@ -81,7 +81,7 @@ impl<'a, 'r> Builder<'a, 'r> {
 
         Some(OfficeDuties {
             office: office.newest_key,
-            name: record.scope.log.name_of(&office.newest_key),
+            name: record.scope.state.log.name_of(&office.newest_key),
             auditor: office.is_auditor,
             joined_later: record.scope.rules.has_periods && office.joined(record.scope) > day,
             standing: timeline.standing(&office.origin, day),
@@ -124,7 +124,7 @@ impl<'a, 'r> Builder<'a, 'r> {
     }
 
     fn sign_off(&self, signed: &Signed) -> SignOffRecord {
-        let log = self.record.scope.log;
+        let log = self.record.scope.state.log;
         let versions = self.record.versions();
         let version = versions.signed(signed).map(|position| &versions.listed[position]);
         let answered = self.requests.iter().filter(|request| self.record.answers(signed, request));

@@ -14,6 +14,7 @@ use fasti_replication::replica::Replica;
 use fasti_replication::statement::Role;
 
 use crate::model::{FlagView, KeyReplacement};
+use crate::state::State;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::outdated;
@@ -25,7 +26,8 @@ const FLAGS_MAX: usize = 100;
 
 /// The policy's flags, oldest first. `edits` are its edits in the report's scope, of which the first created it.
 pub(super) fn flags(record: &PolicyRecord<'_>, edits: &[Index]) -> Vec<FlagView> {
-    let Scope { log, calendars, includes, .. } = record.scope;
+    let includes = record.scope.includes;
+    let State { log, calendars } = record.scope.state;
     let graph = log.graph();
     let requirements = calendars.settings().requirements();
     let requirements =
@@ -52,7 +54,7 @@ pub(super) fn conflicts(record: &PolicyRecord<'_>, edits: &[Index]) -> Vec<Strin
         return Vec::new();
     }
 
-    let mut paths = history::contested_at(scope.log, scope.calendars, &record.uid, scope.includes);
+    let mut paths = history::contested_at(scope.state, &record.uid, scope.includes);
     for conflict in outdated::find(scope, &record.uid) {
         // A bundle from before release 0.4 does not report these kinds.
         let is_newer_kind = conflict.is_stay() || conflict.kind() == outdated::Kind::LostMove;
@@ -65,7 +67,8 @@ pub(super) fn conflicts(record: &PolicyRecord<'_>, edits: &[Index]) -> Vec<Strin
 
 /// The keys that admins gave to offices in place of stolen or lost ones, oldest first.
 pub(super) fn key_replacements(scope: Scope<'_>) -> Vec<KeyReplacement> {
-    let Scope { log, includes, .. } = scope;
+    let includes = scope.includes;
+    let log = scope.state.log;
     let roster = log.roster();
 
     let mut all = Vec::new();

@@ -41,18 +41,18 @@ impl ReadPlan {
         let ReadScope::One(uid) = &self.scope else {
             return Err(CommandError::UnknownEvent(String::new()));
         };
-        self.open(disk)?.finish(|log, calendars| {
-            let scope = Scope::now(log, calendars);
-            let is_public = !calendars.private().contains(uid);
+        self.open(disk)?.finish(|state| {
+            let scope = Scope::now(state);
+            let is_public = !state.calendars.private().contains(uid);
             let has_effects = policy::candidate_id(uid).is_some() && is_public;
 
-            let edits = if has_effects { history::edits(log, calendars, uid).len() } else { 0 };
+            let edits = if has_effects { history::edits(state, uid).len() } else { 0 };
             let longest_page = SHORTEST_PAGE.max(EDIT_READS_MAX / edits.max(1));
-            let cx = Context { log, calendars, actor: &self.actor, now: self.time };
+            let cx = Context { state, actor: &self.actor, now: self.time };
             let Page { items, next } = views::history(cx, uid, before, limit.min(longest_page))
                 .ok_or_else(|| CommandError::UnknownEvent(uid.clone()))?;
 
-            let index_of = |edit: &WrittenView| log.graph().index(&edit.by.entry);
+            let index_of = |edit: &WrittenView| state.log.graph().index(&edit.by.entry);
             let mut overruled = BTreeMap::new();
             if has_effects && self.sees_drafts() {
                 let page = Vec::from_iter(items.iter().filter_map(index_of));
@@ -80,8 +80,8 @@ impl ReadPlan {
 
 /// The entry `at` with the time and the reason that its author stated, and without effects.
 fn annotated(scope: Scope<'_>, uid: &str, edit: WrittenView, at: Option<Index>) -> HistoryEntry {
-    let annotation = at.map(|at| Annotation::read(scope.log.graph(), at)).unwrap_or_default();
-    let statements = scope.calendars.approvals().policy(uid);
+    let annotation = at.map(|at| Annotation::read(scope.state.log.graph(), at)).unwrap_or_default();
+    let statements = scope.state.calendars.approvals().policy(uid);
     let decision = at.and_then(|at| Some(&statements?.accepted.get(&at)?.kind));
 
     // A rejection has its reason in the statement itself.

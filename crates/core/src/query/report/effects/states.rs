@@ -74,8 +74,8 @@ impl<'a> Past<'a> {
 
     /// The entry with this hash, if it is in the policy's history.
     pub(super) fn find(&self, hash: &EntryHash) -> Option<Index> {
-        let entries = history::entries(self.scope.calendars, self.uid);
-        self.scope.log.graph().index(hash).filter(|at| entries.contains(at))
+        let entries = history::entries(self.scope.state.calendars, self.uid);
+        self.scope.state.log.graph().index(hash).filter(|at| entries.contains(at))
     }
 
     /// The working copy after an entry in the policy's history.
@@ -92,13 +92,13 @@ impl<'a> Past<'a> {
 
     /// The merge of the policy's edits at a moment. It merges again only if those edits differ from the last call's.
     pub(super) fn working_copy(&mut self, entries: &[Index], moment: Moment) -> Option<Object> {
-        let all = Scope::now(self.scope.log, self.scope.calendars);
+        let all = Scope::now(self.scope.state);
         let left_out =
             self.at(entries, moment, |scope| all.late_edits(self.uid, |at| !(scope.includes)(at)));
 
         if self.left_out.as_ref() != Some(&left_out) {
             let fields = self.at(entries, moment, |scope| {
-                history::fields_at(scope.log, scope.calendars, self.uid, scope.includes)
+                history::fields_at(scope.state, self.uid, scope.includes)
             });
             self.left_out = Some(left_out);
             self.merged = fields.map(|fields| event::unflatten(&fields));
@@ -113,7 +113,7 @@ impl<'a> Past<'a> {
         moment: Moment,
         read: impl FnOnce(Scope<'_>) -> T,
     ) -> T {
-        let graph = self.scope.log.graph();
+        let graph = self.scope.state.log.graph();
         let known = graph.clock(entries.iter().copied());
         let is_yet_to_come = |at| moment == Moment::Before && entries.contains(&at);
         let includes = |at| graph.is_in(at, &known) && !is_yet_to_come(at);

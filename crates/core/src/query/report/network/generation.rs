@@ -41,7 +41,7 @@ impl NetworkLog<'_> {
             },
         };
 
-        let length = self.log.graph().len();
+        let length = self.state.log.graph().len();
         for at in generation.length..length {
             generation.erasures.extend(self.with_receipts(self.erasures_concerned(at)));
         }
@@ -53,7 +53,7 @@ impl NetworkLog<'_> {
     pub fn digest(self, generation: &Generation, format: u32) -> [u8; 32] {
         let mut digest = Sha256::new();
         digest.update(b"fasti/document/1\0");
-        digest.update(self.log.network().0);
+        digest.update(self.state.log.network().0);
         digest.update(format.to_be_bytes());
         for entry in generation.rewrites.union(&generation.erasures) {
             digest.update(entry.0);
@@ -64,7 +64,7 @@ impl NetworkLog<'_> {
     /// The events that were erased since a generation was read.
     pub fn erased_since(self, earlier: &Generation) -> BTreeSet<[u8; 16]> {
         let mut subjects = BTreeSet::new();
-        for at in earlier.length..self.log.graph().len() {
+        for at in earlier.length..self.state.log.graph().len() {
             if let Some(Statement::Erase(erase)) = self.accepted(at, ERASE) {
                 subjects.extend(erase.events.iter().map(|subject| subject.0));
             }
@@ -73,11 +73,11 @@ impl NetworkLog<'_> {
     }
 
     fn rewrites(self) -> BTreeSet<EntryHash> {
-        let graph = self.log.graph();
+        let graph = self.state.log.graph();
         let sides = graph.forks().flat_map(|(log, seq)| graph.histories_at(&log, seq));
 
-        let statements = self.log.membership().statements().iter().map(|(at, _)| *at);
-        let revocations = statements.filter(|at| self.log.roster().is_effective(*at));
+        let statements = self.state.log.membership().statements().iter().map(|(at, _)| *at);
+        let revocations = statements.filter(|at| self.state.log.roster().is_effective(*at));
 
         sides.chain(revocations).map(|at| self.node(at).hash).collect()
     }
@@ -99,10 +99,10 @@ impl NetworkLog<'_> {
     }
 
     fn erasures_of_named(self, receipt: &Receipt) -> Vec<Index> {
-        let graph = self.log.graph();
+        let graph = self.state.log.graph();
         let named = receipt.claims().filter_map(|(_, hash)| graph.index(hash));
         let subjects = named.filter_map(|at| graph.said(at)).map(|stored| stored.about);
-        subjects.flat_map(|subject| self.calendars.documents().erased_by(&subject)).collect()
+        subjects.flat_map(|subject| self.state.calendars.documents().erased_by(&subject)).collect()
     }
 
     /// The accepted erasures that void an entry which a receipt names.
@@ -112,8 +112,8 @@ impl NetworkLog<'_> {
                 return false;
             };
             erase.events.iter().any(|subject| {
-                let voided = erased_entries::voided(self.log, self.calendars, *erasure, subject);
-                erased_entries::has_receipt(self.log, self.calendars, &voided)
+                let voided = erased_entries::voided(self.state, *erasure, subject);
+                erased_entries::has_receipt(self.state, &voided)
             })
         };
 
@@ -122,7 +122,7 @@ impl NetworkLog<'_> {
     }
 
     fn accepted(self, at: Index, kind: u16) -> Option<Statement> {
-        let is_wanted = self.node(at).kind == kind && self.log.is_accepted(at);
-        if is_wanted { self.log.statement(at) } else { None }
+        let is_wanted = self.node(at).kind == kind && self.state.log.is_accepted(at);
+        if is_wanted { self.state.log.statement(at) } else { None }
     }
 }

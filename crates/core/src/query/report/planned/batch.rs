@@ -6,11 +6,9 @@
 use std::collections::BTreeSet;
 use std::ops::Bound;
 
-use fasti_replication::replica::Replica;
-
 use super::StoredPolicies;
 use crate::model::read_plan::{PolicyRange, ReadPlan, full_batch};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::policies;
 
 pub(in crate::query::report) struct Batch {
@@ -24,13 +22,12 @@ impl ReadPlan {
     /// `extra` are further candidates, which the stored events do not show.
     pub(in crate::query::report) fn batch(
         &self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         stored: StoredPolicies<'_>,
         range: &PolicyRange,
         extra: &BTreeSet<String>,
     ) -> Batch {
-        let mut candidates = self.candidates(log, calendars, stored, range);
+        let mut candidates = self.candidates(state, stored, range);
         let in_range = (Bound::Excluded(range.after.as_str()), Bound::Unbounded);
         candidates.extend(extra.range::<str, _>(in_range).cloned());
 
@@ -53,20 +50,19 @@ impl ReadPlan {
     /// The first UIDs in the range. One more than the limit shows that the list continues.
     fn candidates(
         &self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         stored: StoredPolicies<'_>,
         range: &PolicyRange,
     ) -> BTreeSet<String> {
         if !range.is_filtered() {
             let limit = range.limit + 1;
             let stored_after = |from: &str| stored.after(from, limit);
-            return policies::uids_among(log, calendars, &range.after, limit, stored_after);
+            return policies::uids_among(state, &range.after, limit, stored_after);
         }
 
         // Only a policy with a proposal or an approval passes a filter, and the plan lists those.
         let passes_filter = |uid: &&String| {
-            calendars.approvals().policy(uid).is_some_and(|policy| range.matches(policy))
+            state.calendars.approvals().policy(uid).is_some_and(|policy| range.matches(policy))
         };
         self.uids.iter().filter(passes_filter).cloned().collect()
     }

@@ -19,8 +19,8 @@ use crate::model::read_cache::CacheSlots;
 use crate::model::read_plan::{Opaque, ReadPlan};
 use crate::query::report::Cut;
 use crate::query::report::head_start::HeadStart;
-use crate::state::CalendarState;
 use crate::state::rules::history;
+use crate::state::{CalendarState, State};
 
 /// The state that a plan needs, as of one snapshot.
 ///
@@ -130,12 +130,16 @@ impl ReadPlan {
 }
 
 impl Opened {
+    pub(in crate::query::report) fn state(&self) -> State<'_> {
+        State::new(&self.log, &self.calendars)
+    }
+
     /// Runs the last read, and returns its result unless any disk read has failed.
     pub(in crate::query::report) fn finish<T>(
         mut self,
-        read: impl FnOnce(&Replica, &CalendarState) -> Result<T, CommandError>,
+        read: impl FnOnce(State<'_>) -> Result<T, CommandError>,
     ) -> Result<T, CommandError> {
-        let result = read(&self.log, &self.calendars);
+        let result = read(self.state());
         self.check_reads()?;
         result
     }

@@ -6,11 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
-use fasti_replication::replica::Replica;
-
 use crate::model::policy_index::{Extent, PolicyIndex, Scan, ScannedPolicy, WrittenRows};
-use crate::state::CalendarState;
 use crate::state::rules::policies;
+use crate::state::{CalendarState, State};
 
 /// It bounds the index at about 6 MB.
 const INDEXED_POLICIES_MAX: usize = 50_000;
@@ -37,18 +35,14 @@ impl<'a> StoredPolicies<'a> {
     }
 
     /// Uses the index if it describes the snapshot's log.
-    pub(in crate::query::report) fn indexed(
-        log: &Replica,
-        calendars: &'a CalendarState,
-        index: &'a PolicyIndex,
-    ) -> Self {
-        let length = log.graph().len();
+    pub(in crate::query::report) fn indexed(state: State<'a>, index: &'a PolicyIndex) -> Self {
+        let length = state.log.graph().len();
         // A longer log has writes that the plan does not list. A scan of a longer log has rows that this snapshot lacks.
         let scan = index.scan.get().filter(|scan| index.length == length && scan.length <= length);
         let scanned = scan.and_then(|scan| scan.policies.as_ref());
 
         let index = scanned.map(|scanned| CurrentIndex { scanned, written: &index.written });
-        Self { calendars, index }
+        Self { calendars: state.calendars, index }
     }
 
     /// Like [`policies::stored_after`].
@@ -102,8 +96,9 @@ impl<'a> StoredPolicies<'a> {
 }
 
 /// Reads all stored policies for the index.
-pub(in crate::query::report) fn scan(log: &Replica, calendars: &CalendarState) -> Scan {
-    let length = log.graph().len();
+pub(in crate::query::report) fn scan(state: State<'_>) -> Scan {
+    let calendars = state.calendars;
+    let length = state.log.graph().len();
     let mut found = BTreeMap::new();
 
     while found.len() <= INDEXED_POLICIES_MAX {

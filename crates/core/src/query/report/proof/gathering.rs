@@ -27,7 +27,7 @@ use crate::model::evidence::{Question, digest};
 use crate::model::report_rules::ReportRules;
 use crate::query::report::{BundleInputs, report_of_all, stored};
 use crate::state::rules::record::recent::RecentRecords;
-use crate::state::{CalendarState, derive};
+use crate::state::{CalendarState, State, derive};
 
 /// The estimated memory for an entry, apart from its content. An entry is in memory both before and after validation.
 const ENTRY_BYTES: usize = 1536;
@@ -288,8 +288,8 @@ impl Gathering {
             latest.reload(notice);
         }
         let bundle = BundleInputs { rules, acknowledgments: &latest };
-        let dated =
-            report_of_all(&log, &calendars, bundle, &question).map_err(ProofError::NoReport)?;
+        let dated = report_of_all(State::new(&log, &calendars), bundle, &question)
+            .map_err(ProofError::NoReport)?;
         // A failed read looks like missing data until the write buffers are taken.
         let mut writes = log.take_writes()?;
         writes.extend(calendars.take_writes()?);

@@ -10,8 +10,8 @@ use crate::model::evidence::Question;
 use crate::model::read_plan::{ReadPlan, ReadScope};
 use crate::query::viewer::Context;
 use crate::query::views::terms;
-use crate::state::CalendarState;
 use crate::state::rules::adoption::Scope;
+use crate::state::{CalendarState, State};
 
 /// The entries of a verified bundle. Reads see them as the exporting office did, at the time of the export.
 pub struct VerifiedLog {
@@ -24,18 +24,22 @@ pub struct VerifiedLog {
 impl VerifiedLog {
     /// The name of the time zone in which policies' days begin.
     pub fn time_zone(&self) -> String {
-        terms::zone_name(Scope::now(&self.log, &self.calendars))
+        terms::zone_name(Scope::now(self.state()))
     }
 
     /// Plans a read of [`Self::disk`].
     pub fn plan(&self, scope: ReadScope) -> ReadPlan {
-        let Self { question, log, calendars, .. } = self;
-        let context = Context { log, calendars, actor: &Actor::NODE, now: question.made };
+        let question = &self.question;
+        let context = Context { state: self.state(), actor: &Actor::NODE, now: question.made };
         ReadPlan { office: question.office, caches: None, ..ReadPlan::new(context, scope) }
     }
 
     /// The rows that the entries produce.
     pub fn disk(&self) -> Arc<dyn Disk> {
         self.disk.clone()
+    }
+
+    fn state(&self) -> State<'_> {
+        State::new(&self.log, &self.calendars)
     }
 }

@@ -17,14 +17,14 @@ use crate::state::rules::meetings;
 
 /// A displaced claim as a conflict. Its values are the claims that hold the time, and then the displaced one.
 pub(crate) fn displaced(cx: Context<'_>, register: ResourceBookings<'_>, key: Key) -> ConflictView {
-    let Context { log, calendars, actor, .. } = cx;
+    let Context { state, actor, .. } = cx;
     let resource = &register.description().name;
     let holders = holders(register, key).into_iter();
     let mut values = Vec::from_iter(holders.map(|(holder, _)| side(cx, register, holder, key)));
     values.push(side(cx, register, key, key));
 
     let booked = register.book(key.book);
-    let name = log.current_name(&booked.author);
+    let name = state.log.current_name(&booked.author);
     let mut choices = Vec::new();
     if can_move(cx, &booked.uid) {
         for free in free_times(register, key) {
@@ -40,8 +40,8 @@ pub(crate) fn displaced(cx: Context<'_>, register: ResourceBookings<'_>, key: Ke
     ConflictView {
         id: id(register, key),
         kind: ConflictKind::Booking,
-        problem: format!("{resource}: {}", displacement_reason(log, register, key)),
-        title: title(log, calendars, actor, &booked.uid),
+        problem: format!("{resource}: {}", displacement_reason(state.log, register, key)),
+        title: title(state, actor, &booked.uid),
         uid: booked.uid.clone(),
         path: String::new(),
         resource: resource.clone(),
@@ -57,19 +57,18 @@ fn side(
     claim: Key,
     displaced: Key,
 ) -> ConflictValue {
-    let Context { log, calendars, actor, .. } = cx;
+    let Context { state, actor, .. } = cx;
     let booked = register.book(claim.book);
     let span = register.span(claim);
     let value = json!({
-        "title": title(log, calendars, actor, &booked.uid), "uid": booked.uid,
+        "title": title(state, actor, &booked.uid), "uid": booked.uid,
         "start": utc(span.start), "end": utc(span.end),
     });
     let label = if claim == displaced { "displaced" } else { "has the booking" };
-    let mut side = conflict_value(log, booked.at, value, label);
+    let mut side = conflict_value(state.log, booked.at, value, label);
 
     // Colleagues may know whose private event it is, but an unidentified viewer may not.
-    if actor.name() == Some(PUBLIC)
-        && meetings::people_if_restricted(calendars, &booked.uid).is_some()
+    if actor.name() == Some(PUBLIC) && meetings::people_if_restricted(state, &booked.uid).is_some()
     {
         side.person = None;
     }
@@ -77,10 +76,10 @@ fn side(
 }
 
 /// Whether a displaced claim can be moved by moving its event.
-fn can_move(Context { log, calendars, .. }: Context<'_>, uid: &str) -> bool {
+fn can_move(cx: Context<'_>, uid: &str) -> bool {
     // A policy's meeting moves for all offices, and only with the policy.
     !parts::is_part(uid)
-        && calendars.event(log, uid).is_some_and(|copy| {
+        && cx.state.event(uid).is_some_and(|copy| {
             let schedule = copy.event.schedule();
             !schedule.is_all_day() && schedule.zone().is_some()
         })

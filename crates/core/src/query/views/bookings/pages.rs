@@ -11,13 +11,12 @@ use std::collections::BTreeMap;
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::ResourceId;
 use fasti_booking::{Key, ResourceBookings, Span};
-use fasti_replication::replica::Replica;
 
 use super::{BOOKINGS_MAX, BookedEvents, booking, id};
 use crate::model::lists::{Batch, ListBookings, Page};
 use crate::model::{BookingState, BookingView, BookingsQuery};
 use crate::query::viewer::Context;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::bookings::{self, booking_state};
 use crate::state::rules::meeting_rooms;
 
@@ -29,17 +28,18 @@ pub(crate) fn list(
     cx: Context<'_>,
     ListBookings { query, from }: ListBookings,
 ) -> Result<Batch<ListBookings, BookingView>, CommandError> {
-    let Context { log, calendars, .. } = cx;
-    let only = query.resource.as_ref().map(|name| bookings::find(calendars, name)).transpose()?;
-    let uids = query.uid.as_ref().map(|uid| meeting_rooms::booked_uids(log, calendars, uid));
+    let state = cx.state;
+    let only =
+        query.resource.as_ref().map(|name| bookings::find(state.calendars, name)).transpose()?;
+    let uids = query.uid.as_ref().map(|uid| meeting_rooms::booked_uids(state, uid));
 
     // Later steps start at the resource `from`, and keep the cursor only in case the page ends there.
     let after = match (&query.after, from) {
-        (Some(cursor), None) => Some(Position::of_cursor(log, calendars, cursor)?),
+        (Some(cursor), None) => Some(Position::of_cursor(state, cursor)?),
         _ => None,
     };
     let first = after.map(|after| after.resource).or(from);
-    let registers = calendars.bookings().registers().filter(|register| {
+    let registers = state.calendars.bookings().registers().filter(|register| {
         only.is_none_or(|only| only == register.id)
             && first.is_none_or(|first| first <= register.id)
     });
@@ -121,16 +121,12 @@ struct Position {
 
 impl Position {
     /// Reads a [`BookingView::cursor`]: the hash of a booking's entry, a period, and the claim's ID.
-    fn of_cursor(
-        log: &Replica,
-        calendars: &CalendarState,
-        cursor: &str,
-    ) -> Result<Self, CommandError> {
+    fn of_cursor(state: State<'_>, cursor: &str) -> Result<Self, CommandError> {
         let find = || {
             let (entry, claim_id) = cursor.split_once('.')?;
             let entry = entry.parse().ok()?;
-            calendars.bookings().registers().find_map(|register| {
-                let mut keys = register.keys(register.book_in(log.graph(), &entry)?);
+            state.calendars.bookings().registers().find_map(|register| {
+                let mut keys = register.keys(register.book_in(state.log.graph(), &entry)?);
                 let claim = keys.find(|key| id(register, *key) == claim_id)?;
                 Some(Self { resource: register.id, claim })
             })

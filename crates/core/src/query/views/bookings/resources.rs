@@ -14,36 +14,38 @@ use fasti_replication::statement::Role;
 use super::owner;
 use crate::model::{Act, ResourceView};
 use crate::query::viewer::Context;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::{bookings, permissions};
 
 pub(crate) fn resource(cx: Context<'_>, id: &ResourceId) -> Result<ResourceView, CommandError> {
-    let register = bookings::register(cx.calendars, id)?;
-    Ok(resource_view(cx, register, &shared_addresses(cx.calendars)))
+    let register = bookings::register(cx.state.calendars, id)?;
+    Ok(resource_view(cx, register, &shared_addresses(cx.state)))
 }
 
 /// All resources, by name.
 pub(crate) fn resources(cx: Context<'_>) -> Vec<ResourceView> {
-    let shared = shared_addresses(cx.calendars);
-    let registers = cx.calendars.bookings().registers();
+    let shared = shared_addresses(cx.state);
+    let registers = cx.state.calendars.bookings().registers();
     let mut all: Vec<_> = registers.map(|register| resource_view(cx, register, &shared)).collect();
     all.sort_by(|a, b| (&a.description.name, a.id).cmp(&(&b.description.name, b.id)));
     all
 }
 
 /// Addresses that follow from the names of several resources.
-fn shared_addresses(calendars: &CalendarState) -> BTreeSet<String> {
+fn shared_addresses(state: State<'_>) -> BTreeSet<String> {
     let mut seen = BTreeSet::new();
-    let registers = calendars.bookings().registers();
+    let registers = state.calendars.bookings().registers();
     let all = registers.map(|register| address::of_resource(&register.description().name, None));
     all.filter(|address| !seen.insert(address.clone())).collect()
 }
 
 fn resource_view(
-    Context { log, actor, .. }: Context<'_>,
+    cx: Context<'_>,
     register: ResourceBookings<'_>,
     shared: &BTreeSet<String>,
 ) -> ResourceView {
+    let actor = cx.actor;
+    let log = cx.state.log;
     let id = register.id;
     let description = register.description().clone();
     let is_own = register.owner() == log.origin().first_key();

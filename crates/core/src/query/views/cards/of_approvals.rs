@@ -32,11 +32,11 @@ const CONFLICTS_MAX: usize = 20;
 
 /// Adds what each choice means for the approval, and who can approve one.
 pub(super) fn conflict(cx: Context<'_>, conflict: &Conflict, card: &mut ConflictCard) {
-    let scope = Scope::now(cx.log, cx.calendars);
+    let scope = Scope::now(cx.state);
     let Some(uid) = conflict.event().filter(|uid| choosing::can_need_approval(scope, uid)) else {
         return;
     };
-    let record = PolicyRecord::now(cx.log, cx.calendars, uid);
+    let record = PolicyRecord::now(cx.state, uid);
     let subject = ConflictTopic::of(scope, conflict);
 
     // Choosing a side is normally an edit, and so makes an author. See `choosing::is_free` for the exception.
@@ -71,7 +71,7 @@ fn credit_additions(record: &PolicyRecord<'_>, path: &str, choices: &mut [CardCh
     let additions = continued::additions(record, path, &values);
 
     for (choice, edits) in choices.iter_mut().zip(additions) {
-        let mut users = approval::authors(record.scope.log, edits.into_iter());
+        let mut users = approval::authors(record.scope.state.log, edits.into_iter());
         if let Some(author) = &choice.by {
             users.retain(|user| user.office != author.office || user.person != author.person);
         }
@@ -81,20 +81,20 @@ fn credit_additions(record: &PolicyRecord<'_>, path: &str, choices: &mut [CardCh
 
 /// Adds the conflicts that a pending change hides, and credits its values only to their own authors.
 pub(super) fn pending_change(cx: Context<'_>, uid: &str, card: &mut ConflictCard) {
-    let Context { log, calendars, actor, .. } = cx;
-    let scope = Scope::now(log, calendars);
-    let record = PolicyRecord::now(log, calendars, uid);
+    let Context { state, actor, .. } = cx;
+    let scope = Scope::now(state);
+    let record = PolicyRecord::now(state, uid);
 
-    if is_approving_user(log, actor) {
+    if is_approving_user(state.log, actor) {
         let part = four_eyes::approvable_part(&record, actor);
         card.approvable_part = part.map(|change| terms::pending_change(&record, change));
     }
 
     let mut subjects = Vec::new();
-    for conflict in conflicts::of_event(log, calendars, uid).take(CONFLICTS_MAX) {
+    for conflict in conflicts::of_event(state, uid).take(CONFLICTS_MAX) {
         let Some(subject) = ConflictTopic::of(scope, &conflict) else { continue };
         card.conflicts
-            .push(CardConflict { id: id(log, calendars, &conflict), label: labels::of(&conflict) });
+            .push(CardConflict { id: id(state, &conflict), label: labels::of(&conflict) });
         subjects.push(subject);
     }
     if subjects.is_empty() {
@@ -109,10 +109,11 @@ pub(super) fn pending_change(cx: Context<'_>, uid: &str, card: &mut ConflictCard
         card.only_conflicts &=
             subject.is_some_and(|subject| side_approval::is_awaited(&record, subject));
 
-        let is_hidden = |at: Index| subject.is_some_and(|subject| is_hidden(log, subject, at));
+        let is_hidden =
+            |at: Index| subject.is_some_and(|subject| is_hidden(state.log, subject, at));
         shown_edits.extend(change.edits.iter().copied().filter(|at| !is_hidden(*at)));
     }
-    card.authors = approval::authors(log, shown_edits.into_iter());
+    card.authors = approval::authors(state.log, shown_edits.into_iter());
 }
 
 /// Whether the working copy hides an edit's value, because the edit is a losing side or is concurrent with the shown one.

@@ -81,7 +81,7 @@ fn note_rejection(scope: Scope<'_>, uid: &str, path: &str, card: &mut ConflictCa
     card.blocks_approval = true;
     card.problem = found.problem(uid);
 
-    let revert = scope.log.graph().node(found.revert).hash;
+    let revert = scope.state.log.graph().node(found.revert).hash;
     for choice in &mut card.choices {
         choice.rejection = choice.by.as_ref().is_some_and(|by| by.entry == revert);
     }
@@ -99,7 +99,7 @@ pub(super) fn removed_or_edited(scope: Scope<'_>, view: &ConflictView, choices: 
     if view.kind == ConflictKind::Cancelled
         && let Some(changes) = edit.value.as_object()
     {
-        let fields = scope.calendars.shared_fields(scope.log.graph(), &view.uid);
+        let fields = scope.state.calendars.shared_fields(scope.state.log.graph(), &view.uid);
         let others = changes.iter().filter(|(path, _)| !OF_OCCURRENCE.contains(&path.as_str()));
         let others = listed(&view.uid, others.map(|(path, value)| (path, value.clone())));
         edited.text += &others;
@@ -166,13 +166,13 @@ fn earlier_day(scope: Scope<'_>, uid: &str, found: &Outdated) -> Option<String> 
 
 /// The stored event's fields, which need no merge.
 fn stored(scope: Scope<'_>, uid: &str) -> Flat {
-    let copy = scope.calendars.event(scope.log, uid);
+    let copy = scope.state.event(uid);
     copy.and_then(|copy| event::flatten(copy.event.object()).ok()).unwrap_or_default()
 }
 
 /// The event's fields, merged from all its edits, without the marks that only describe edits.
 fn merged(scope: Scope<'_>, uid: &str) -> Flat {
-    marks::visible(scope.calendars.shared_fields(scope.log.graph(), uid))
+    marks::visible(scope.state.calendars.shared_fields(scope.state.log.graph(), uid))
 }
 
 /// Fields with their values, in parentheses. Empty without any.

@@ -45,20 +45,16 @@ pub(super) fn field(fields: impl Fn() -> Flat, path: &str, value: &Value, choice
 }
 
 /// Whole schedules of an event, or of the occurrence with this ID.
-pub(super) fn schedules(
-    Scope { log, calendars, .. }: Scope<'_>,
-    uid: &str,
-    id: &str,
-    choices: &mut [CardChoice],
-) {
-    let current = calendars.shared_fields(log.graph(), uid);
-    let all = schedules::choices(log, calendars, uid, id);
+pub(super) fn schedules(scope: Scope<'_>, uid: &str, id: &str, choices: &mut [CardChoice]) {
+    let state = scope.state;
+    let current = state.calendars.shared_fields(state.log.graph(), uid);
+    let all = schedules::choices(state, uid, id);
     for whole in &all {
         let Some(choice) = choices.iter_mut().find(|choice| choice.keep == whole.name) else {
             continue;
         };
         choice.name = schedules::day_name(whole, &all);
-        choice.by = whole.writer.map(|at| signature(log, at));
+        choice.by = whole.writer.map(|at| signature(state.log, at));
         choice.shown = match id {
             "" => changes_nothing(&current, &whole.edits),
             _ => occurrence(&current, id, id) == whole.schedule,
@@ -75,25 +71,22 @@ pub(super) fn schedules(
 }
 
 /// A series that was split while another office edited or split it.
-pub(super) fn splits(
-    Scope { log, calendars, .. }: Scope<'_>,
-    uid: &str,
-    choices: &mut [CardChoice],
-) {
-    let current = overrides::without_orphans(calendars.shared_fields(log.graph(), uid));
-    for outcome in splits::choices(log, calendars, uid) {
+pub(super) fn splits(scope: Scope<'_>, uid: &str, choices: &mut [CardChoice]) {
+    let state = scope.state;
+    let current = overrides::without_orphans(state.calendars.shared_fields(state.log.graph(), uid));
+    for outcome in splits::choices(state, uid) {
         let Some(choice) = choices.iter_mut().find(|choice| choice.keep == outcome.time.name)
         else {
             continue;
         };
         let Some(at) = outcome.time.writer else { continue };
-        choice.by = Some(signature(log, at));
+        choice.by = Some(signature(state.log, at));
         choice.shown = outcome.removed.is_empty() && changes_nothing(&current, &outcome.time.edits);
 
         // If the series stays split, the card shows the time of its first continuation.
         let (schedule, form) = match outcome.kept.first() {
             Some((part, _)) => {
-                (calendars.event(log, part).map(|copy| copy.event.into_object()), "after a split")
+                (state.event(part).map(|copy| copy.event.into_object()), "after a split")
             }
             None => (Some(outcome.time.schedule), "as one series"),
         };
@@ -110,7 +103,7 @@ pub(super) fn splits(
 
 /// A changed occurrence that its series no longer has.
 pub(super) fn orphan(scope: Scope<'_>, view: &ConflictView, id: &str, choices: &mut [CardChoice]) {
-    let fields = scope.calendars.shared_fields(scope.log.graph(), &view.uid);
+    let fields = scope.state.calendars.shared_fields(scope.state.log.graph(), &view.uid);
     for choice in choices {
         let (start, note) = match choice.keep.as_str().unwrap_or_default() {
             DROP => {
@@ -143,7 +136,8 @@ pub(super) fn reinstated(fields: &Flat, path: &str, edited: &Object) -> Option<C
 /// A booking that did not follow its event. The first choice makes it follow.
 pub(super) fn moved(scope: Scope<'_>, view: &ConflictView, choices: &mut [CardChoice]) {
     let Some(follow) = choices.first_mut() else { return };
-    let event = event::unflatten(&scope.calendars.shared_fields(scope.log.graph(), &view.uid));
+    let event =
+        event::unflatten(&scope.state.calendars.shared_fields(scope.state.log.graph(), &view.uid));
     follow.by = author(view.values.first());
     if !Status::has_cancellation(&event) {
         follow.time =

@@ -16,13 +16,17 @@ use crate::state::rules::record::PolicyRecord;
 pub(super) fn describe(scope: Scope<'_>, view: &ConflictView, card: &mut ConflictCard) {
     card.label = labels::of(&Conflict::Policy { uid: view.uid.clone() });
     let statements = scope.statements(&view.uid);
-    let adopted = last_approval(scope.log, &statements);
+    let adopted = last_approval(scope.state.log, &statements);
 
     for choice in &mut card.choices {
         let keep = choice.keep.as_str().unwrap_or_default();
         let is_source = |side: &&ConflictValue| {
-            let statement =
-                scope.log.graph().index(&side.entry).and_then(|at| statements.accepted.get(&at));
+            let statement = scope
+                .state
+                .log
+                .graph()
+                .index(&side.entry)
+                .and_then(|at| statements.accepted.get(&at));
             match statement.map(|statement| &statement.kind) {
                 // The entry is an edit.
                 None => keep == "approve",
@@ -44,11 +48,12 @@ pub(super) fn describe(scope: Scope<'_>, view: &ConflictView, card: &mut Conflic
 }
 
 /// The author of the last edit that took effect without an approval.
-fn publisher(Scope { log, calendars, .. }: Scope<'_>, uid: &str) -> Option<SignatureView> {
+fn publisher(scope: Scope<'_>, uid: &str) -> Option<SignatureView> {
+    let state = scope.state;
     let order = |at: &Index| {
-        let node = log.graph().node(*at);
+        let node = state.log.graph().node(*at);
         (node.time, node.depth, node.hash)
     };
-    let edits = PolicyRecord::now(log, calendars, uid).published_edits();
-    edits.into_iter().max_by_key(order).map(|at| signature(log, at))
+    let edits = PolicyRecord::now(state, uid).published_edits();
+    edits.into_iter().max_by_key(order).map(|at| signature(state.log, at))
 }

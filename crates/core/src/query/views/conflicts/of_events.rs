@@ -16,26 +16,20 @@ use fasti_events::place::{REMOVED, says_when};
 use fasti_events::status::Status;
 use fasti_policy::text;
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use crate::model::{ChoiceView, ConflictKind, ConflictView};
 use crate::query::views::choices::{choice, conflict_value};
 use crate::query::views::{event as presented, title};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{self, ADD, DROP, guests, moved, nested, sides};
 use crate::state::rules::history;
 
 /// Concurrent values of one field. The first one shows until the conflict is resolved.
-pub(super) fn field(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    path: &str,
-) -> ConflictView {
-    let scope = Scope::now(log, calendars);
+pub(super) fn field(state: State<'_>, uid: &str, path: &str) -> ConflictView {
+    let scope = Scope::now(state);
     let writes = sides::of(scope, uid, path);
     let problem = field_problem(scope, uid, path, &writes);
 
@@ -47,18 +41,18 @@ pub(super) fn field(
             choices.push(choice(value.clone(), format!("keep {value} at every office")));
         }
         let label = if values.is_empty() { "shown until resolved" } else { "concurrent value" };
-        values.push(conflict_value(log, at, value, label));
+        values.push(conflict_value(state.log, at, value, label));
     }
     ConflictView {
         path: path.to_owned(),
         values,
         choices,
-        ..base(log, calendars, uid, ConflictKind::Field, problem)
+        ..base(state, uid, ConflictKind::Field, problem)
     }
 }
 
 fn field_problem(scope: Scope<'_>, uid: &str, path: &str, writes: &[sides::Side]) -> String {
-    if nested::is_listed(scope.calendars, uid, path) {
+    if nested::is_listed(scope.state.calendars, uid, path) {
         let shown = writes.first().and_then(|(_, leaf)| leaf.as_ref());
         let form = match shown.is_some_and(|leaf| leaf.to_json().is_object()) {
             true => "group",
@@ -72,7 +66,7 @@ fn field_problem(scope: Scope<'_>, uid: &str, path: &str, writes: &[sides::Side]
     let has_replaced_value = writes
         .iter()
         .any(|(old, _)| writes.iter().any(|(new, _)| new != old && scope.precedes(*old, *new)));
-    let edits = writes.iter().filter_map(|(at, _)| edit_of(scope.log.graph(), *at));
+    let edits = writes.iter().filter_map(|(at, _)| edit_of(scope.state.log.graph(), *at));
     let has_mark = edits.flat_map(|edit| edit.fields).any(|(other, _)| overwrite::is_mark(&other));
     if has_replaced_value && has_mark {
         format!("{path} was changed in a copy that lacked another change to it")
@@ -82,13 +76,8 @@ fn field_problem(scope: Scope<'_>, uid: &str, path: &str, writes: &[sides::Side]
 }
 
 /// A participant whom one office removed while another changed them.
-pub(super) fn guest(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    path: &str,
-) -> Option<ConflictView> {
-    let guest = guests::find(log, calendars, uid, path)?;
+pub(super) fn guest(state: State<'_>, uid: &str, path: &str) -> Option<ConflictView> {
+    let guest = guests::find(state, uid, path)?;
     let event = Value::Object(event::unflatten(&guest.fields));
     let edited = event.pointer(&format!("/{path}"))?.clone();
     let name = [&edited["name"], &edited["email"], &edited["sendTo"]["imip"]];
@@ -98,24 +87,24 @@ pub(super) fn guest(
     Some(ConflictView {
         path: path.to_owned(),
         values: vec![
-            conflict_value(log, guest.remover, Value::Null, "removed"),
-            conflict_value(log, guest.editor, edited.clone(), "edited concurrently"),
+            conflict_value(state.log, guest.remover, Value::Null, "removed"),
+            conflict_value(state.log, guest.editor, edited.clone(), "edited concurrently"),
         ],
         choices: vec![
             choice(Value::Null, format!("{name} stays removed")),
             choice(edited, format!("{name} remains a participant, as edited")),
         ],
-        ..base(log, calendars, uid, ConflictKind::Field, problem)
+        ..base(state, uid, ConflictKind::Field, problem)
     })
 }
 
 /// An event that one office canceled while another edited it.
-pub(super) fn canceled(log: &Replica, calendars: &CalendarState, uid: &str) -> ConflictView {
-    let cancellations = conflicts::cancellations(log, calendars, uid);
-    let mut concurrent = history::edits(log, calendars, uid);
-    concurrent.retain(|at| log.is_concurrent(*at, &cancellations));
+pub(super) fn canceled(state: State<'_>, uid: &str) -> ConflictView {
+    let cancellations = conflicts::cancellations(state, uid);
+    let mut concurrent = history::edits(state, uid);
+    concurrent.retain(|at| state.log.is_concurrent(*at, &cancellations));
 
-    let mut fields = fields_by_entry(log, calendars, uid);
+    let mut fields = fields_by_entry(state, uid);
     let mut values = Vec::new();
     for (entries, label) in [(cancellations, "cancelled"), (concurrent, "edited concurrently")] {
         let value = |at| {
@@ -124,14 +113,14 @@ pub(super) fn canceled(log: &Replica, calendars: &CalendarState, uid: &str) -> C
             if written.get(text::FIELD) == written.get(text::COPY_PATH) {
                 written.shift_remove(text::COPY_PATH);
             }
-            conflict_value(log, at, Value::Object(written), label)
+            conflict_value(state.log, at, Value::Object(written), label)
         };
         let mut side: Vec<_> = entries.into_iter().map(value).collect();
         side.sort_by_key(|value| (value.time, value.entry));
         values.extend(side);
     }
 
-    let kind = calendars.event(log, uid).map_or(Kind::Event, |copy| copy.event.kind());
+    let kind = state.event(uid).map_or(Kind::Event, |copy| copy.event.kind());
     let choices = vec![
         choice(Status::CANCELED, "it stays canceled at every office"),
         choice(
@@ -140,36 +129,30 @@ pub(super) fn canceled(log: &Replica, calendars: &CalendarState, uid: &str) -> C
         ),
     ];
     let problem = "it was canceled and edited concurrently".into();
-    ConflictView { values, choices, ..base(log, calendars, uid, ConflictKind::Cancelled, problem) }
+    ConflictView { values, choices, ..base(state, uid, ConflictKind::Cancelled, problem) }
 }
 
 /// A changed occurrence that its series no longer has.
-pub(super) fn orphan(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    id: &str,
-) -> ConflictView {
+pub(super) fn orphan(state: State<'_>, uid: &str, id: &str) -> ConflictView {
     let prefix = overrides::prefix(id);
-    let fields = conflicts::orphan_fields(log, calendars, uid, id).into_iter();
+    let fields = conflicts::orphan_fields(state, uid, id).into_iter();
     let fields: Flat = fields.map(|(path, leaf)| (path[prefix.len()..].to_owned(), leaf)).collect();
     let mut patch = event::unflatten(&fields);
     patch.insert("recurrenceId".into(), id.into());
 
-    let mover = history::last_writer(log, calendars, uid, |path| {
-        says_when(path) && !path.starts_with(OVERRIDES)
-    });
+    let mover =
+        history::last_writer(state, uid, |path| says_when(path) && !path.starts_with(OVERRIDES));
     // Private details have no entry, so the move stands in for it.
-    let editor = history::last_writer(log, calendars, uid, |path| {
-        overrides::recurrence_id(path) == Some(id)
-    })
-    .or(mover);
-    let event =
-        presented(log, calendars, &Actor::NODE, uid).map(|view| view.event).unwrap_or_default();
+    let editor =
+        history::last_writer(state, uid, |path| overrides::recurrence_id(path) == Some(id))
+            .or(mover);
+    let event = presented(state, &Actor::NODE, uid).map(|view| view.event).unwrap_or_default();
     let start = event.get("start").cloned().unwrap_or_default();
     let values = [
-        editor.map(|at| conflict_value(log, at, Value::Object(patch), "changed this occurrence")),
-        mover.map(|at| conflict_value(log, at, start, "changed the schedule of the series")),
+        editor.map(|at| {
+            conflict_value(state.log, at, Value::Object(patch), "changed this occurrence")
+        }),
+        mover.map(|at| conflict_value(state.log, at, start, "changed the schedule of the series")),
     ];
 
     let nearest = fasti_calendar::nearest(&event, id).map(|start| {
@@ -184,24 +167,24 @@ pub(super) fn orphan(
     ConflictView {
         values: values.into_iter().flatten().collect(),
         choices: nearest.into_iter().chain(others).collect(),
-        ..base(log, calendars, uid, ConflictKind::Occurrence, problem)
+        ..base(state, uid, ConflictKind::Occurrence, problem)
     }
 }
 
 /// An office's booking that did not follow its event, because another office moved or canceled that.
 pub(super) fn moved(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     resource: &ResourceId,
     office: &OfficeId,
 ) -> Option<ConflictView> {
-    let register = calendars.bookings().register(resource)?;
-    let at = moved::by_third_party(log, calendars, register, uid, office)?;
+    let log = state.log;
+    let register = state.calendars.bookings().register(resource)?;
+    let at = moved::by_third_party(state, register, uid, office)?;
     let room = &register.description().name;
     let booker = log.current_name(office);
 
-    let (path, value) = moved::moved_field(log, calendars, uid);
+    let (path, value) = moved::moved_field(state, uid);
     let (action, effect) = if Status::FIELDS.contains(&path) {
         ("canceled", format!("{room} is released"))
     } else {
@@ -219,14 +202,13 @@ pub(super) fn moved(
             choice("follow", format!("{effect} ({deciders})")),
             choice("cancel", format!("{room} is released; the event stays as it is ({deciders})")),
         ],
-        ..base(log, calendars, uid, ConflictKind::Moved, problem)
+        ..base(state, uid, ConflictKind::Moved, problem)
     })
 }
 
 /// A view without values or choices.
 pub(super) fn base(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     kind: ConflictKind,
     problem: String,
@@ -236,7 +218,7 @@ pub(super) fn base(
         kind,
         problem,
         uid: uid.to_owned(),
-        title: title(log, calendars, &Actor::NODE, uid),
+        title: title(state, &Actor::NODE, uid),
         path: String::new(),
         resource: String::new(),
         values: Vec::new(),
@@ -245,12 +227,14 @@ pub(super) fn base(
 }
 
 /// The winning values that users care about, by the entry that wrote each.
-fn fields_by_entry(log: &Replica, calendars: &CalendarState, uid: &str) -> BTreeMap<Index, Object> {
+fn fields_by_entry(state: State<'_>, uid: &str) -> BTreeMap<Index, Object> {
     let mut by_entry: BTreeMap<Index, Object> = BTreeMap::new();
-    for (path, written) in calendars.documents().fields(log.graph(), uid).unwrap_or_default() {
+    for (path, written) in
+        state.calendars.documents().fields(state.log.graph(), uid).unwrap_or_default()
+    {
         if !event::is_kept(&path)
             && path != REMOVED
-            && let Some(at) = log.graph().index_by_prefix(&written.by)
+            && let Some(at) = state.log.graph().index_by_prefix(&written.by)
         {
             by_entry.entry(at).or_default().insert(path, written.leaf.to_json());
         }

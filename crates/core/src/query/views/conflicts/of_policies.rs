@@ -9,14 +9,13 @@ use fasti_events::event::{self, Flat, Leaf};
 use fasti_policy::amendments::path_in;
 use fasti_policy::{comparable, marks};
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use super::of_events::base;
 use super::policy_id;
 use crate::model::{ChoiceView, ConflictKind, ConflictView, PolicyView};
 use crate::query::views::choices::{choice, conflict_value};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::approvals::StatementKind;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::outdated::{self, AS_WRITTEN, BOTH, EARLIER, Kind, Outdated};
@@ -24,12 +23,9 @@ use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{history, policies};
 
 /// A policy that approvers dispute, or that was edited after its adoption.
-pub(super) fn contested(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-) -> Option<ConflictView> {
-    let record = PolicyRecord::now(log, calendars, uid).existing()?;
+pub(super) fn contested(state: State<'_>, uid: &str) -> Option<ConflictView> {
+    let log = state.log;
+    let record = PolicyRecord::now(state, uid).existing()?;
     let policy = record.view();
     let (kind, problem, label) = if policy.disputed {
         let problem = "approvers made conflicting decisions concurrently";
@@ -50,7 +46,7 @@ pub(super) fn contested(
     };
 
     let pending = policy.changed_by.last().and_then(|by| log.graph().index(&by.entry));
-    let edit = pending.or_else(|| last_unapproved_edit(log, calendars, policy));
+    let edit = pending.or_else(|| last_unapproved_edit(state, policy));
     let mut values =
         Vec::from_iter(edit.map(|at| conflict_value(log, at, excerpt(&policy.content), label)));
 
@@ -69,25 +65,20 @@ pub(super) fn contested(
         id: policy_id(uid, &policy.version),
         values,
         choices: choices(policy),
-        ..base(log, calendars, uid, kind, problem.into())
+        ..base(state, uid, kind, problem.into())
     })
 }
 
 /// An amendment that was removed and edited concurrently. `None` for other fields.
-pub(super) fn removal(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    path: &str,
-) -> Option<ConflictView> {
+pub(super) fn removal(state: State<'_>, uid: &str, path: &str) -> Option<ConflictView> {
     let day = marks::removal(path)?;
     let sides = [
         (marks::EDITED, "keep", "edited, and shown until resolved"),
         (marks::REMOVED, "remove", "removed"),
     ];
     let values = sides.into_iter().filter_map(|(mark, value, label)| {
-        let at = history::last_writer(log, calendars, uid, |path| path == path_in(day, mark))?;
-        Some(conflict_value(log, at, value.into(), label))
+        let at = history::last_writer(state, uid, |path| path == path_in(day, mark))?;
+        Some(conflict_value(state.log, at, value.into(), label))
     });
 
     let problem = format!("the amendment from {day} was removed while another office edited it");
@@ -98,7 +89,7 @@ pub(super) fn removal(
             choice("keep", "keep the amendment, as edited"),
             choice("remove", "remove the amendment"),
         ],
-        ..base(log, calendars, uid, ConflictKind::Field, problem)
+        ..base(state, uid, ConflictKind::Field, problem)
     })
 }
 
@@ -106,13 +97,8 @@ pub(super) fn removal(
 ///
 /// An amendment stores a field's whole value. If Denver amends the text from July while Boston corrects a sentence of the original
 /// text, Denver's copy still has the old sentence, so the correction would end in July.
-pub(super) fn outdated_amendment(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    path: &str,
-) -> Option<ConflictView> {
-    let found = outdated::listed(Scope::now(log, calendars), uid, path)?;
+pub(super) fn outdated_amendment(state: State<'_>, uid: &str, path: &str) -> Option<ConflictView> {
+    let found = outdated::listed(Scope::now(state), uid, path)?;
     let choices = outdated_choices(&found);
     let label = match found.kind() {
         Kind::Withdrawn => "without the discarded change",
@@ -123,11 +109,11 @@ pub(super) fn outdated_amendment(
     Some(ConflictView {
         path: path.to_owned(),
         values: vec![
-            conflict_value(log, found.writer, found.value, "shown until resolved"),
-            conflict_value(log, found.rival, found.preceding, label),
+            conflict_value(state.log, found.writer, found.value, "shown until resolved"),
+            conflict_value(state.log, found.rival, found.preceding, label),
         ],
         choices,
-        ..base(log, calendars, uid, ConflictKind::Field, problem)
+        ..base(state, uid, ConflictKind::Field, problem)
     })
 }
 
@@ -214,28 +200,24 @@ fn differing_paths(policy: &PolicyView, adopted: Option<&Object>) -> BTreeSet<St
 }
 
 /// The last edit that no approval descends from, or else the last edit.
-fn last_unapproved_edit(
-    log: &Replica,
-    calendars: &CalendarState,
-    policy: &PolicyView,
-) -> Option<Index> {
-    let graph = log.graph();
+fn last_unapproved_edit(state: State<'_>, policy: &PolicyView) -> Option<Index> {
+    let graph = state.log.graph();
     let signatures = policy.approved.iter().flat_map(|version| &version.by);
     let approvals: Vec<Index> = signatures.filter_map(|by| graph.index(&by.entry)).collect();
     let order = |at: &Index| {
         (!graph.is_ancestor(*at, &approvals), graph.node(*at).time, graph.node(*at).hash)
     };
-    history::edits(log, calendars, &policy.uid).into_iter().max_by_key(order)
+    history::edits(state, &policy.uid).into_iter().max_by_key(order)
 }
 
 /// The decisions in effect that are not approvals, with their labels. Rejections count only in a dispute.
 fn other_decisions(record: &PolicyRecord<'_>) -> Vec<(Index, String)> {
-    let Scope { log, calendars, .. } = record.scope;
+    let state = record.scope.state;
     let policy = &record.statements;
     let labeled = |at: &Index| match &policy.accepted[at].kind {
         StatementKind::Revoked => Some((*at, "withdrawn".to_owned())),
         StatementKind::Superseded(successor) => {
-            Some((*at, format!("superseded by {}", policies::label(log, calendars, successor))))
+            Some((*at, format!("superseded by {}", policies::label(state, successor))))
         }
         StatementKind::Rejected { reason, .. } => Some((*at, format!("rejected: {reason}"))),
         StatementKind::Proposed(_) | StatementKind::Approved(_) | StatementKind::Retracted => None,
@@ -245,6 +227,6 @@ fn other_decisions(record: &PolicyRecord<'_>) -> Vec<(Index, String)> {
     if record.view().disputed {
         decisions.extend(policy.rejections.iter().filter_map(labeled));
     }
-    decisions.sort_by_key(|(at, _)| log.graph().node(*at).hash);
+    decisions.sort_by_key(|(at, _)| state.log.graph().node(*at).hash);
     decisions
 }

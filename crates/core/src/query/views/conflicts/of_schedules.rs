@@ -16,26 +16,26 @@ use serde_json::{Value, json};
 use super::of_events::base;
 use crate::model::{ConflictKind, ConflictValue, ConflictView};
 use crate::query::views::choices::{choice, conflict_value};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::conflicts::{TAKES_PLACE, schedules, splits};
 
 /// The limit on the rules, exceptions or fields that a sentence lists.
 const LISTED_MAX: usize = 4;
 
 /// Concurrent edits that merged to a time which neither office wrote. `id` is an occurrence's, or empty for the event itself.
-pub(super) fn time(log: &Replica, calendars: &CalendarState, uid: &str, id: &str) -> ConflictView {
+pub(super) fn time(state: State<'_>, uid: &str, id: &str) -> ConflictView {
     let mut values = Vec::new();
     let mut choices = Vec::new();
     let mut is_policy = false;
-    for time in schedules::choices(log, calendars, uid, id) {
+    for time in schedules::choices(state, uid, id) {
         is_policy |= Policy::of(&time.schedule).is_some();
         let summary = summary(&time.schedule);
         let source = match time.writer {
-            Some(at) => format!("as set by {}", author(log, at)),
+            Some(at) => format!("as set by {}", author(state.log, at)),
             None => "combining both".into(),
         };
         choices.push(choice(time.name, format!("it is {summary}, {source}")));
-        values.extend(time.writer.map(|at| side(log, at, &time.schedule, &summary)));
+        values.extend(time.writer.map(|at| side(state.log, at, &time.schedule, &summary)));
     }
 
     let problem = if is_policy {
@@ -45,14 +45,14 @@ pub(super) fn time(log: &Replica, calendars: &CalendarState, uid: &str, id: &str
     } else {
         format!("concurrent edits gave the occurrence at {id} a time that no office wrote")
     };
-    ConflictView { values, choices, ..base(log, calendars, uid, ConflictKind::Time, problem) }
+    ConflictView { values, choices, ..base(state, uid, ConflictKind::Time, problem) }
 }
 
 /// A series that was split while another office edited or split it.
-pub(super) fn split(log: &Replica, calendars: &CalendarState, uid: &str) -> ConflictView {
+pub(super) fn split(state: State<'_>, uid: &str) -> ConflictView {
     let mut values = Vec::new();
     let mut choices = Vec::new();
-    for outcome in splits::choices(log, calendars, uid) {
+    for outcome in splits::choices(state, uid) {
         // The choice that combines both sides has no writer.
         let Some(at) = outcome.time.writer else {
             let fields = listed(outcome.missed.into_iter());
@@ -62,7 +62,7 @@ pub(super) fn split(log: &Replica, calendars: &CalendarState, uid: &str) -> Conf
             continue;
         };
 
-        let following = outcome.kept.first().and_then(|(uid, _)| calendars.event(log, uid));
+        let following = outcome.kept.first().and_then(|(uid, _)| state.event(uid));
         let following = following.map(|copy| copy.event.into_object());
         let summary = match &following {
             Some(following) => format!("split, and continues {}", summary(following)),
@@ -71,8 +71,13 @@ pub(super) fn split(log: &Replica, calendars: &CalendarState, uid: &str) -> Conf
             }
             None => "split".into(),
         };
-        values.push(side(log, at, following.as_ref().unwrap_or(&outcome.time.schedule), &summary));
-        let mut effect = format!("it is {summary}, as set by {}", author(log, at));
+        values.push(side(
+            state.log,
+            at,
+            following.as_ref().unwrap_or(&outcome.time.schedule),
+            &summary,
+        ));
+        let mut effect = format!("it is {summary}, as set by {}", author(state.log, at));
         if !outcome.removed.is_empty() {
             effect += "; the other office's continuation is deleted";
         }
@@ -80,28 +85,28 @@ pub(super) fn split(log: &Replica, calendars: &CalendarState, uid: &str) -> Conf
     }
 
     let problem = "the series was split while another office edited or split it".into();
-    ConflictView { values, choices, ..base(log, calendars, uid, ConflictKind::Time, problem) }
+    ConflictView { values, choices, ..base(state, uid, ConflictKind::Time, problem) }
 }
 
 /// An occurrence that one office canceled while another edited it.
-pub(super) fn dropped(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    id: &str,
-) -> Option<ConflictView> {
-    let ([dropper, editor], fields) = schedules::dropped(log, calendars, uid, id)?;
+pub(super) fn dropped(state: State<'_>, uid: &str, id: &str) -> Option<ConflictView> {
+    let ([dropper, editor], fields) = schedules::dropped(state, uid, id)?;
     let prefix = overrides::prefix(id).len();
     let patch: Flat =
         fields.into_iter().map(|(path, leaf)| (path[prefix..].into(), leaf)).collect();
     let problem = format!("the occurrence at {id} was canceled while another office edited it");
-    let view = base(log, calendars, uid, ConflictKind::Cancelled, problem);
+    let view = base(state, uid, ConflictKind::Cancelled, problem);
     Some(ConflictView {
         title: format!("{} ({})", view.title, id.get(..10).unwrap_or(id)),
         path: format!("{OVERRIDES}/{id}"),
         values: vec![
-            conflict_value(log, dropper, json!({ EXCLUDED: true }), "cancelled"),
-            conflict_value(log, editor, event::unflatten(&patch).into(), "edited concurrently"),
+            conflict_value(state.log, dropper, json!({ EXCLUDED: true }), "cancelled"),
+            conflict_value(
+                state.log,
+                editor,
+                event::unflatten(&patch).into(),
+                "edited concurrently",
+            ),
         ],
         choices: vec![
             choice(Status::CANCELED, "this occurrence stays canceled"),

@@ -5,14 +5,13 @@ use std::collections::BTreeSet;
 use fasti_base::ids::ResourceId;
 use fasti_booking::Span;
 use fasti_events::parsed::Event;
-use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 
 use super::occupancy::{self, Occupant};
 use super::rooms::{Need, NeededTime};
 use super::{CheckedEvent, related_meetings, unclaimed};
 use crate::model::Candidate;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::located::Basis;
 
 /// An occurrence in a room, with the other events that are there at that time.
@@ -26,22 +25,21 @@ pub(super) struct Contest {
 ///
 /// It omits the days before the event's last edit, and before the newest rival came, so that a label names no old days.
 pub(crate) fn taken_days(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     event: &Event,
     selects: impl Fn(ResourceId) -> bool,
 ) -> BTreeSet<Date> {
-    let Some(uses) = unclaimed::of_event(log, calendars, uid) else { return BTreeSet::new() };
-    let related = related_meetings(log, calendars, uid, event);
+    let Some(uses) = unclaimed::of_event(state, uid) else { return BTreeSet::new() };
+    let related = related_meetings(state, uid, event);
     let subject = CheckedEvent { uid, event, offices: &[], related: &related };
 
     let mut taken = Vec::new();
     let mut newest_rival = 0;
     for used in uses.iter().filter(|used| selects(used.room)) {
-        let Some(room) = calendars.bookings().register(&used.room) else { continue };
+        let Some(room) = state.calendars.bookings().register(&used.room) else { continue };
         let spans: Vec<Span> = used.times.iter().map(|time| time.span).collect();
-        let occupants = occupancy::during(log, calendars, room, &spans);
+        let occupants = occupancy::during(state, room, &spans);
 
         for (time, occupants) in used.times.iter().zip(&occupants) {
             let rivals = occupants.iter().filter(|other| !subject.includes(&other.rank.uid));
@@ -58,8 +56,7 @@ pub(crate) fn taken_days(
 /// Those of an event's occurrences that are in a needed room after a Unix time in seconds, each with its rivals.
 pub(super) fn of_need(
     need: &Need<'_>,
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     subject: &CheckedEvent<'_>,
     occurrences: &[Candidate],
     now: i64,
@@ -70,7 +67,7 @@ pub(super) fn of_need(
     // Only the part that is still to come counts.
     let spans: Vec<Span> =
         times.iter().map(|time| Span { start: time.span.start.max(now), ..time.span }).collect();
-    let occupants = occupancy::during(log, calendars, room, &spans);
+    let occupants = occupancy::during(state, room, &spans);
 
     // Few events have a rival, and a rank can need the event's history.
     let mut unclaimed_rank = None;
@@ -84,7 +81,7 @@ pub(super) fn of_need(
             }
             Some(request) => !occupancy::blocking(room, span, &request.rank, &rivals).is_empty(),
             None => {
-                let rank = unclaimed_rank.get_or_insert_with(|| need.rank(log, calendars, subject));
+                let rank = unclaimed_rank.get_or_insert_with(|| need.rank(state, subject));
                 !occupancy::blocking(room, span, rank, &rivals).is_empty()
             }
         };

@@ -11,10 +11,9 @@ use fasti_booking::Span;
 use fasti_events::parsed::Event;
 use fasti_policy::fields::MEETING;
 use fasti_policy::{self as policy, amendments, parts};
-use fasti_replication::replica::Replica;
 
 use crate::model::{Candidate, MeetingTime, OfficeSchedule, OfficeSchedules};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::required::MeetingSeries;
 use crate::state::present::Outlet;
 use crate::state::rules::effective;
@@ -32,27 +31,23 @@ pub(super) struct AttendedSeries {
 }
 
 /// The time zone and the meetings that each of some users at other offices has in their own calendar.
-pub(crate) fn schedules(
-    log: &Replica,
-    calendars: &CalendarState,
-    query: &OfficeSchedules,
-) -> Vec<OfficeSchedule> {
+pub(crate) fn schedules(state: State<'_>, query: &OfficeSchedules) -> Vec<OfficeSchedule> {
     let range = Span { start: query.from, end: query.to };
     let of_user = |address: &String| {
-        let Some(office) = calendars.directory().office_of(address) else {
+        let Some(office) = state.calendars.directory().office_of(address) else {
             return OfficeSchedule::default();
         };
-        refresh(log, calendars);
+        refresh(state);
 
         let mut times = BTreeSet::new();
-        calendars.required().each_overlapping(range, |Span { start, end }, meeting| {
+        state.calendars.required().each_overlapping(range, |Span { start, end }, meeting| {
             if meeting.offices.contains(&office) {
                 let uid = meeting.uid.clone();
                 times.insert(MeetingTime { start, end, uid, is_tentative: !meeting.is_adopted });
             }
             true
         });
-        let zone = calendars.directory().zone_of(&office.first_key());
+        let zone = state.calendars.directory().zone_of(&office.first_key());
         OfficeSchedule { zone: zone.map(str::to_owned), meetings: times.into_iter().collect() }
     };
     query.addresses.iter().map(of_user).collect()
@@ -60,7 +55,7 @@ pub(crate) fn schedules(
 
 /// The IDs of the policies that require a meeting of any of these offices during an occurrence, after a Unix time in seconds.
 pub(super) fn overlapping(
-    calendars: &CalendarState,
+    state: State<'_>,
     occurrence: &Candidate,
     offices: &[OfficeIdentity],
     is_own: &dyn Fn(&str) -> bool,
@@ -73,7 +68,7 @@ pub(super) fn overlapping(
     }
 
     // The search goes on while the closure returns true.
-    calendars.required().each_overlapping(span, |_, meeting| {
+    state.calendars.required().each_overlapping(span, |_, meeting| {
         let attends = |office| meeting.offices.binary_search(office).is_ok();
         if meeting.is_adopted && !is_own(&meeting.uid) && offices.iter().any(attends) {
             found.insert(meeting.policy_id.clone());
@@ -98,7 +93,7 @@ pub(super) fn of(record: &PolicyRecord<'_>) -> Vec<AttendedSeries> {
 
     // Offices with the same periods have the same series.
     let mut groups: Vec<(_, Vec<OfficeIdentity>)> = Vec::new();
-    for office in BTreeSet::from_iter(record.scope.log.roster().identities()) {
+    for office in BTreeSet::from_iter(record.scope.state.log.roster().identities()) {
         let periods = timeline.periods(&office);
         match groups.iter_mut().find(|(other, _)| *other == periods) {
             Some((_, offices)) => offices.push(office),
@@ -120,38 +115,39 @@ pub(super) fn of(record: &PolicyRecord<'_>) -> Vec<AttendedSeries> {
 }
 
 /// Updates the cache of required meetings. Returns whether there are any.
-pub(super) fn refresh(log: &Replica, calendars: &CalendarState) -> bool {
+pub(super) fn refresh(state: State<'_>) -> bool {
     // A change of the membership or the settings, or a new day, outdates the whole cache.
-    let entries = log.membership().statements().len() + calendars.settings().entries().count();
-    let generation = (entries, calendars.today());
-    calendars.required().refresh(
+    let entries =
+        state.log.membership().statements().len() + state.calendars.settings().entries().count();
+    let generation = (entries, state.calendars.today());
+    state.calendars.required().refresh(
         generation,
-        || policies_with_meetings(calendars),
-        |uid: &str| required(log, calendars, uid).unwrap_or_default(),
+        || policies_with_meetings(state),
+        |uid: &str| required(state, uid).unwrap_or_default(),
     )
 }
 
 /// The UIDs of the policies that have a meeting.
-fn policies_with_meetings(calendars: &CalendarState) -> BTreeSet<String> {
+fn policies_with_meetings(state: State<'_>) -> BTreeSet<String> {
     let mut series = Vec::new();
     // The UIDs of all policies' meetings and deadlines share a prefix. The scan ends at the first UID without it.
-    calendars.projection().each_uid(parts::UID_PREFIX, |uid| {
+    state.calendars.projection().each_uid(parts::UID_PREFIX, |uid| {
         let is_part = parts::is_part(&uid);
         if parts::is_meeting(&uid) {
             series.push(uid);
         }
         is_part
     });
-    series.iter().map(|uid| effective::source(calendars, uid)).collect()
+    series.iter().map(|uid| effective::source(state.calendars, uid)).collect()
 }
 
 /// The series of a policy that calendars show. Agendas name the policy to all users, so it must not be private.
-fn required(log: &Replica, calendars: &CalendarState, uid: &str) -> Option<Vec<MeetingSeries>> {
+fn required(state: State<'_>, uid: &str) -> Option<Vec<MeetingSeries>> {
     let policy_id = policy::candidate_id(uid)?;
-    if calendars.private().contains(uid) {
+    if state.calendars.private().contains(uid) {
         return None;
     }
-    let record = PolicyRecord::now(log, calendars, uid).existing()?;
+    let record = PolicyRecord::now(state, uid).existing()?;
     let is_adopted = record.lifecycle.was_adopted();
     if !is_adopted && !record.lifecycle.shows_proposal() {
         return None;

@@ -12,11 +12,10 @@
 use std::collections::BTreeSet;
 
 use fasti_booking::{Key, ResourceBookings, Span};
-use fasti_replication::replica::Replica;
 
 use super::unclaimed;
 use crate::model::BookingState;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::located::{Basis, Rank};
 use crate::state::rules::bookings::booking_state;
 
@@ -33,14 +32,13 @@ pub(crate) struct Occupant {
 
 /// For each of these times, which are sorted by start, the occupants that it collides with. They include its own event.
 pub(crate) fn during(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     room: ResourceBookings<'_>,
     times: &[Span],
 ) -> Vec<Vec<Occupant>> {
     let mut search = Search::new(room, times);
     search.add_claims();
-    search.add_unclaimed(log, calendars);
+    search.add_unclaimed(state);
     search.found
 }
 
@@ -145,11 +143,11 @@ impl<'a, 't> Search<'a, 't> {
         }
     }
 
-    fn add_unclaimed(&mut self, log: &Replica, calendars: &CalendarState) {
+    fn add_unclaimed(&mut self, state: State<'_>) {
         let Some(whole) = self.times.iter().copied().reduce(Span::hull) else { return };
         let room = self.room.id;
-        for uid in calendars.located().near(room, self.padded(whole)) {
-            let uses = unclaimed::of_event(log, calendars, uid).unwrap_or_default();
+        for uid in state.calendars.located().near(room, self.padded(whole)) {
+            let uses = unclaimed::of_event(state, uid).unwrap_or_default();
             let Some(used) = uses.iter().find(|used| used.room == room) else { continue };
 
             for time in &used.times {

@@ -12,18 +12,17 @@ use fasti_events::parsed::Event;
 use fasti_events::place::says_when;
 use fasti_events::privacy::is_shared;
 use fasti_policy::parts;
-use fasti_replication::replica::Replica;
 use jiff::Timestamp;
 
 use super::CheckedEvent;
 use super::room_names::{folded, is_room, location_names, named};
 use crate::model::{BookingState, Candidate};
-use crate::state::CalendarState;
 use crate::state::calendars::located::{Basis, Rank};
 use crate::state::rules::bookings::booking_state;
 use crate::state::rules::invitations::Invited;
 use crate::state::rules::meeting_rooms::{base_uid, chosen};
 use crate::state::rules::{history, room_zones};
+use crate::state::{CalendarState, State};
 
 /// An event's need for one room.
 pub(super) struct Need<'a> {
@@ -54,13 +53,14 @@ pub(super) struct NeededTime {
 }
 
 /// The rooms that an event books or names.
-pub(super) fn needs<'a>(calendars: &'a CalendarState, subject: &CheckedEvent<'_>) -> Vec<Need<'a>> {
+pub(super) fn needs<'a>(state: State<'a>, subject: &CheckedEvent<'_>) -> Vec<Need<'a>> {
+    let calendars = state.calendars;
     let bookings = calendars.bookings();
     if bookings.registers().next().is_none() {
         return Vec::new();
     }
 
-    let mut needs = booked(calendars, subject);
+    let mut needs = booked(state, subject);
     let Some(office) = subject.offices.first() else { return needs };
 
     let is_private = calendars.private().contains(subject.uid);
@@ -118,12 +118,7 @@ impl Need<'_> {
     }
 
     /// The rank of the event's occurrences that have no claim, such as those beyond the end of its bookings.
-    pub(super) fn rank(
-        &self,
-        log: &Replica,
-        calendars: &CalendarState,
-        subject: &CheckedEvent<'_>,
-    ) -> Rank {
+    pub(super) fn rank(&self, state: State<'_>, subject: &CheckedEvent<'_>) -> Rank {
         let CheckedEvent { uid, event, .. } = *subject;
         let room = self.room;
         let first_booked_at = self.claims(uid).map(|claim| room.book(claim.book).time).min();
@@ -136,8 +131,8 @@ impl Need<'_> {
             Some(time) => (Basis::Booked, time),
             // It is about to book the room.
             None if self.is_booking() => (Basis::Booked, edited_at(event)),
-            None if calendars.private().contains(uid) => (Basis::NamedPrivately, 0),
-            None => (Basis::Named, placed_at(log, calendars, uid)),
+            None if state.calendars.private().contains(uid) => (Basis::NamedPrivately, 0),
+            None => (Basis::Named, placed_at(state, uid)),
         };
         Rank { basis, since, uid: uid.into() }
     }
@@ -177,7 +172,8 @@ impl Need<'_> {
 }
 
 /// The rooms that an event books, or is about to.
-fn booked<'a>(calendars: &'a CalendarState, subject: &CheckedEvent<'_>) -> Vec<Need<'a>> {
+fn booked<'a>(state: State<'a>, subject: &CheckedEvent<'_>) -> Vec<Need<'a>> {
+    let calendars = state.calendars;
     let CheckedEvent { uid, event, .. } = *subject;
     let bookings = calendars.bookings();
     let is_meeting = parts::is_meeting(uid);
@@ -185,7 +181,7 @@ fn booked<'a>(calendars: &'a CalendarState, subject: &CheckedEvent<'_>) -> Vec<N
 
     let mut ids = BTreeSet::new();
     if is_meeting {
-        ids.extend(rooms_of_meeting(calendars, subject));
+        ids.extend(rooms_of_meeting(state, subject));
     } else {
         ids.extend(bookings.of_event(uid).filter(|id| bookings.is_booked(id, uid)));
         ids.extend(&invited);
@@ -212,11 +208,11 @@ fn booked<'a>(calendars: &'a CalendarState, subject: &CheckedEvent<'_>) -> Vec<N
 }
 
 /// The room that a policy's meeting names, and those that its offices chose.
-fn rooms_of_meeting(calendars: &CalendarState, meeting: &CheckedEvent<'_>) -> Vec<ResourceId> {
+fn rooms_of_meeting(state: State<'_>, meeting: &CheckedEvent<'_>) -> Vec<ResourceId> {
     let base = base_uid(meeting.uid);
     let mut ids = Vec::from_iter(parts::room(meeting.event.object()));
     for office in meeting.offices {
-        ids.extend(chosen(calendars, &base, &office.first_key()));
+        ids.extend(chosen(state, &base, &office.first_key()));
     }
     ids
 }
@@ -234,11 +230,11 @@ fn zone_of(calendars: &CalendarState, room: ResourceBookings<'_>) -> Option<Zone
 }
 
 /// The Unix time in milliseconds at which an event last got a time or a location. A new title does not cost it its rank.
-fn placed_at(log: &Replica, calendars: &CalendarState, uid: &str) -> i64 {
+fn placed_at(state: State<'_>, uid: &str) -> i64 {
     let is_placement = |path: &str| {
         let is_time = says_when(path) && is_shared(path);
         is_time || path.contains("locations")
     };
-    let edit = history::last_writer(log, calendars, uid, is_placement);
-    edit.map_or(i64::MAX, |at| log.graph().node(at).time)
+    let edit = history::last_writer(state, uid, is_placement);
+    edit.map_or(i64::MAX, |at| state.log.graph().node(at).time)
 }

@@ -11,46 +11,36 @@ use std::sync::Arc;
 
 use fasti_events::parsed::Event;
 use fasti_policy::parts;
-use fasti_replication::replica::Replica;
 use jiff::Timestamp;
 
 use super::room_names::{folded, is_room};
 use super::rooms::{self, edited_at};
 use super::{CheckedEvent, ROOM_HORIZON, occurrences, offices_of};
-use crate::state::CalendarState;
 use crate::state::calendars::located::{RoomUse, UsedTime};
 use crate::state::rules::bookings::{self, timestamp};
 use crate::state::rules::{effective, room_zones};
+use crate::state::{CalendarState, State};
 
 /// An event's uses as of the last step, or `None` if it has none.
-pub(crate) fn of_event(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-) -> Option<Arc<[RoomUse]>> {
-    calendars.located().uses(uid, || {
-        let Some(copy) = calendars.projection().working_copy(uid) else { return Vec::new() };
-        let shown = effective::of(log, calendars, &copy).event.unwrap_or(copy);
-        compute(log, calendars, uid, &shown.event)
+pub(crate) fn of_event(state: State<'_>, uid: &str) -> Option<Arc<[RoomUse]>> {
+    state.calendars.located().uses(uid, || {
+        let Some(copy) = state.calendars.projection().working_copy(uid) else { return Vec::new() };
+        let shown = effective::of(state, &copy).event.unwrap_or(copy);
+        compute(state, uid, &shown.event)
     })
 }
 
 /// The uses of the version of an event that calendars show, from its last edit or booking on.
-pub(crate) fn compute(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    event: &Event,
-) -> Vec<RoomUse> {
+pub(crate) fn compute(state: State<'_>, uid: &str, event: &Event) -> Vec<RoomUse> {
     let is_event = parts::is_meeting(uid) || event.policy().is_none();
-    if !is_event || event.is_canceled() || !may_have_room(calendars, uid, event) {
+    if !is_event || event.is_canceled() || !may_have_room(state, uid, event) {
         return Vec::new();
     }
 
-    let offices = offices_of(log, calendars, uid);
+    let offices = offices_of(state, uid);
     let subject = CheckedEvent { uid, event, offices: &offices, related: &BTreeSet::new() };
     let mut uses = Vec::new();
-    for mut need in rooms::needs(calendars, &subject) {
+    for mut need in rooms::needs(state, &subject) {
         need.ignore_unbooked_invitation(uid);
         let room = need.room;
         if !is_room(room) {
@@ -59,7 +49,7 @@ pub(crate) fn compute(
 
         let bookings = room.live(uid, |_| true).map(|key| room.book(key.book).time);
         let start = bookings.fold(edited_at(event), i64::max).div_euclid(1000);
-        let found = occurrences(log, calendars, event, start, ROOM_HORIZON);
+        let found = occurrences(state, event, start, ROOM_HORIZON);
 
         let unclaimed = need.times(uid, &found.candidates).into_iter();
         let unclaimed = unclaimed.filter(|time| time.claim.is_none());
@@ -67,7 +57,7 @@ pub(crate) fn compute(
             .map(|time| UsedTime { span: time.span, day: found.all[time.position].start.date() })
             .collect();
         if !times.is_empty() {
-            uses.push(RoomUse { room: room.id, rank: need.rank(log, calendars, &subject), times });
+            uses.push(RoomUse { room: room.id, rank: need.rank(state, &subject), times });
         }
     }
     uses
@@ -104,8 +94,8 @@ pub(crate) fn search(calendars: &CalendarState, since: i64) -> BTreeSet<String> 
 }
 
 /// Most networks have no resources, and most events neither a location nor a booking.
-fn may_have_room(calendars: &CalendarState, uid: &str, event: &Event) -> bool {
-    let bookings = calendars.bookings();
+fn may_have_room(state: State<'_>, uid: &str, event: &Event) -> bool {
+    let bookings = state.calendars.bookings();
     if bookings.registers().next().is_none() {
         return false;
     }

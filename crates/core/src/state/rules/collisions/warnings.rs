@@ -11,7 +11,6 @@ use fasti_calendar::Zone;
 use fasti_events::parsed::Event;
 use fasti_policy as policy;
 use fasti_policy::fields::REPLACES;
-use fasti_replication::replica::Replica;
 use jiff::Timestamp;
 
 use super::contests::{self, Contest};
@@ -21,7 +20,7 @@ use super::{
     office_of, rooms,
 };
 use crate::model::CollisionKind;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::located::Basis;
 use crate::state::rules::bookings::{HORIZON, timestamp};
 use crate::state::rules::record::PolicyRecord;
@@ -62,16 +61,15 @@ enum Obstacle {
 /// The state that events are checked against.
 #[derive(Clone, Copy)]
 struct Finder<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     /// Unix time in seconds.
     now: i64,
 }
 
 impl<'a> Finder<'a> {
     /// `None` if nothing can collide. `now` is a Unix time in milliseconds.
-    fn new(log: &'a Replica, calendars: &'a CalendarState, now: i64) -> Option<Self> {
-        can_collide(log, calendars).then_some(Self { log, calendars, now: now.div_euclid(1000) })
+    fn new(state: State<'a>, now: i64) -> Option<Self> {
+        can_collide(state).then_some(Self { state, now: now.div_euclid(1000) })
     }
 }
 
@@ -89,12 +87,11 @@ pub(crate) fn may_collide(event: &Event) -> bool {
 
 /// The warnings of a command. `now` is a Unix time in milliseconds.
 pub(crate) fn of_write(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     written: &BTreeMap<String, Written>,
     now: i64,
 ) -> Vec<String> {
-    let Some(finder) = Finder::new(log, calendars, now) else { return Vec::new() };
+    let Some(finder) = Finder::new(state, now) else { return Vec::new() };
     let titles = written.values().filter_map(|action| match action {
         Written::Edited(event) => Some(event.title()),
         Written::Proposed | Written::Applied => None,
@@ -122,7 +119,7 @@ pub(crate) fn of_pending(record: &PolicyRecord<'_>, now: i64) -> Vec<String> {
     if !may_collide(&record.working().event) || !record.awaits_approval() {
         return Vec::new();
     }
-    let Some(finder) = Finder::new(record.scope.log, record.scope.calendars, now) else {
+    let Some(finder) = Finder::new(record.scope.state, now) else {
         return Vec::new();
     };
     bounded(describe(&of_version(finder, &record.if_approved())))
@@ -130,30 +127,25 @@ pub(crate) fn of_pending(record: &PolicyRecord<'_>, now: i64) -> Vec<String> {
 
 /// The taken rooms of the version that calendars show.
 pub(crate) fn of_rooms(record: &PolicyRecord<'_>, now: i64) -> Vec<String> {
-    let finder = Finder::new(record.scope.log, record.scope.calendars, now);
+    let finder = Finder::new(record.scope.state, now);
     let mut found = finder.map(|finder| of_version(finder, record)).unwrap_or_default();
     found.retain(|(kind, _), _| *kind != Obstacle::Collision(CollisionKind::Meeting));
     bounded(describe(&found))
 }
 
 /// The typed rooms that the version in calendars collides with. `None` if it cannot have any.
-pub(crate) fn of_typed_rooms(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    now: i64,
-) -> Option<TypedRooms> {
-    let is_booked = calendars.bookings().of_event(uid).next().is_some();
+pub(crate) fn of_typed_rooms(state: State<'_>, uid: &str, now: i64) -> Option<TypedRooms> {
+    let is_booked = state.calendars.bookings().of_event(uid).next().is_some();
     // The bookings of a policy's meeting change only after the command.
     if !is_booked || policy::parts::is_part(uid) {
         return None;
     }
-    if calendars.located().is_empty() {
+    if state.calendars.located().is_empty() {
         return None;
     }
 
-    let event = effective::scheduled(log, calendars, uid)?;
-    let mut found = of_event(Finder::new(log, calendars, now)?, uid, &event);
+    let event = effective::scheduled(state, uid)?;
+    let mut found = of_event(Finder::new(state, now)?, uid, &event);
     found.retain(|(kind, _), _| !matches!(kind, Obstacle::Collision(_)));
 
     let mut starts = BTreeSet::new();
@@ -165,11 +157,11 @@ pub(crate) fn of_typed_rooms(
 
 /// A warning about the upcoming events that a room's capacity has no space for. `now` is a Unix time in milliseconds.
 pub(crate) fn of_capacity(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     room: ResourceBookings<'_>,
     now: i64,
 ) -> Option<String> {
+    let calendars = state.calendars;
     let future = Span { start: now.div_euclid(1000), end: i64::MAX };
     let mut uids = BTreeSet::new();
     for (key, _) in room.overlapping(future) {
@@ -183,8 +175,8 @@ pub(crate) fn of_capacity(
         if calendars.private().contains(uid) && !calendars.bookings().is_booked(&room.id, uid) {
             continue;
         }
-        let Some(event) = effective::scheduled(log, calendars, uid) else { continue };
-        let days = contests::taken_days(log, calendars, uid, &event, |id| id == room.id);
+        let Some(event) = effective::scheduled(state, uid) else { continue };
+        let days = contests::taken_days(state, uid, &event, |id| id == room.id);
         if days.last().is_some_and(|last| *last >= calendars.today()) {
             uids.insert(uid.clone());
         }
@@ -201,15 +193,13 @@ pub(crate) fn of_capacity(
 
 /// The warnings about one event, for the version that the command concerned.
 fn of_action(finder: Finder<'_>, uid: &str, action: &Written) -> Vec<String> {
-    let Finder { log, calendars, .. } = finder;
+    let state = finder.state;
     let has_versions =
-        policy::candidate_id(uid).is_some() || policies::has_approvals(calendars, uid);
+        policy::candidate_id(uid).is_some() || policies::has_approvals(state.calendars, uid);
     match action {
         Written::Edited(event) if !has_versions => describe(&of_event(finder, uid, event)),
-        Written::Edited(_) | Written::Proposed => {
-            of_edited(finder, &PolicyRecord::now(log, calendars, uid))
-        }
-        Written::Applied => describe(&of_version(finder, &PolicyRecord::now(log, calendars, uid))),
+        Written::Edited(_) | Written::Proposed => of_edited(finder, &PolicyRecord::now(state, uid)),
+        Written::Applied => describe(&of_version(finder, &PolicyRecord::now(state, uid))),
     }
 }
 
@@ -228,7 +218,6 @@ fn of_edited(finder: Finder<'_>, record: &PolicyRecord<'_>) -> Vec<String> {
 
 /// The collisions of a record's effective version, and of its meetings at all offices.
 fn of_version(finder: Finder<'_>, record: &PolicyRecord<'_>) -> Found {
-    let Finder { log, calendars, .. } = finder;
     let uid = &record.uid;
     if record.shown_timeline().is_draft {
         return Found::new();
@@ -240,7 +229,7 @@ fn of_version(finder: Finder<'_>, record: &PolicyRecord<'_>) -> Found {
         return found;
     }
 
-    let mut related = meeting_rooms::succession(log, calendars, uid);
+    let mut related = meeting_rooms::succession(finder.state, uid);
     // A proposal's predecessor is linked only at the approval.
     let replaced = REPLACES.value(record.working().event.object()).and_then(|id| id.as_str());
     related.extend(replaced.map(|id| meeting_rooms::base_uid(&policy::uid(id))));
@@ -253,7 +242,7 @@ fn of_version(finder: Finder<'_>, record: &PolicyRecord<'_>) -> Found {
 }
 
 fn of_event(finder: Finder<'_>, uid: &str, event: &Event) -> Found {
-    let offices = [office_of(finder.log, finder.calendars, uid)];
+    let offices = [office_of(finder.state, uid)];
     let mut found = Found::new();
     collect(
         finder,
@@ -265,10 +254,10 @@ fn of_event(finder: Finder<'_>, uid: &str, event: &Event) -> Found {
 
 /// Adds the collisions of an event's upcoming occurrences.
 fn collect(finder: Finder<'_>, subject: &CheckedEvent<'_>, found: &mut Found) {
-    let Finder { log, calendars, now } = finder;
-    let needs = rooms::needs(calendars, subject);
+    let Finder { state, now } = finder;
+    let needs = rooms::needs(state, subject);
     let length = if needs.is_empty() { HORIZON } else { ROOM_HORIZON };
-    let upcoming = occurrences(log, calendars, subject.event, now, length);
+    let upcoming = occurrences(state, subject.event, now, length);
     let Some(next) = upcoming.candidates.first() else { return };
 
     // Meetings are checked as far ahead as a series is booked.
@@ -278,7 +267,7 @@ fn collect(finder: Finder<'_>, subject: &CheckedEvent<'_>, found: &mut Found) {
         if candidate.span.start >= end {
             break;
         }
-        for policy in meetings::overlapping(calendars, candidate, subject.offices, &is_own, now) {
+        for policy in meetings::overlapping(state, candidate, subject.offices, &is_own, now) {
             let starts = found.entry((Obstacle::Collision(CollisionKind::Meeting), policy));
             starts.or_default().insert(occurrence.starts_at, occurrence.zone.clone());
         }
@@ -290,14 +279,15 @@ fn collect(finder: Finder<'_>, subject: &CheckedEvent<'_>, found: &mut Found) {
 }
 
 fn collect_for_room(
-    Finder { log, calendars, now }: Finder<'_>,
+    finder: Finder<'_>,
     subject: &CheckedEvent<'_>,
     need: &Need<'_>,
     upcoming: &Occurrences,
     found: &mut Found,
 ) {
+    let Finder { state, now } = finder;
     let description = need.room.description();
-    let contests = contests::of_need(need, log, calendars, subject, &upcoming.candidates, now);
+    let contests = contests::of_need(need, state, subject, &upcoming.candidates, now);
     let mut own_ends = Vec::new();
     for contest in &contests {
         let span = contest.time.span;

@@ -31,7 +31,7 @@ pub(crate) fn is_free(scope: Scope<'_>, conflict: &Conflict, subject: &ConflictT
         return false;
     }
 
-    let record = PolicyRecord::now(scope.log, scope.calendars, uid);
+    let record = PolicyRecord::now(scope.state, uid);
     subject.sides.iter().all(|side| {
         let is_decided =
             decisions_in(&record.statements).any(|decision| scope.precedes(*side, decision));
@@ -52,5 +52,5 @@ pub(crate) fn edits_policy(scope: Scope<'_>, conflict: &Conflict, keep: &Value) 
 
 /// Whether an event is a policy, or has been proposed like one.
 pub(crate) fn can_need_approval(scope: Scope<'_>, uid: &str) -> bool {
-    candidate_id(uid).is_some() || policies::has_approvals(scope.calendars, uid)
+    candidate_id(uid).is_some() || policies::has_approvals(scope.state.calendars, uid)
 }

@@ -21,7 +21,7 @@ use fasti_replication::replica::Replica;
 
 use super::updates::{Update, replace};
 use super::{WHOLE_SERIES, cancellations, nested, outdated, splits};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::conflicts::ConflictHint;
 use crate::state::calendars::documents::{Changed, edit_of, times, undecided};
 use crate::state::rules::adoption::Scope;
@@ -32,14 +32,13 @@ const DERIVED: [&str; 3] = [START, DURATION, RULES];
 
 /// The hints that a change to an event may set or clear, with their new values. `event` is the result of the change.
 pub(crate) fn detect(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     changed: &Changed,
     event: Option<&Event>,
 ) -> Vec<Update> {
-    let stored = calendars.conflicts().hints_of(uid).collect();
-    let detector = Detector { log, calendars, uid, changed, event, stored };
+    let stored = state.calendars.conflicts().hints_of(uid).collect();
+    let detector = Detector { state, uid, changed, event, stored };
 
     let mut updates = vec![(ConflictHint::Canceled, detector.is_cancellation_contested())];
     updates.extend(detector.schedules());
@@ -55,8 +54,7 @@ pub(crate) fn detect(
 
 /// One event after a change.
 struct Detector<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     uid: &'a str,
     changed: &'a Changed,
     /// `None` if the event does not exist after the change.
@@ -68,27 +66,30 @@ struct Detector<'a> {
 impl Detector<'_> {
     /// Whether the event is canceled, and an edit other than a response is concurrent with the cancellation.
     fn is_cancellation_contested(&self) -> bool {
-        let Self { log, calendars, uid, changed, .. } = *self;
+        let Self { state, uid, changed, .. } = *self;
         if !self.event.is_some_and(|event| Status::has_cancellation(event.object())) {
             return false;
         }
-        let cancellations = cancellations(log, calendars, uid);
+        let cancellations = cancellations(state, uid);
         if cancellations.is_empty() {
             return false;
         }
 
-        let contests =
-            |at: &Index| log.is_concurrent(*at, &cancellations) && !is_response(log, *at);
+        let contests = |at: &Index| {
+            state.log.is_concurrent(*at, &cancellations) && !is_response(state.log, *at)
+        };
         // Only a new status can end the conflict, or make earlier edits relevant.
         if self.may_have_changed(|path| Status::FIELDS.contains(&path)) {
-            return history::edits(log, calendars, uid).iter().any(contests);
+            return history::edits(state, uid).iter().any(contests);
         }
-        calendars.conflicts().has(uid, &ConflictHint::Canceled) || changed.by.iter().any(contests)
+        state.calendars.conflicts().has(uid, &ConflictHint::Canceled)
+            || changed.by.iter().any(contests)
     }
 
     /// Times that no office wrote, and occurrences that were dropped and edited concurrently.
     fn schedules(&self) -> Vec<Update> {
-        let Self { log, calendars, uid, event, .. } = *self;
+        let Self { uid, event, .. } = *self;
+        let State { log, calendars } = self.state;
         let is_edited = self.may_have_changed(times::is_relevant);
         if !is_edited && !self.is_policy() {
             return Vec::new();
@@ -114,8 +115,8 @@ impl Detector<'_> {
         if self.changed.is_concurrent {
             return true;
         }
-        let graph = self.log.graph();
-        let documents = self.calendars.documents();
+        let graph = self.state.log.graph();
+        let documents = self.state.calendars.documents();
 
         let is_about_time = |hint: &ConflictHint| matches!(hint, ConflictHint::Field(path) if times::is_relevant(path));
         let has_field_conflict = self.stored.iter().any(is_about_time);
@@ -131,13 +132,15 @@ impl Detector<'_> {
         }
 
         let old = self.stored_hints(|hint| matches!(hint, ConflictHint::Guest(_)));
-        let removed = self.calendars.documents().removed_guests(self.log.graph(), self.uid);
+        let removed =
+            self.state.calendars.documents().removed_guests(self.state.log.graph(), self.uid);
         replace(old, removed.into_iter().map(|guest| ConflictHint::Guest(guest.path)).collect())
     }
 
     /// Values that an edit replaced without deciding against them.
     fn overwritten_values(&self) -> Vec<Update> {
-        let Self { log, calendars, uid, changed, .. } = *self;
+        let Self { uid, changed, .. } = *self;
+        let State { log, calendars } = self.state;
         let old = self.stored_hints(|hint| matches!(hint, ConflictHint::Overwritten(_)));
 
         // A concurrent edit can bring back a removed amendment with the conflicts within it, collide with a cleared term,
@@ -178,21 +181,22 @@ impl Detector<'_> {
 
     /// A split of the series ("this and following") that is concurrent with an edit.
     fn split(&self) -> Option<Update> {
-        let Self { log, calendars, uid, changed, .. } = *self;
+        let Self { state, uid, changed, .. } = *self;
         let is_split = || {
-            let paths = calendars.documents().paths(log.graph(), uid);
+            let paths = state.calendars.documents().paths(state.log.graph(), uid);
             paths.iter().any(|path| time_fields::is_split_link(path))
         };
         let may_begin = changed.is_concurrent && is_split();
         if !may_begin && !self.stored.contains(&ConflictHint::Split) {
             return None;
         }
-        Some((ConflictHint::Split, splits::is_open(log, calendars, uid)))
+        Some((ConflictHint::Split, splits::is_open(state, uid)))
     }
 
     /// Fields whose concurrent values differ.
     fn fields(&self) -> Vec<Update> {
-        let contested = self.calendars.documents().contested(self.log.graph(), self.uid);
+        let contested =
+            self.state.calendars.documents().contested(self.state.log.graph(), self.uid);
         let mut paths = self.paths_to_check(&contested);
 
         let mut updates = Vec::new();
@@ -225,7 +229,7 @@ impl Detector<'_> {
             }
         }
         if changed.is_rebuilt {
-            paths.extend(self.calendars.documents().paths(self.log.graph(), self.uid));
+            paths.extend(self.state.calendars.documents().paths(self.state.log.graph(), self.uid));
         }
 
         // A field that the change did not write can still begin or cease to merge.
@@ -242,7 +246,7 @@ impl Detector<'_> {
     /// Sets hints for the contested removals of amendments. Removing an amendment ends the conflicts within it, so this also clears the
     /// hints of its fields, and takes those fields out of `paths`.
     fn removed_amendments(&self, paths: &mut BTreeSet<String>) -> Vec<Update> {
-        let fields = self.calendars.shared_fields(self.log.graph(), self.uid);
+        let fields = self.state.calendars.shared_fields(self.state.log.graph(), self.uid);
         let contested_days = policy::marks::contested(&fields);
         let visible = policy::marks::visible(fields);
 
@@ -258,13 +262,15 @@ impl Detector<'_> {
     }
 
     fn has_different_values(&self, path: &str) -> bool {
-        let values = self.calendars.documents().values(self.log.graph(), self.uid, path);
+        let values =
+            self.state.calendars.documents().values(self.state.log.graph(), self.uid, path);
         values.windows(2).any(|pair| pair[0].leaf != pair[1].leaf)
     }
 
     /// Overrides of occurrences that the series no longer has.
     fn orphans(&self) -> Vec<Update> {
-        let Self { log, calendars, uid, changed, .. } = *self;
+        let Self { uid, changed, .. } = *self;
+        let State { log, calendars } = self.state;
         let old = self.stored_hints(|hint| matches!(hint, ConflictHint::Orphan(_)));
         let Some(event) = self.event else { return replace(old, Vec::new()) };
 
@@ -297,7 +303,7 @@ impl Detector<'_> {
     }
 
     fn scope(&self) -> Scope<'_> {
-        Scope::now(self.log, self.calendars)
+        Scope::now(self.state)
     }
 }
 

@@ -4,10 +4,9 @@
 
 use fasti_events::event::Flat;
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 
 use super::writes;
-use crate::state::CalendarState;
+use crate::state::State;
 
 /// Both sides of the conflict.
 pub(crate) struct Guest {
@@ -20,12 +19,8 @@ pub(crate) struct Guest {
 }
 
 /// `path` is `participants/ID`.
-pub(crate) fn find(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    path: &str,
-) -> Option<Guest> {
+pub(crate) fn find(state: State<'_>, uid: &str, path: &str) -> Option<Guest> {
+    let State { log, calendars } = state;
     let removed = calendars.documents().removed_guests(log.graph(), uid);
     let removed = removed.into_iter().find(|guest| guest.path == path)?;
 
@@ -35,7 +30,7 @@ pub(crate) fn find(
 
     // The participant as the newest editor left it, with the hidden values of all editors.
     let prefix = format!("{path}/");
-    let mut fields = writes::after(log, calendars, uid, editor);
+    let mut fields = writes::after(state, uid, editor);
     fields.retain(|path, _| path.starts_with(&prefix));
     let hidden = removed.hidden.keys().cloned().collect();
     fields.extend(removed.hidden.into_iter().map(|(path, value)| (path, value.leaf)));

@@ -51,7 +51,7 @@ impl<'a> TextEdit<'a> {
         path: &'a str,
         new: Option<&'a Leaf>,
     ) -> Option<Self> {
-        if scope.log.levels().active() < undecided::LEVEL || Shape::of(path).is_none() {
+        if scope.state.log.levels().active() < undecided::LEVEL || Shape::of(path).is_none() {
             return None;
         }
         let text = new?.as_str()?;
@@ -98,8 +98,8 @@ impl<'a> TextEdit<'a> {
     /// A quick test. The stored conflict hints lack the edits that the node has only just applied, so it also reads the document.
     fn may_have_rival(self) -> bool {
         let Self { scope, uid, path, .. } = self;
-        let graph = scope.log.graph();
-        let calendars = scope.calendars;
+        let graph = scope.state.log.graph();
+        let calendars = scope.state.calendars;
 
         let has_rival = |at| calendars.documents().rules(graph).authorship(at).has_rival;
         let is_possible =
@@ -111,7 +111,7 @@ impl<'a> TextEdit<'a> {
 
     /// Applies the edit of the shown text to the other one. `None` if that ends the conflict.
     fn apply(self, origins: Vec<Index>, shown: &str, other: &str) -> Option<Lasting> {
-        let level = self.scope.log.levels().active();
+        let level = self.scope.state.log.levels().active();
         let shown_json = Value::from(shown);
         let edited_json = Value::from(self.text);
         let other_json = Value::from(other);
@@ -147,7 +147,7 @@ impl<'a> TextEdit<'a> {
 
     /// Whether the edit restores the policy's adopted text.
     fn is_discard(self) -> bool {
-        let record = PolicyRecord::now(self.scope.log, self.scope.calendars, self.uid);
+        let record = PolicyRecord::now(self.scope.state, self.uid);
         let adopted = record.version_to_restore().and_then(|adopted| event::flatten(adopted).ok());
         adopted
             .is_some_and(|fields| fields.get(self.path).and_then(Leaf::as_str) == Some(self.text))

@@ -5,37 +5,30 @@
 
 use std::collections::BTreeMap;
 
-use fasti_replication::replica::Replica;
-
 use super::detection::detect;
 use super::{Conflict, Position, conflict_of, from_hint};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::documents::Changed;
 
 /// How long a displaced booking remains a conflict after its time: 30 days, in seconds.
 const DISPLACED_LISTED: i64 = 30 * 86_400;
 
 /// The open conflicts at a Unix time in milliseconds.
-pub(crate) fn open<'a>(
-    log: &'a Replica,
-    calendars: &'a CalendarState,
-    now: i64,
-) -> impl Iterator<Item = Conflict> + 'a {
-    open_from(log, calendars, Position::default(), now)
+pub(crate) fn open<'a>(state: State<'a>, now: i64) -> impl Iterator<Item = Conflict> + 'a {
+    open_from(state, Position::default(), now)
 }
 
 /// The open conflicts from a position on, until their total [`cost`] reaches `budget`. Also returns the position at which
 /// to continue, or `None` at the end of the list.
 pub(crate) fn slice(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     from: Position,
     budget: usize,
     now: i64,
 ) -> (Vec<Conflict>, Option<Position>) {
     let mut found = Vec::new();
     let mut total = 0;
-    for conflict in open_from(log, calendars, from, now) {
+    for conflict in open_from(state, from, now) {
         if total >= budget {
             // Several conflicts can share a position, so a slice ends only between positions.
             let position = Some(Position::of(&conflict));
@@ -50,60 +43,51 @@ pub(crate) fn slice(
 }
 
 /// The conflicts within one event, as of the last step.
-pub(crate) fn of_event<'a>(
-    log: &'a Replica,
-    calendars: &'a CalendarState,
-    uid: &'a str,
-) -> impl Iterator<Item = Conflict> + 'a {
-    calendars.conflicts().hints_of(uid).filter_map(|hint| from_hint(log, calendars, uid, hint))
+pub(crate) fn of_event<'a>(state: State<'a>, uid: &'a str) -> impl Iterator<Item = Conflict> + 'a {
+    state.calendars.conflicts().hints_of(uid).filter_map(move |hint| from_hint(state, uid, hint))
 }
 
 /// The listed conflicts between an event's edits, without those that the current step has ended.
-pub(crate) fn within(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Conflict> {
-    let mut listed = Vec::from_iter(of_event(log, calendars, uid));
+pub(crate) fn within(state: State<'_>, uid: &str) -> Vec<Conflict> {
+    let mut listed = Vec::from_iter(of_event(state, uid));
     listed.retain(|found| !matches!(found, Conflict::Moved { .. }));
-    if !listed.is_empty() && calendars.documents().is_changed(uid) {
-        let current = unsettled(log, calendars, uid);
+    if !listed.is_empty() && state.calendars.documents().is_changed(uid) {
+        let current = unsettled(state, uid);
         listed.retain(|found| current.contains(found));
     }
     listed
 }
 
 /// An event's conflicts after the entries so far, including those that wait for a wider one. Reads its history.
-pub(crate) fn unsettled(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Conflict> {
-    let event = calendars.event(log, uid).map(|copy| copy.event);
+pub(crate) fn unsettled(state: State<'_>, uid: &str) -> Vec<Conflict> {
+    let event = state.event(uid).map(|copy| copy.event);
     // This change makes the detection assume that any field may be different.
     let changed = Changed { is_rebuilt: true, overwrites: true, ..Changed::default() };
 
-    let mut hints = Vec::from_iter(calendars.conflicts().hints_of(uid));
-    for (hint, is_set) in detect(log, calendars, uid, &changed, event.as_ref()) {
+    let mut hints = Vec::from_iter(state.calendars.conflicts().hints_of(uid));
+    for (hint, is_set) in detect(state, uid, &changed, event.as_ref()) {
         hints.retain(|other| *other != hint);
         if is_set {
             hints.push(hint);
         }
     }
-    hints.into_iter().filter_map(|hint| conflict_of(log, calendars, uid, hint)).collect()
+    hints.into_iter().filter_map(|hint| conflict_of(state, uid, hint)).collect()
 }
 
 /// Whether [`open`] lists a conflict.
-pub(crate) fn is_open(
-    log: &Replica,
-    calendars: &CalendarState,
-    conflict: &Conflict,
-    now: i64,
-) -> bool {
+pub(crate) fn is_open(state: State<'_>, conflict: &Conflict, now: i64) -> bool {
     if let Conflict::Policy { uid } = conflict {
-        return calendars.conflicts().policies().contains_key(uid);
+        return state.calendars.conflicts().policies().contains_key(uid);
     }
     if let Some(uid) = conflict.event() {
-        return of_event(log, calendars, uid).any(|other| other == *conflict);
+        return of_event(state, uid).any(|other| other == *conflict);
     }
     if let Conflict::Booking { resource, key } = conflict {
-        let Some(register) = calendars.bookings().register(resource) else { return false };
+        let Some(register) = state.calendars.bookings().register(resource) else { return false };
         return register.is_displaced(*key, displaced_since(now))
-            && log.roster().has_member(&register.author(*key));
+            && state.log.roster().has_member(&register.author(*key));
     }
-    open_from(log, calendars, Position::Forks, now).any(|other| other == *conflict)
+    open_from(state, Position::Forks, now).any(|other| other == *conflict)
 }
 
 /// The relative time that it takes to check a user's permissions, which reads the event for most kinds.
@@ -117,12 +101,11 @@ fn cost(conflict: &Conflict) -> usize {
 
 /// The four sections in order, without the conflicts before a position.
 fn open_from<'a>(
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     from: Position,
     now: i64,
 ) -> impl Iterator<Item = Conflict> + 'a {
-    let index = calendars.conflicts();
+    let index = state.calendars.conflicts();
 
     // The UID at which each of the first two sections starts. `None` skips the section.
     let first_event = match &from {
@@ -136,24 +119,23 @@ fn open_from<'a>(
     };
 
     let hints = first_event.into_iter().flat_map(|uid| index.hints_from(uid));
-    let of_events = hints.filter_map(|(uid, hint)| from_hint(log, calendars, uid, hint));
+    let of_events = hints.filter_map(move |(uid, hint)| from_hint(state, uid, hint));
 
     let policies = first_policy.into_iter().flat_map(|uid| index.policies().range(uid..));
     let policies = policies.map(|(uid, _)| Conflict::Policy { uid: uid.clone() });
 
-    let bookings = displaced_bookings(log, calendars, from, now);
-    of_events.chain(policies).chain(bookings).chain(unreviewed_forks(log, calendars))
+    let bookings = displaced_bookings(state, from, now);
+    of_events.chain(policies).chain(bookings).chain(unreviewed_forks(state))
 }
 
 /// The displaced bookings of the resources from a position on.
 fn displaced_bookings<'a>(
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     from: Position,
     now: i64,
 ) -> impl Iterator<Item = Conflict> + 'a {
     let since = displaced_since(now);
-    let registers = calendars.bookings().registers();
+    let registers = state.calendars.bookings().registers();
     let registers = registers.filter(move |register| Position::Resource(register.id) >= from);
 
     registers.flat_map(move |register| {
@@ -161,21 +143,20 @@ fn displaced_bookings<'a>(
         let mut is_member = BTreeMap::new();
         let displaced = register.displaced(since).into_iter().filter(move |key| {
             let author = register.author(*key);
-            *is_member.entry(author).or_insert_with(|| log.roster().has_member(&author))
+            *is_member.entry(author).or_insert_with(|| state.log.roster().has_member(&author))
         });
         displaced.map(move |key| Conflict::Booking { resource: register.id, key })
     })
 }
 
 /// The forks in members' logs that have a history which was not reviewed.
-fn unreviewed_forks<'a>(
-    log: &'a Replica,
-    calendars: &'a CalendarState,
-) -> impl Iterator<Item = Conflict> + 'a {
+fn unreviewed_forks<'a>(state: State<'a>) -> impl Iterator<Item = Conflict> + 'a {
+    let log = state.log;
     let forks = log.graph().forks().filter(move |(forked, seq)| {
         let mut histories = log.graph().histories_at(forked, *seq).into_iter();
         log.roster().member(&forked.author).is_some()
-            && histories.any(|at| !calendars.conflicts().is_reviewed(&log.graph().node(at).hash))
+            && histories
+                .any(|at| !state.calendars.conflicts().is_reviewed(&log.graph().node(at).hash))
     });
     forks.map(|(log, seq)| Conflict::Fork { log, seq })
 }

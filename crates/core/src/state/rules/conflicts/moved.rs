@@ -17,12 +17,11 @@ use fasti_events::place::says_when;
 use fasti_events::privacy::is_shared;
 use fasti_events::status::Status;
 use fasti_replication::log::graph::{Graph, Index};
-use fasti_replication::replica::Replica;
 use fasti_replication::statement::EDIT;
 use serde_json::Value;
 
 use super::updates::{Update, replace};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::conflicts::ConflictHint;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
@@ -33,46 +32,35 @@ const FOLLOWING_LEVEL: Level = Level(5);
 
 /// The last move or cancellation since an office booked, if neither it nor the owner made it.
 pub(crate) fn by_third_party(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     register: ResourceBookings<'_>,
     uid: &str,
     office: &OfficeId,
 ) -> Option<Index> {
-    let mut moves = last_moves(log, calendars, register, uid, office).into_iter();
-    moves.find(|at| log.origin_of(*at).first_key() != register.owner())
+    let mut moves = last_moves(state, register, uid, office).into_iter();
+    moves.find(|at| state.log.origin_of(*at).first_key() != register.owner())
 }
 
 /// Whether this office's booking needs a user's decision to follow the event.
-pub(crate) fn awaits_user(
-    log: &Replica,
-    calendars: &CalendarState,
-    register: ResourceBookings<'_>,
-    uid: &str,
-) -> bool {
-    let is_after_upgrade = |at| at >= calendars.projection().follows_creators_from();
-    has_unfollowed_move(log, calendars, register, uid, &log.origin().first_key(), is_after_upgrade)
+pub(crate) fn awaits_user(state: State<'_>, register: ResourceBookings<'_>, uid: &str) -> bool {
+    let is_after_upgrade = |at| at >= state.calendars.projection().follows_creators_from();
+    has_unfollowed_move(state, register, uid, &state.log.origin().first_key(), is_after_upgrade)
 }
 
 /// Like [`awaits_user`], for any office's booking. It goes by the feature level instead of this node's upgrade, so all offices agree.
 pub(crate) fn may_await_user(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     register: ResourceBookings<'_>,
     uid: &str,
     office: &OfficeId,
 ) -> bool {
-    let is_after_upgrade = |at| log.levels().at(log.graph(), &[at]) >= FOLLOWING_LEVEL;
-    has_unfollowed_move(log, calendars, register, uid, office, is_after_upgrade)
+    let is_after_upgrade = |at| state.log.levels().at(state.log.graph(), &[at]) >= FOLLOWING_LEVEL;
+    has_unfollowed_move(state, register, uid, office, is_after_upgrade)
 }
 
 /// The path and the value of the field that moved or canceled the event.
-pub(crate) fn moved_field(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-) -> (&'static str, Value) {
-    let Some(event) = calendars.event(log, uid).map(|copy| copy.event) else {
+pub(crate) fn moved_field(state: State<'_>, uid: &str) -> (&'static str, Value) {
+    let Some(event) = state.event(uid).map(|copy| copy.event) else {
         return ("start", Value::Null);
     };
     let path = if event.is_canceled() { Status::field(event.kind()) } else { "start" };
@@ -82,20 +70,21 @@ pub(crate) fn moved_field(
 /// An event's [`ConflictHint::Moved`] hints with their new values.
 ///
 /// The hints ignore the resource's owner, which can change without any entry about the event.
-pub(crate) fn detect(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Update> {
-    let bookings = calendars.bookings();
+pub(crate) fn detect(state: State<'_>, uid: &str) -> Vec<Update> {
+    let bookings = state.calendars.bookings();
     let mut new = Vec::new();
     for register in bookings.of_event(uid).filter_map(|id| bookings.register(&id)) {
         let bookers: BTreeSet<OfficeId> =
             register.live(uid, |_| true).map(|key| register.book(key.book).author).collect();
         for office in bookers {
-            if !last_moves(log, calendars, register, uid, &office).is_empty() {
+            if !last_moves(state, register, uid, &office).is_empty() {
                 new.push(ConflictHint::Moved { resource: register.id, office });
             }
         }
     }
 
-    let old = calendars
+    let old = state
+        .calendars
         .conflicts()
         .hints_of(uid)
         .filter(|hint| matches!(hint, ConflictHint::Moved { .. }));
@@ -107,20 +96,19 @@ pub(crate) fn detect(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec
 /// It follows a move by the resource's owner, and one by the event's creator. Release 0.5 did not follow creators, so such
 /// a move still waits for a user unless it passes `is_after_upgrade`.
 fn has_unfollowed_move(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     register: ResourceBookings<'_>,
     uid: &str,
     office: &OfficeId,
     is_after_upgrade: impl Fn(Index) -> bool,
 ) -> bool {
-    last_moves(log, calendars, register, uid, office).into_iter().any(|at| {
-        let mover = log.origin_of(at).first_key();
+    last_moves(state, register, uid, office).into_iter().any(|at| {
+        let mover = state.log.origin_of(at).first_key();
         if mover == register.owner() {
             return false;
         }
-        let is_followed = is_after_upgrade(at)
-            && known_creator(log, calendars, register, uid, office) == Some(mover);
+        let is_followed =
+            is_after_upgrade(at) && known_creator(state, register, uid, office) == Some(mover);
         !is_followed
     })
 }
@@ -128,32 +116,30 @@ fn has_unfollowed_move(
 /// The office that created the event, if the booking office knew that when it first booked. Any office can create the same UID
 /// again, concurrently and with an earlier time.
 fn known_creator(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     register: ResourceBookings<'_>,
     uid: &str,
     office: &OfficeId,
 ) -> Option<OfficeId> {
-    let graph = log.graph();
-    let creation = graph.index_by_prefix(&calendars.documents().created(graph, uid)?)?;
+    let graph = state.log.graph();
+    let creation = graph.index_by_prefix(&state.calendars.documents().created(graph, uid)?)?;
     let booking = register.books(uid).find(|book| register.book(*book).author == *office)?;
-    graph.is_ancestor(creation, &[booking]).then(|| log.origin_of(creation).first_key())
+    graph.is_ancestor(creation, &[booking]).then(|| state.log.origin_of(creation).first_key())
 }
 
 /// The latest moves that the office did not know when it booked, except its own.
 fn last_moves(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     register: ResourceBookings<'_>,
     uid: &str,
     office: &OfficeId,
 ) -> Vec<Index> {
     // Bookings follow the approved version, whichever office wrote it.
-    if PolicyRecord::now(log, calendars, uid).version_to_restore().is_some() {
+    if PolicyRecord::now(state, uid).version_to_restore().is_some() {
         return Vec::new();
     }
 
-    let graph = log.graph();
+    let graph = state.log.graph();
     let mut books = Vec::new();
     for book in register.books(uid).map(|at| register.book(at)) {
         if book.author == *office && !register.only_releases_others(&book) {
@@ -162,17 +148,17 @@ fn last_moves(
     }
     let last_books = tips(graph, books.iter().copied().rev());
 
-    let newest_first = history::entries(calendars, uid).into_iter().rev();
+    let newest_first = history::entries(state.calendars, uid).into_iter().rev();
     let unseen = newest_first.filter(|at| !graph.is_ancestor(*at, &last_books));
     let mut moves = tips(graph, unseen.filter(|at| is_move(graph, *at)));
-    moves.retain(|at| log.origin_of(*at).first_key() != *office);
+    moves.retain(|at| state.log.origin_of(*at).first_key() != *office);
 
     // A room that another system invited moves with that system's meeting, whichever office imports the move.
     let is_by_system =
-        |at: &Index| log.person_of(*at).is_some_and(|name| name.starts_with(SYSTEM_PREFIX));
+        |at: &Index| state.log.person_of(*at).is_some_and(|name| name.starts_with(SYSTEM_PREFIX));
     if moves.iter().any(is_by_system)
         && books.iter().any(is_by_system)
-        && calendars.event(log, uid).is_some_and(|copy| is_invited_elsewhere(copy.event.object()))
+        && state.event(uid).is_some_and(|copy| is_invited_elsewhere(copy.event.object()))
     {
         moves.retain(|at| !is_by_system(at));
     }

@@ -38,7 +38,7 @@ pub(crate) fn is_listed(calendars: &CalendarState, uid: &str, path: &str) -> boo
 
 /// The conflict at a path, if it is of this kind.
 pub(crate) fn listed(scope: Scope<'_>, uid: &str, path: &str) -> Option<Nested> {
-    if !is_listed(scope.calendars, uid, path) {
+    if !is_listed(scope.state.calendars, uid, path) {
         return None;
     }
     find(scope, uid).into_iter().find(|found| found.path == path)
@@ -46,7 +46,8 @@ pub(crate) fn listed(scope: Scope<'_>, uid: &str, path: &str) -> Option<Nested> 
 
 /// An event's conflicts of this kind, except those inside another. Reads its history.
 pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Nested> {
-    let edits = scope.calendars.documents().edits(scope.log.graph(), uid).only(scope.includes);
+    let edits =
+        scope.state.calendars.documents().edits(scope.state.log.graph(), uid).only(scope.includes);
     let writes = edits.open_writes();
 
     let mut found: Vec<Nested> = Vec::new();
@@ -154,7 +155,8 @@ impl Nested {
         if scope.precedes(at, self.object_writer) {
             return false;
         }
-        let mut fields = edit_of(scope.log.graph(), at).into_iter().flat_map(|edit| edit.fields);
+        let mut fields =
+            edit_of(scope.state.log.graph(), at).into_iter().flat_map(|edit| edit.fields);
         fields.any(|(path, leaf)| path == self.path && leaf.is_some())
     }
 }
@@ -166,7 +168,7 @@ fn may_have_both_forms(scope: Scope<'_>, uid: &str, stored: &[ConflictHint]) -> 
     }
 
     // Look for a stored path that is also the parent of another.
-    let mut paths = scope.calendars.documents().paths(scope.log.graph(), uid);
+    let mut paths = scope.state.calendars.documents().paths(scope.state.log.graph(), uid);
     paths.sort();
     let mut parents =
         paths.iter().flat_map(|path| path.match_indices('/').map(|(end, _)| &path[..end]));

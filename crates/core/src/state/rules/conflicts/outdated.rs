@@ -184,7 +184,7 @@ impl Outdated {
 
     /// Whether a plain edit that resolves it would publish a proposal's content.
     pub(crate) fn awaits_approval(&self, scope: Scope<'_>, uid: &str) -> bool {
-        let record = PolicyRecord::at(scope, uid, scope.calendars.today());
+        let record = PolicyRecord::at(scope, uid, scope.state.calendars.today());
         let mut edits = self.unseen.iter().chain([&self.writer]);
         record.lifecycle.was_only_published() && edits.any(|at| record.lifecycle.holds_back(*at))
     }
@@ -241,7 +241,7 @@ pub(crate) fn is_listed(calendars: &CalendarState, uid: &str, path: &str) -> boo
 
 /// The conflict at a path, if it is of this kind.
 pub(crate) fn listed(scope: Scope<'_>, uid: &str, path: &str) -> Option<Outdated> {
-    if !is_listed(scope.calendars, uid, path) {
+    if !is_listed(scope.state.calendars, uid, path) {
         return None;
     }
     find(scope, uid).into_iter().find(|found| found.path == path)
@@ -280,7 +280,7 @@ pub(crate) fn in_content(scope: Scope<'_>, uid: &str, working_copy: &Object) -> 
 /// That is its `writer`, unless that edit changed only other passages and so left a conflict open. It then names the edit that
 /// began the conflict.
 pub(crate) fn origin(scope: Scope<'_>, uid: &str, path: &str, writer: Index) -> Index {
-    let edits = scope.calendars.documents().edits(scope.log.graph(), uid);
+    let edits = scope.state.calendars.documents().edits(scope.state.log.graph(), uid);
     undecided::origins(&edits, writer, path).map_or(writer, |[origin]| origin)
 }
 
@@ -291,9 +291,14 @@ pub(crate) fn paths(scope: Scope<'_>, uid: &str) -> Vec<String> {
 }
 
 fn is_marked(scope: Scope<'_>, uid: &str) -> bool {
-    scope.calendars.conflicts().hints_of(uid).any(|hint| matches!(hint, ConflictHint::Outdated(_)))
+    scope
+        .state
+        .calendars
+        .conflicts()
+        .hints_of(uid)
+        .any(|hint| matches!(hint, ConflictHint::Outdated(_)))
 }
 
 fn has_level_4(scope: Scope<'_>) -> bool {
-    scope.log.levels().active() >= ANNOTATIONS.level
+    scope.state.log.levels().active() >= ANNOTATIONS.level
 }

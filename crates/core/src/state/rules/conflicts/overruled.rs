@@ -84,7 +84,8 @@ pub(crate) fn by(scope: Scope<'_>, uid: &str, candidate: &Candidate) -> Vec<Lose
 }
 
 /// Whether one user at one office wrote both entries.
-pub(crate) fn is_same_user(Scope { log, .. }: Scope<'_>, one: Index, other: Index) -> bool {
+pub(crate) fn is_same_user(scope: Scope<'_>, one: Index, other: Index) -> bool {
+    let log = scope.state.log;
     log.origin_of(one) == log.origin_of(other) && log.person_of(one) == log.person_of(other)
 }
 
@@ -92,7 +93,7 @@ pub(crate) fn is_same_user(Scope { log, .. }: Scope<'_>, one: Index, other: Inde
 ///
 /// A revoked policy lists no pending changes. Their values stay in the working copy, though, and the next approval adopts them.
 fn read_unrevoked<T>(scope: Scope<'_>, uid: &str, read: impl FnOnce(&PolicyRecord<'_>) -> T) -> T {
-    let record = PolicyRecord::at(scope, uid, scope.calendars.today());
+    let record = PolicyRecord::at(scope, uid, scope.state.calendars.today());
     let revocations = record.revocations();
     if revocations.is_empty() {
         read(&record)

@@ -49,7 +49,7 @@ pub(crate) fn find(scope: Scope<'_>, uid: &str) -> Vec<Rejected> {
         return Vec::new();
     }
 
-    let contested = history::contested_at(scope.log, scope.calendars, uid, scope.includes);
+    let contested = history::contested_at(scope.state, uid, scope.includes);
     // Fasti chooses the values of bookkeeping fields, such as the review state, so their conflicts need no decision.
     let paths = contested.into_iter().filter(|path| !marks::is_bookkeeping(path));
     paths.filter_map(|path| at_path(scope, uid, path, &reverts)).collect()
@@ -69,7 +69,7 @@ fn at_path(scope: Scope<'_>, uid: &str, path: String, reverts: &[Index]) -> Opti
         writers.extend(sides::writers(scope, uid, &path_in(day, marks::EDITED)));
     }
     let competes = |revert: Index| {
-        writers.iter().any(|at| *at == revert || scope.log.is_concurrent(*at, &[revert]))
+        writers.iter().any(|at| *at == revert || scope.state.log.is_concurrent(*at, &[revert]))
     };
     let revert =
         reverts.iter().copied().rfind(|at| competes(*at) && writes_part(scope, *at, &part_key))?;
@@ -93,7 +93,7 @@ fn may_keep_rejected_content(path: &str, sides: &[Side]) -> bool {
 
 /// Whether an edit writes the part of a policy that has this key, or a part that contains it.
 fn writes_part(scope: Scope<'_>, edit: Index, key: &str) -> bool {
-    let fields = edit_of(scope.log.graph(), edit).into_iter().flat_map(|edit| edit.fields);
+    let fields = edit_of(scope.state.log.graph(), edit).into_iter().flat_map(|edit| edit.fields);
     let mut written = fields.filter_map(|(path, _)| selection::key_of(&path));
     written.any(|part| selection::covers(&part, key))
 }
@@ -116,7 +116,7 @@ fn concurrent_reverts(scope: Scope<'_>, uid: &str) -> Vec<Index> {
 
     let is_concurrent_revert = |edit: &Index| {
         rejections.iter().any(|at| scope.is_written_with(*edit, *at))
-            && edits.iter().any(|other| scope.log.is_concurrent(*other, &[*edit]))
+            && edits.iter().any(|other| scope.state.log.is_concurrent(*other, &[*edit]))
     };
     edits.iter().copied().filter(is_concurrent_revert).collect()
 }

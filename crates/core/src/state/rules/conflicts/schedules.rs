@@ -18,12 +18,11 @@ use fasti_events::time_fields::{
 };
 use fasti_policy::days::{self, Authority};
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 use sha2::{Digest as _, Sha256};
 
 use super::{WHOLE_SERIES, writes};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::documents::times::{Clash, MissedExclusion, ScheduleWrites};
 
 /// One choice: a whole schedule, or the whole time of one occurrence.
@@ -39,19 +38,13 @@ pub(crate) struct WholeTime {
 }
 
 /// The choices for an occurrence's time, or for the event's schedule if the ID is empty. Moves come first.
-pub(crate) fn choices(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    id: &str,
-) -> Vec<WholeTime> {
-    let latest = calendars.documents().schedule(log.graph(), uid);
+pub(crate) fn choices(state: State<'_>, uid: &str, id: &str) -> Vec<WholeTime> {
+    let latest = state.calendars.documents().schedule(state.log.graph(), uid);
     let conflict = ScheduleConflict {
-        log,
-        calendars,
+        state,
         uid,
         clash: latest.clash(id),
-        current: calendars.shared_fields(log.graph(), uid),
+        current: state.calendars.shared_fields(state.log.graph(), uid),
         combined: latest.combined(),
         latest,
     };
@@ -78,14 +71,10 @@ pub(crate) fn day_name(choice: &WholeTime, all: &[WholeTime]) -> Option<String> 
 /// The conflict about an occurrence that was dropped and edited concurrently, or `None` if there is none.
 ///
 /// Returns the dropping edit and the other edit, in that order, and the override's fields on the other edit's side.
-pub(crate) fn dropped(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    id: &str,
-) -> Option<([Index; 2], Flat)> {
-    let [dropper, editor] = calendars.documents().schedule(log.graph(), uid).dropped(id)?;
-    let mut fields = writes::side(log, calendars, uid, editor);
+pub(crate) fn dropped(state: State<'_>, uid: &str, id: &str) -> Option<([Index; 2], Flat)> {
+    let [dropper, editor] =
+        state.calendars.documents().schedule(state.log.graph(), uid).dropped(id)?;
+    let mut fields = writes::side(state, uid, editor);
     let prefix = overrides::prefix(id);
     fields.retain(|path, _| path.starts_with(&prefix) && path[prefix.len()..] != *EXCLUDED);
     Some(([dropper, editor], fields))
@@ -111,8 +100,7 @@ pub(super) fn of_series(current: &Flat, writer: Option<Index>, fields: &Flat) ->
 
 /// The inputs for the choices of one conflict.
 struct ScheduleConflict<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     uid: &'a str,
     /// The latest writes of each field of the schedule.
     latest: ScheduleWrites<'a>,
@@ -138,7 +126,7 @@ impl ScheduleConflict<'_> {
 
         let mut choices = Vec::new();
         for head in self.heads(id, writers) {
-            let side = writes::side(self.log, self.calendars, self.uid, head);
+            let side = writes::side(self.state, self.uid, head);
             choices.push(of_occurrence(&self.current, id, Some(head), &side));
         }
         if !self.clash.is_exclusive {
@@ -158,7 +146,7 @@ impl ScheduleConflict<'_> {
         }
 
         // From feature level 3, users can always keep the schedule that shows.
-        let rules = self.calendars.documents().rules(self.log.graph());
+        let rules = self.state.calendars.documents().rules(self.state.log.graph());
         if heads.iter().any(|head| rules.is_level_3(*head))
             && let Some(fields) = days::repair(self.uid, &self.current, Authority::Terms)
         {
@@ -185,7 +173,8 @@ impl ScheduleConflict<'_> {
 
     /// The edits whose sides are offered: the `writers` that no other one descends from. Those that moved the start come first.
     fn heads(&self, id: &str, writers: Vec<Index>) -> Vec<Index> {
-        let mut heads = self.calendars.documents().rules(self.log.graph()).heads(writers);
+        let mut heads =
+            self.state.calendars.documents().rules(self.state.log.graph()).heads(writers);
         let movers = self.latest.writers_of(id, &[START]);
         heads.sort_by_key(|head| !movers.contains(head));
         heads
@@ -198,7 +187,7 @@ impl ScheduleConflict<'_> {
 
         let mut versions = Vec::new();
         for &head in heads {
-            let side = writes::side(self.log, self.calendars, self.uid, head);
+            let side = writes::side(self.state, self.uid, head);
             let side = with_fields(&self.current, &side, is_schedule);
             for authority in [Authority::Calendar, Authority::Terms] {
                 let Some(fields) = days::repair(self.uid, &side, authority) else { continue };
@@ -210,7 +199,7 @@ impl ScheduleConflict<'_> {
 
     /// If no edits compete, the choice is between a policy's calendar fields and its terms.
     fn authority_versions(&self) -> Vec<Version> {
-        let rules = self.calendars.documents().rules(self.log.graph());
+        let rules = self.state.calendars.documents().rules(self.state.log.graph());
 
         let mut versions = Vec::new();
         for (authority, names) in [

@@ -19,6 +19,7 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::statement::annotation::Annotation;
 
 use super::nested;
+use crate::state::State;
 use crate::state::calendars::documents::edits::Edits;
 pub(crate) use crate::state::calendars::documents::edits::Side;
 use crate::state::calendars::documents::undecided;
@@ -31,8 +32,8 @@ pub(crate) fn of(scope: Scope<'_>, uid: &str, path: &str) -> Vec<Side> {
         return found.sides(scope, uid);
     }
 
-    let calendars = scope.calendars;
-    let graph = scope.log.graph();
+    let calendars = scope.state.calendars;
+    let graph = scope.state.log.graph();
     let documents = calendars.documents();
     // A *variant* is a live value plus those changes from the other live values that do not clash with it. The document
     // lists the winner last.
@@ -51,8 +52,9 @@ pub(crate) fn of(scope: Scope<'_>, uid: &str, path: &str) -> Vec<Side> {
 /// The sides that an edit with these parents replaces: those among the parents and their ancestors. Ignores
 /// `scope.includes`.
 pub(crate) fn under(scope: Scope<'_>, uid: &str, path: &str, parents: &[Index]) -> Vec<Side> {
-    let graph = scope.log.graph();
+    let graph = scope.state.log.graph();
     let known = scope
+        .state
         .calendars
         .documents()
         .edits(graph, uid)
@@ -62,16 +64,14 @@ pub(crate) fn under(scope: Scope<'_>, uid: &str, path: &str, parents: &[Index]) 
 
 /// A field's sides, counting only the entries that `scope.includes` accepts.
 pub(crate) fn within(scope: Scope<'_>, uid: &str, path: &str) -> Vec<Side> {
-    let edits = scope.calendars.documents().edits(scope.log.graph(), uid).only(scope.includes);
+    let edits =
+        scope.state.calendars.documents().edits(scope.state.log.graph(), uid).only(scope.includes);
     with_replaced(scope, &edits, path, edits.variants(path))
 }
 
 /// The edits that wrote a field's live values. Unlike the sides, these include no removal and no replaced value.
-pub(crate) fn writers(
-    Scope { log, calendars, .. }: Scope<'_>,
-    uid: &str,
-    path: &str,
-) -> Vec<Index> {
+pub(crate) fn writers(scope: Scope<'_>, uid: &str, path: &str) -> Vec<Index> {
+    let State { log, calendars } = scope.state;
     let values = calendars.documents().values(log.graph(), uid, path);
     values.iter().filter_map(|value| log.graph().index_by_prefix(&value.by)).collect()
 }
@@ -124,9 +124,9 @@ fn drop_intermediate(scope: Scope<'_>, edits: &Edits<'_>, path: &str, listed: &m
     let mut last_by_user = BTreeMap::new();
     let mut remaining = listed.clone();
     for (at, leaf) in writes.into_iter().rev() {
-        let user = scope.log.person_of(at).filter(|name| is_user_name(name));
+        let user = scope.state.log.person_of(at).filter(|name| is_user_name(name));
         let last = match user {
-            Some(name) => *last_by_user.entry((scope.log.origin_of(at), name)).or_insert(at),
+            Some(name) => *last_by_user.entry((scope.state.log.origin_of(at), name)).or_insert(at),
             None => at,
         };
         let is_marked = edits.has_overwrite_mark(at, path);

@@ -18,12 +18,11 @@ use fasti_events::overrides;
 use fasti_events::status::Status;
 use fasti_events::time_fields::{self, EXCLUDED_RULES, RELATIONS, RULES, START, is_split_link};
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 
 use self::missed::{Missed, find, is_after};
 use super::schedules::{self, WholeTime};
 use super::writes;
-use crate::state::CalendarState;
+use crate::state::State;
 
 /// The limit on the continuations that a decision changes.
 const CONTINUATIONS_MAX: usize = 16;
@@ -41,22 +40,19 @@ pub(crate) struct Outcome {
 }
 
 /// Whether a split of this event has missed an edit.
-pub(super) fn is_open(log: &Replica, calendars: &CalendarState, uid: &str) -> bool {
-    !find(log, calendars, uid).is_empty()
+pub(super) fn is_open(state: State<'_>, uid: &str) -> bool {
+    !find(state, uid).is_empty()
 }
 
 /// The fields whose edits a continuation lacks.
-pub(crate) fn missed_paths(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-) -> BTreeSet<String> {
-    find(log, calendars, uid).into_iter().flat_map(|split| split.edits.into_keys()).collect()
+pub(crate) fn missed_paths(state: State<'_>, uid: &str) -> BTreeSet<String> {
+    find(state, uid).into_iter().flat_map(|split| split.edits.into_keys()).collect()
 }
 
 /// Each office's version of the whole series and, if they can be combined, the split with the edits.
-pub(crate) fn choices(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Outcome> {
-    let splits = find(log, calendars, uid);
+pub(crate) fn choices(state: State<'_>, uid: &str) -> Vec<Outcome> {
+    let State { log, calendars } = state;
+    let splits = find(state, uid);
     let Some(first) = splits.first() else { return Vec::new() };
     let current = calendars.shared_fields(log.graph(), uid);
 
@@ -64,16 +60,15 @@ pub(crate) fn choices(log: &Replica, calendars: &CalendarState, uid: &str) -> Ve
     let involved = splits.iter().flat_map(|split| split.editors.iter().chain([&split.splitter]));
     let mut sides = Vec::new();
     for head in calendars.documents().rules(log.graph()).heads(involved.copied()) {
-        sides.push(Side { head, fields: writes::side(log, calendars, uid, head) });
+        sides.push(Side { head, fields: writes::side(state, uid, head) });
     }
     let series = Series {
-        log,
-        calendars,
+        state,
         uid,
         current,
         first_split: first,
         until: splits.iter().filter_map(|split| split.until.as_deref()).min(),
-        undisputed: shared_continuations(log, calendars, uid, &sides),
+        undisputed: shared_continuations(state, uid, &sides),
     };
 
     // Offer each side. If two have the same name, the later one also gets the start of its edit's hash.
@@ -105,8 +100,7 @@ struct Side {
 
 /// A series with a conflict about its split.
 struct Series<'a> {
-    log: &'a Replica,
-    calendars: &'a CalendarState,
+    state: State<'a>,
     uid: &'a str,
     /// The original event's merged fields.
     current: Flat,
@@ -140,7 +134,7 @@ impl Series<'_> {
 
         let mut both = self.outcome(None, &fields);
         both.time.name = "both".into();
-        distribute(self.log, self.calendars, missed, &mut both.kept);
+        distribute(self.state, missed, &mut both.kept);
         both
     }
 
@@ -168,35 +162,24 @@ impl Series<'_> {
     }
 
     fn disputed_continuations(&self, fields: &Flat) -> Vec<String> {
-        let mut uids = continuations(self.log, self.calendars, self.uid, fields);
+        let mut uids = continuations(self.state, self.uid, fields);
         uids.retain(|uid| !self.undisputed.contains(uid));
         uids
     }
 }
 
 /// The continuations that every side has.
-fn shared_continuations(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    sides: &[Side],
-) -> BTreeSet<String> {
-    let of_side =
-        |side: &Side| BTreeSet::from_iter(continuations(log, calendars, uid, &side.fields));
+fn shared_continuations(state: State<'_>, uid: &str, sides: &[Side]) -> BTreeSet<String> {
+    let of_side = |side: &Side| BTreeSet::from_iter(continuations(state, uid, &side.fields));
     sides.iter().map(of_side).reduce(|shared, next| &shared & &next).unwrap_or_default()
 }
 
 /// Gives each continuation the edits of the whole series, and those of its own occurrences.
-fn distribute(
-    log: &Replica,
-    calendars: &CalendarState,
-    edits: &FieldEdits,
-    continuations: &mut [(String, FieldEdits)],
-) {
+fn distribute(state: State<'_>, edits: &FieldEdits, continuations: &mut [(String, FieldEdits)]) {
     // An occurrence's edits go to the last continuation that starts by then, so the last one takes its edits first.
     let mut remaining = edits.clone();
     for (uid, own_edits) in continuations.iter_mut().rev() {
-        let fields = calendars.visible_fields(log.graph(), uid);
+        let fields = state.calendars.visible_fields(state.log.graph(), uid);
         let taken = take_edits(&fields, &mut remaining);
         *own_edits = event::carried_over(&fields, &taken);
     }
@@ -237,12 +220,7 @@ fn take_edits(fields: &Flat, remaining: &mut FieldEdits) -> FieldEdits {
 }
 
 /// The UIDs of the continuations that an event's fields link to, directly or through each other.
-fn continuations(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    fields: &Flat,
-) -> Vec<String> {
+fn continuations(state: State<'_>, uid: &str, fields: &Flat) -> Vec<String> {
     let mut found = Vec::new();
     let mut unvisited = linked(fields);
     while found.len() < CONTINUATIONS_MAX
@@ -253,7 +231,7 @@ fn continuations(
         }
 
         // Any editor can write a link, so a decision changes only events that link back, or that do not exist.
-        let fields = calendars.visible_fields(log.graph(), &next);
+        let fields = state.calendars.visible_fields(state.log.graph(), &next);
         let links_back =
             |path: &String| path.starts_with(RELATIONS) && path.ends_with("/relation/first");
         if fields.is_empty() || fields.keys().any(links_back) {

@@ -91,8 +91,8 @@ fn field_sides(scope: Scope<'_>, uid: &str, path: &str) -> Vec<Index> {
 
 /// The edits behind a schedule's choices. Those with the days that the working copy shows come first.
 fn schedule_sides(scope: Scope<'_>, uid: &str, id: &str) -> Vec<Index> {
-    let mut choices = schedules::choices(scope.log, scope.calendars, uid, id);
-    if let Some(copy) = scope.calendars.event(scope.log, uid) {
+    let mut choices = schedules::choices(scope.state, uid, id);
+    if let Some(copy) = scope.state.event(uid) {
         let shown = copy.event.object();
         choices.sort_by_key(|choice| {
             [START, END].iter().any(|day| day.value(&choice.schedule) != day.value(shown))
@@ -103,8 +103,8 @@ fn schedule_sides(scope: Scope<'_>, uid: &str, id: &str) -> Vec<Index> {
 
 /// The cancellations, and then the edits that are concurrent with them.
 fn cancellation_sides(scope: Scope<'_>, uid: &str) -> Vec<Index> {
-    let cancellations = cancellations(scope.log, scope.calendars, uid);
+    let cancellations = cancellations(scope.state, uid);
     let mut edits = scope.edits(uid);
-    edits.retain(|at| scope.log.is_concurrent(*at, &cancellations));
+    edits.retain(|at| scope.state.log.is_concurrent(*at, &cancellations));
     [cancellations, edits].concat()
 }

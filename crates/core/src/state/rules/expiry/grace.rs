@@ -8,10 +8,9 @@ use fasti_events::policy_terms::Policy;
 use fasti_events::privacy::Privacy;
 use fasti_policy::fields::{DEADLINES, DUE, OFFICES, Term};
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 
 use super::{NOTICE, months_after, written_at};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
 
@@ -19,16 +18,12 @@ use crate::state::rules::history;
 ///
 /// It is kept for [`NOTICE`] after a move. If an office other than its creator moved it, it is also kept for a whole retention
 /// period of `months`.
-pub(super) fn grace_end(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    months: u16,
-) -> Option<i64> {
-    let edits = history::edits(log, calendars, uid);
+pub(super) fn grace_end(state: State<'_>, uid: &str, months: u16) -> Option<i64> {
+    let log = state.log;
+    let edits = history::edits(state, uid);
 
     // `None` is less than any time, so `max` keeps the latest end.
-    let possible_move = last_possible_move(log, calendars, uid, &edits);
+    let possible_move = last_possible_move(state, uid, &edits);
     let mut end = possible_move.map(|second| second.saturating_add(NOTICE));
 
     let Some((&creation, later_edits)) = edits.split_first() else { return end };
@@ -56,38 +51,33 @@ pub(super) fn is_move(path: &str) -> bool {
 }
 
 /// The time of the last change that may have been a move, although the log cannot show that.
-fn last_possible_move(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    edits: &[Index],
-) -> Option<i64> {
+fn last_possible_move(state: State<'_>, uid: &str, edits: &[Index]) -> Option<i64> {
     // Private details have no history, only the time of their last change in milliseconds.
     let edited_details =
-        calendars.private().get(uid).filter(|details| details.updated() != details.created());
+        state.calendars.private().get(uid).filter(|details| details.updated() != details.created());
     let private_edit = edited_details.map(|details| details.updated() / 1000);
 
     // Erasing an event's history also erases its moves.
-    let erasures = history::erasures(log, calendars, uid);
-    let last_erasure = erasures.into_iter().map(|at| written_at(log, at)).max();
+    let erasures = history::erasures(state, uid);
+    let last_erasure = erasures.into_iter().map(|at| written_at(state.log, at)).max();
 
-    private_edit.max(last_erasure).max(split_at(log, calendars, uid, edits))
+    private_edit.max(last_erasure).max(split_at(state, uid, edits))
 }
 
 /// When an edit of "this and all following occurrences" split this series off another. `None` if none did.
 ///
 /// The new series' first edit does not show whether the occurrences moved.
-fn split_at(log: &Replica, calendars: &CalendarState, uid: &str, edits: &[Index]) -> Option<i64> {
+fn split_at(state: State<'_>, uid: &str, edits: &[Index]) -> Option<i64> {
     let links_to_first_series = |path: &String| {
         path.strip_prefix("relatedTo/").is_some_and(|rest| rest.ends_with("/relation/first"))
     };
-    if !calendars.local_fields(log.graph(), uid).keys().any(links_to_first_series) {
+    if !state.calendars.local_fields(state.log.graph(), uid).keys().any(links_to_first_series) {
         return None;
     }
 
     match edits.first() {
-        Some(first) => Some(written_at(log, *first)),
+        Some(first) => Some(written_at(state.log, *first)),
         // A secret event has no entries in the log.
-        None => Some(calendars.private().get(uid)?.created() / 1000),
+        None => Some(state.calendars.private().get(uid)?.created() / 1000),
     }
 }

@@ -11,6 +11,7 @@ use fasti_replication::log::graph::Index;
 use jiff::civil::Date;
 
 use super::written_at;
+use crate::state::State;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
 
@@ -32,7 +33,7 @@ fn due_times(scope: Scope<'_>, version: &Event) -> impl Iterator<Item = i64> {
 
 /// The last second of a day in the network's time zone.
 fn end_of_day(scope: Scope<'_>, day: Date) -> Option<i64> {
-    let zone = scope.calendars.settings().zone(scope.log.graph(), scope.includes);
+    let zone = scope.state.calendars.settings().zone(scope.state.log.graph(), scope.includes);
     Some(zone.to_timestamp(day.at(23, 59, 59, 0))?.as_second())
 }
 
@@ -40,7 +41,7 @@ fn end_of_day(scope: Scope<'_>, day: Date) -> Option<i64> {
 fn retired_at(record: &PolicyRecord<'_>) -> Option<i64> {
     let scope = record.scope;
     let uid = &record.uid;
-    let Scope { log, calendars, .. } = scope;
+    let State { log, calendars } = scope.state;
 
     let tips: Vec<Index> = log.graph().tips().collect();
     let offices =

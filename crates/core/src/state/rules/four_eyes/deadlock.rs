@@ -14,6 +14,7 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::statement::Role;
 
 use super::{addresses_of, addresses_of_author, authors, contributions};
+use crate::state::State;
 use crate::state::approvals::REJECTIONS;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
@@ -21,7 +22,7 @@ use crate::state::rules::record::PolicyRecord;
 /// Whether no approver can approve a policy's proposal, or one of its pending changes.
 pub(crate) fn exists(record: &PolicyRecord<'_>) -> bool {
     let scope = record.scope;
-    let Scope { log, calendars, .. } = scope;
+    let State { log, calendars } = scope.state;
     let is_rule_on = calendars.approvals().is_four_eyes_on(log.graph());
     if !is_rule_on || log.levels().active() < REJECTIONS.level || is(Mutation::IgnoreDeadlock) {
         return false;
@@ -51,7 +52,7 @@ fn bars_all(scope: Scope<'_>, entries: BTreeSet<Index>) -> bool {
         return false;
     }
 
-    let mut offices = scope.log.roster().members_in_use();
+    let mut offices = scope.state.log.roster().members_in_use();
     offices.all(|(key, member)| {
         !member.roles.contains(&Role::Approver) || bars_office(scope, key, &authors)
     })
@@ -63,12 +64,12 @@ fn bars_office(
     office: &OfficeId,
     authors: &BTreeSet<(OfficeId, String)>,
 ) -> bool {
-    let approvers = scope.calendars.directory().approvers_at(office);
+    let approvers = scope.state.calendars.directory().approvers_at(office);
     if approvers.is_empty() {
         return authors.iter().any(|(key, name)| key == office && is_author(name, ""));
     }
 
     let addresses = authors.iter().flat_map(|(key, name)| addresses_of_author(scope, key, name));
     let addresses: BTreeSet<Tag> = addresses.collect();
-    approvers.iter().all(|address| !addresses_of(scope.calendars, address).is_disjoint(&addresses))
+    approvers.iter().all(|address| !addresses_of(scope.state, address).is_disjoint(&addresses))
 }

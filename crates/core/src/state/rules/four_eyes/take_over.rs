@@ -44,7 +44,7 @@ pub(crate) fn offered(record: &PolicyRecord<'_>, actor: &Actor) -> BTreeSet<Inde
     }
 
     let is_offered = |at: &Index| {
-        let is_rejected = scope.log.graph().is_ancestor(*at, &rejections);
+        let is_rejected = scope.state.log.graph().is_ancestor(*at, &rejections);
         is_rejected && !is_among(scope, actor, &authors(scope, [*at].into()))
     };
     let written = unreviewed(record, None);
@@ -59,7 +59,7 @@ pub(crate) fn offered(record: &PolicyRecord<'_>, actor: &Actor) -> BTreeSet<Inde
 /// Replaces the entries that were taken over with the proposals that took them over.
 pub(super) fn apply(record: &PolicyRecord<'_>, mut entries: BTreeSet<Index>) -> BTreeSet<Index> {
     let scope = record.scope;
-    let graph = scope.log.graph();
+    let graph = scope.state.log.graph();
 
     let mut rejections = Vec::from_iter(rejections_in(&record.statements));
     rejections.retain(|rejection| entries.iter().any(|at| scope.precedes(*at, *rejection)));
@@ -86,7 +86,7 @@ fn is_take_over(record: &PolicyRecord<'_>, proposal: Index) -> bool {
     let is_retracted = retractions
         .any(|at| scope.precedes(proposal, at) && statements[&at].acts_for(&statements[&proposal]));
 
-    let Some(body) = scope.log.graph().body(proposal) else { return false };
+    let Some(body) = scope.state.log.graph().body(proposal) else { return false };
     !is_retracted && body.salt.starts_with(SALT_PREFIX) && is_reader(&body.person)
 }
 

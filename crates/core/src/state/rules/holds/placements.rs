@@ -11,7 +11,7 @@ use fasti_events::privacy::Privacy;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::retention::Hold;
 use crate::state::rules::history::{self, surviving_edit};
 use crate::state::rules::record::PolicyRecord;
@@ -23,10 +23,10 @@ pub(super) struct Placements {
 }
 
 impl Placements {
-    pub(super) fn of(log: &Replica, calendars: &CalendarState, uid: &str) -> Self {
+    pub(super) fn of(state: State<'_>, uid: &str) -> Self {
         let mut edits = BTreeSet::new();
-        for at in history::entries(calendars, uid) {
-            let Some(edit) = surviving_edit(log, at) else { continue };
+        for at in history::entries(state.calendars, uid) {
+            let Some(edit) = surviving_edit(state.log, at) else { continue };
             let mut paths = edit.fields.iter().map(|(path, _)| path.as_str());
 
             let is_first = edits.is_empty();
@@ -36,8 +36,8 @@ impl Placements {
         }
 
         let calendar_after = |at: Index| {
-            let is_known = |old| edits.contains(&old) && log.graph().is_ancestor(old, &[at]);
-            let fields = merge(log, calendars, uid, is_known)?;
+            let is_known = |old| edits.contains(&old) && state.log.graph().is_ancestor(old, &[at]);
+            let fields = merge(state, uid, is_known)?;
             let shows_calendar = fields.contains_key(CALENDAR) || !is_private(&fields);
             shows_calendar.then(|| calendar_of(&fields))
         };
@@ -62,18 +62,14 @@ impl Placements {
 }
 
 /// The calendars that an event is in now. A pending edit of a policy, or private details, can give it more than one.
-pub(super) fn current_calendars(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-) -> Vec<String> {
-    let overlay = calendars.private().get(uid);
-    let private = overlay.map(|overlay| overlay.apply(surviving_fields(log, calendars, uid)));
+pub(super) fn current_calendars(state: State<'_>, uid: &str) -> Vec<String> {
+    let overlay = state.calendars.private().get(uid);
+    let private = overlay.map(|overlay| overlay.apply(surviving_fields(state, uid)));
 
-    let record = PolicyRecord::now(log, calendars, uid);
+    let record = PolicyRecord::now(state, uid);
     let approved = record.version_to_restore().and_then(|event| event::flatten(event).ok());
 
-    let shared = calendars.shared_fields(log.graph(), uid);
+    let shared = state.calendars.shared_fields(state.log.graph(), uid);
     let is_public = !shared.is_empty() && !is_private(&shared);
     let public = is_public.then_some(shared);
 
@@ -81,18 +77,13 @@ pub(super) fn current_calendars(
 }
 
 /// The shared fields, including edits that are erased but not yet destroyed.
-pub(crate) fn surviving_fields(log: &Replica, calendars: &CalendarState, uid: &str) -> Flat {
-    merge(log, calendars, uid, |at| history::survives(log, at)).unwrap_or_default()
+pub(crate) fn surviving_fields(state: State<'_>, uid: &str) -> Flat {
+    merge(state, uid, |at| history::survives(state.log, at)).unwrap_or_default()
 }
 
 /// The fields that some edits merge to, whether or not validation accepts them.
-fn merge(
-    log: &Replica,
-    calendars: &CalendarState,
-    uid: &str,
-    includes: impl Fn(Index) -> bool,
-) -> Option<Flat> {
-    let values = calendars.documents().fields_of(log.graph(), uid, includes)?;
+fn merge(state: State<'_>, uid: &str, includes: impl Fn(Index) -> bool) -> Option<Flat> {
+    let values = state.calendars.documents().fields_of(state.log.graph(), uid, includes)?;
     Some(values.into_iter().map(|(path, value)| (path, value.leaf)).collect())
 }
 

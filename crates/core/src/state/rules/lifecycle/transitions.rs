@@ -52,8 +52,8 @@ pub(super) fn lifecycle(
     let Edits { origin, held_back } = edits::classify(scope, uid, notable);
     let entries = Entries { scope, uid, statements, held_back: &held_back };
 
-    let stage = match (last_approval(scope.log, statements), origin) {
-        (Some((_, content)), _) => entries.after_approval(content.object(scope.log.graph())),
+    let stage = match (last_approval(scope.state.log, statements), origin) {
+        (Some((_, content)), _) => entries.after_approval(content.object(scope.state.log.graph())),
         (None, Beginning::Publication) => entries.after_publication(),
         (None, Beginning::Proposal) => entries.before_adoption(Visibility::Shown),
         (None, Beginning::Draft) => entries.before_adoption(Visibility::Hidden),
@@ -74,7 +74,7 @@ pub(super) struct Entries<'a> {
 impl Entries<'_> {
     /// The stage of a policy that was approved at least once.
     fn after_approval(&self, content: Object) -> Stage {
-        let graph = self.scope.log.graph();
+        let graph = self.scope.state.log.graph();
         let withdrawals = Vec::from_iter(withdrawals_in(self.statements));
 
         // A revocation ends only the approvals that its author had received. If Denver revokes the policy while Boston

@@ -11,12 +11,11 @@ use fasti_base::actor::Actor;
 use fasti_base::person::Tag;
 use fasti_events::origin::{is_external_meeting, is_invited_elsewhere};
 use fasti_events::privacy::BUSY;
-use fasti_replication::replica::Replica;
 
 use super::people_if_restricted;
 use crate::model::systems::Subscription;
 use crate::model::{CopyOwner, ImportEdit};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::people::EventPeople;
 
 /// Whether a subscription gets the details of a private event: it asked for them, or the event came from it.
@@ -29,18 +28,16 @@ pub(crate) fn shares_with(people: &EventPeople, subscription: &Subscription) -> 
 
 /// Whether an edit comes from a system that has only the stand-in for a private event, and so must not change it.
 pub(crate) fn is_edit_of_stand_in(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     subscription: &Subscription,
     edit: &ImportEdit,
 ) -> bool {
-    let Some(people) = people_if_restricted(calendars, &edit.uid) else { return false };
+    let Some(people) = people_if_restricted(state, &edit.uid) else { return false };
     let is_known_only_from_invitees = || {
-        let copy = calendars.event(log, &edit.uid);
+        let copy = state.event(&edit.uid);
         copy.is_some_and(|copy| is_external_meeting(copy.event.object()))
     };
-    let has_original =
-        || is_another_original(&people, edit) || was_invited(log, calendars, &people, edit);
+    let has_original = || is_another_original(&people, edit) || was_invited(state, &people, edit);
 
     let role = &edit.owner;
     let is_real_copy = match role {
@@ -72,12 +69,7 @@ fn is_another_original(people: &EventPeople, edit: &ImportEdit) -> bool {
 ///
 /// Ann's calendar invites Bob to a private meeting, which then passes to Bob. His copy's `replyTo` changes from Ann to him, so it
 /// is no longer an attendee's. But its earlier version names the stored organizer, and a stand-in would have named none.
-fn was_invited(
-    log: &Replica,
-    calendars: &CalendarState,
-    people: &EventPeople,
-    edit: &ImportEdit,
-) -> bool {
+fn was_invited(state: State<'_>, people: &EventPeople, edit: &ImportEdit) -> bool {
     let Some((before, _)) = &edit.before else { return false };
     let Some(after) = &edit.event else { return false };
     let Some(organizer) = before.get("replyTo") else { return false };
@@ -85,7 +77,7 @@ fn was_invited(
         return false;
     }
 
-    calendars.event(log, &edit.uid).is_some_and(|stored| {
+    state.event(&edit.uid).is_some_and(|stored| {
         let stored = stored.event.object();
         let other_system_invites = is_invited_elsewhere(stored);
         other_system_invites && stored.get("replyTo") == Some(organizer)

@@ -16,7 +16,7 @@ use fasti_replication::replica::Replica;
 
 use super::user;
 use crate::model::PrivateVisibility;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::people::EventPeople;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::present::{Access, UserInput};
@@ -24,31 +24,31 @@ use crate::state::rules::policies;
 use crate::state::rules::privacy::other_owners;
 
 /// An event's people, if this office hides its details from those whom it does not concern.
-pub(crate) fn people_if_restricted(calendars: &CalendarState, uid: &str) -> Option<EventPeople> {
-    let is_hidden = calendars.people().visibility() == PrivateVisibility::User
-        && calendars.private().contains(uid);
+pub(crate) fn people_if_restricted(state: State<'_>, uid: &str) -> Option<EventPeople> {
+    let is_hidden = state.calendars.people().visibility() == PrivateVisibility::User
+        && state.calendars.private().contains(uid);
     if !is_hidden {
         return None;
     }
 
-    let people = calendars.people().of(uid);
+    let people = state.calendars.people().of(uid);
     people.is_restricted().then_some(people)
 }
 
 /// How much of an event or a calendar an actor sees.
-pub(crate) fn access(log: &Replica, calendars: &CalendarState, actor: &Actor, uid: &str) -> Access {
-    if hides_draft(calendars, actor, uid) {
+pub(crate) fn access(state: State<'_>, actor: &Actor, uid: &str) -> Access {
+    if hides_draft(state, actor, uid) {
         return Access::None;
     }
 
     // Sharing private events among an office's users does not share them with its programs.
-    if actor.is_named_token() && calendars.private().contains(uid) {
-        return calendars.people().of(uid).access(&User::public());
+    if actor.is_named_token() && state.calendars.private().contains(uid) {
+        return state.calendars.people().of(uid).access(&User::public());
     }
 
     if is_limited(actor)
-        && let Some(people) = people_if_restricted(calendars, uid)
-        && let Some(viewer) = viewer(log, actor)
+        && let Some(people) = people_if_restricted(state, uid)
+        && let Some(viewer) = viewer(state.log, actor)
     {
         return people.access(&viewer);
     }
@@ -56,8 +56,8 @@ pub(crate) fn access(log: &Replica, calendars: &CalendarState, actor: &Actor, ui
 }
 
 /// Whether an event is a draft policy and the actor is not an editor.
-pub(crate) fn hides_draft(calendars: &CalendarState, actor: &Actor, uid: &str) -> bool {
-    !actor.has_role(PersonRole::Editor) && calendars.projection().is_draft(uid)
+pub(crate) fn hides_draft(state: State<'_>, actor: &Actor, uid: &str) -> bool {
+    !actor.has_role(PersonRole::Editor) && state.calendars.projection().is_draft(uid)
 }
 
 /// Whether other users' private events are hidden from an actor.
@@ -71,28 +71,22 @@ pub(crate) fn viewer(log: &Replica, actor: &Actor) -> Option<User> {
 }
 
 /// What [`crate::state::present::present`] needs to show an event to an actor who is a user.
-pub(crate) fn user_input(
-    log: &Replica,
-    calendars: &CalendarState,
-    actor: &Actor,
-    uid: &str,
-) -> Option<UserInput> {
-    let user = viewer(log, actor)?;
+pub(crate) fn user_input(state: State<'_>, actor: &Actor, uid: &str) -> Option<UserInput> {
+    let user = viewer(state.log, actor)?;
     Some(UserInput {
-        access: access(log, calendars, actor, uid),
-        personal: calendars.people().personal(uid, &user),
+        access: access(state, actor, uid),
+        personal: state.calendars.people().personal(uid, &user),
         addresses: user.addresses,
     })
 }
 
 /// Refuses any request about an event whose details the actor must not see.
 pub(crate) fn check_visible(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     actor: &Actor,
     uid: &str,
 ) -> Result<(), CommandError> {
-    match access(log, calendars, actor, uid) {
+    match access(state, actor, uid) {
         Access::Full => Ok(()),
         Access::Busy => Err(private_to_another_user(uid)),
         Access::None => Err(CommandError::UnknownEvent(uid.to_owned())),
@@ -101,13 +95,12 @@ pub(crate) fn check_visible(
 
 /// Finds a policy whose details the actor may see. A hidden one gets the same error as an unknown ID.
 pub(crate) fn find_policy(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     actor: &Actor,
     id: &str,
 ) -> Result<WorkingCopy, CommandError> {
-    let copy = policies::find(log, calendars, id)?;
-    match access(log, calendars, actor, &copy.uid) {
+    let copy = policies::find(state, id)?;
+    match access(state, actor, &copy.uid) {
         Access::Full => Ok(copy),
         Access::Busy => Err(private_to_another_user(&copy.uid)),
         Access::None => Err(CommandError::UnknownPolicy(id.to_owned())),
@@ -116,19 +109,18 @@ pub(crate) fn find_policy(
 
 /// Refuses to change another user's private event or calendar, at any office. Personal data such as reminders is not checked here.
 pub(crate) fn check_editable(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     actor: &Actor,
     uid: &str,
 ) -> Result<(), CommandError> {
-    if calendars.people().visibility() != PrivateVisibility::User {
+    if state.calendars.people().visibility() != PrivateVisibility::User {
         return Ok(());
     }
-    let Some(user) = user(log, actor) else { return Ok(()) };
-    check_visible(log, calendars, actor, uid)?;
+    let Some(user) = user(state.log, actor) else { return Ok(()) };
+    check_visible(state, actor, uid)?;
 
-    let Some(copy) = calendars.event(log, uid) else { return Ok(()) };
-    let is_foreign = match people_if_restricted(calendars, uid) {
+    let Some(copy) = state.event(uid) else { return Ok(()) };
+    let is_foreign = match people_if_restricted(state, uid) {
         Some(people) => {
             !people.belongs_to(&user) && !Meeting::of(copy.event.object()).is_organized_by(&user)
         }
@@ -136,9 +128,9 @@ pub(crate) fn check_editable(
         None => {
             copy.event.privacy() != Privacy::Public
                 && copy.event.policy().is_none()
-                && !calendars.private().contains(uid)
-                && !calendars.people().of(uid).belongs_to(&user)
-                && !other_owners(log, calendars, uid).is_empty()
+                && !state.calendars.private().contains(uid)
+                && !state.calendars.people().of(uid).belongs_to(&user)
+                && !other_owners(state, uid).is_empty()
         }
     };
     if is_foreign { Err(private_to_another_user(uid)) } else { Ok(()) }

@@ -6,25 +6,24 @@
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
 use fasti_base::person::PersonRole;
-use fasti_replication::replica::Replica;
 use serde_json::Value;
 
 use super::{ClaimChange, check_admin, check_approver, check_claim_change, check_withdrawal};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::conflicts::Conflict;
 use crate::state::rules::record::PolicyRecord;
 use crate::state::rules::{bookings, four_eyes, meetings, staff};
 
 /// Checks that the actor may resolve a conflict with this choice, such as `"approve"` or `"cancel"`.
 pub(crate) fn check_decision(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     actor: &Actor,
     conflict: &Conflict,
     choice: &Value,
 ) -> Result<(), CommandError> {
+    let State { log, calendars } = state;
     actor.require(PersonRole::Staff, "resolve this conflict")?;
-    check_event(log, calendars, actor, conflict)?;
+    check_event(state, actor, conflict)?;
 
     let choice = choice.as_str().unwrap_or_default();
     match conflict {
@@ -36,15 +35,15 @@ pub(crate) fn check_decision(
         | Conflict::Guest { .. }
         | Conflict::Canceled { .. }
         | Conflict::Orphan { .. } => Ok(()),
-        Conflict::Policy { uid } => check_policy_choice(log, calendars, actor, uid, choice),
+        Conflict::Policy { uid } => check_policy_choice(state, actor, uid, choice),
         // A booking lost its time to another. Any choice but canceling it counts as a change to its event.
         Conflict::Booking { resource, key } => {
             let change = if choice == "cancel" { ClaimChange::Cancel } else { ClaimChange::Move };
             if change == ClaimChange::Move {
                 let booked = bookings::register(calendars, resource)?.book(key.book);
-                meetings::check_editable(log, calendars, actor, &booked.uid)?;
+                meetings::check_editable(state, actor, &booked.uid)?;
             }
-            check_claim_change(log, calendars, resource, *key, change)
+            check_claim_change(state, resource, *key, change)
         }
         // An event moved away from the time that `office` booked for it.
         Conflict::Moved { resource, office, .. } => {
@@ -67,31 +66,25 @@ pub(crate) fn check_decision(
 }
 
 /// Checks that the conflict's event is the user's own if they are staff, and is not private to another user.
-fn check_event(
-    log: &Replica,
-    calendars: &CalendarState,
-    actor: &Actor,
-    conflict: &Conflict,
-) -> Result<(), CommandError> {
+fn check_event(state: State<'_>, actor: &Actor, conflict: &Conflict) -> Result<(), CommandError> {
     if let Conflict::Booking { resource, key } = conflict {
-        let booked = bookings::register(calendars, resource)?.book(key.book);
-        staff::check_target(log, calendars, actor, &booked.uid)?;
+        let booked = bookings::register(state.calendars, resource)?.book(key.book);
+        staff::check_target(state, actor, &booked.uid)?;
     } else if let Some(uid) = conflict.event() {
-        staff::check_target(log, calendars, actor, uid)?;
+        staff::check_target(state, actor, uid)?;
     }
 
     // A move concerns only a booking, and only public events can be approved.
     let is_about_details = !matches!(conflict, Conflict::Moved { .. } | Conflict::Policy { .. });
     if is_about_details && let Some(uid) = conflict.event() {
-        meetings::check_editable(log, calendars, actor, uid)?;
+        meetings::check_editable(state, actor, uid)?;
     }
     Ok(())
 }
 
 /// Checks a choice about a policy that is disputed, or has a change that awaits approval.
 fn check_policy_choice(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     actor: &Actor,
     uid: &str,
     choice: &str,
@@ -99,12 +92,12 @@ fn check_policy_choice(
     match choice {
         // Restoring the approved version is an ordinary edit.
         "restore" => Ok(()),
-        "withdraw" => check_withdrawal(log, calendars, actor, uid),
+        "withdraw" => check_withdrawal(state, actor, uid),
         "approve" => {
-            check_approver(log, actor, "approve policies")?;
+            check_approver(state.log, actor, "approve policies")?;
             // Users cannot approve a change that they wrote.
-            four_eyes::check(&PolicyRecord::now(log, calendars, uid), actor, None)
+            four_eyes::check(&PolicyRecord::now(state, uid), actor, None)
         }
-        _ => check_approver(log, actor, "approve policies"),
+        _ => check_approver(state.log, actor, "approve policies"),
     }
 }

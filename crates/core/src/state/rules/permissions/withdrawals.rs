@@ -13,52 +13,47 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 
 use super::check_approver;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::approvals::{Policy, StatementKind};
 use crate::state::rules::policies;
 
 /// Whether a withdrawal by this actor is a retraction.
-pub(crate) fn withdraws_as_proposer(
-    log: &Replica,
-    calendars: &CalendarState,
-    actor: &Actor,
-    uid: &str,
-) -> bool {
-    let Some(policy) = calendars.approvals().policy(uid) else { return false };
+pub(crate) fn withdraws_as_proposer(state: State<'_>, actor: &Actor, uid: &str) -> bool {
+    let Some(policy) = state.calendars.approvals().policy(uid) else { return false };
     let is_own = |at: &Index| {
-        let proposer = log.person_of(*at).unwrap_or_default();
+        let proposer = state.log.person_of(*at).unwrap_or_default();
         // An approver who did not propose it acts as an approver.
         let is_proposer = !actor.has_role(PersonRole::Approver) || actor.wrote(&proposer);
-        is_by_this_office(log, policy, *at) && is_proposer
+        is_by_this_office(state.log, policy, *at) && is_proposer
     };
     policy.proposals.iter().any(is_own)
 }
 
 /// Checks that the actor may withdraw a policy, and that there is something to withdraw.
 pub(crate) fn check_withdrawal(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     actor: &Actor,
     uid: &str,
 ) -> Result<(), CommandError> {
     let none = Policy::default();
-    let policy = calendars.approvals().policy(uid).unwrap_or(&none);
+    let policy = state.calendars.approvals().policy(uid).unwrap_or(&none);
 
     // Ana, an approver, means to retract her proposal, but Ben's has replaced it. Her request must not revoke the policy instead.
-    if is_proposal_replaced(log, policy, actor) {
+    if is_proposal_replaced(state.log, policy, actor) {
         return Err(CommandError::NotAllowed(format!(
             "your proposal for policy {:?} has already ended, because another user proposed again; to revoke the policy \
              itself, an approver must first reject that proposal",
-            policies::label(log, calendars, uid)
+            policies::label(state, uid)
         )));
     }
-    if withdraws_as_proposer(log, calendars, actor, uid) {
+    if withdraws_as_proposer(state, actor, uid) {
         return actor.require(PersonRole::Editor, "retract proposals");
     }
 
-    let has_own_proposal = policy.proposals.iter().any(|at| is_by_this_office(log, policy, *at));
+    let has_own_proposal =
+        policy.proposals.iter().any(|at| is_by_this_office(state.log, policy, *at));
     if !has_own_proposal {
-        check_approver(log, actor, "end another user's proposal or revoke a policy")?;
+        check_approver(state.log, actor, "end another user's proposal or revoke a policy")?;
     }
 
     let is_approved = policy.approvals().next().is_some();
@@ -73,7 +68,7 @@ pub(crate) fn check_withdrawal(
     if !is_approved && policy.proposals.is_empty() {
         return Err(CommandError::NotAllowed(format!(
             "there is nothing to retract or revoke: policy {:?} is neither proposed nor approved",
-            policies::label(log, calendars, uid)
+            policies::label(state, uid)
         )));
     }
     Ok(())

@@ -41,7 +41,7 @@ impl<'r, 'a> Adopted<'r, 'a> {
 
     /// Its approval, or `None` if it was only published. Of concurrent approvals, this is the one that applies.
     pub(crate) fn approval(self) -> Option<Index> {
-        last_approval(self.record.scope.log, &self.record.statements).map(|(at, _)| at)
+        last_approval(self.record.scope.state.log, &self.record.statements).map(|(at, _)| at)
     }
 
     /// Its approval, or else its last edits. This is one of its [version's](Self::version) sources, found without any merge.

@@ -33,13 +33,14 @@ use crate::state::rules::succession;
 
 /// The approval state, with the approved and proposed versions and the authors of the pending change.
 pub(super) fn describe(record: &PolicyRecord<'_>) -> PolicyView {
-    let Scope { log, calendars, .. } = record.scope;
+    let state = record.scope.state;
     let WorkingCopy { uid, event, etag, .. } = record.working();
-    let id = policy::id_in(uid, event.object()).unwrap_or_else(|| label(log, calendars, uid));
+    let id = policy::id_in(uid, event.object()).unwrap_or_else(|| label(state, uid));
 
-    let approved = approved_versions(log, &record.statements);
+    let approved = approved_versions(state.log, &record.statements);
     let Comparison { content, version, changed } = compare_working_copy(record, &approved);
-    let proposed = proposed_versions(log, &record.statements, &open_proposals(record, changed));
+    let proposed =
+        proposed_versions(state.log, &record.statements, &open_proposals(record, changed));
 
     let successor = successor(record);
     let succession = successor.as_ref().map_or(Succession::None, |found| found.succession);
@@ -55,11 +56,11 @@ pub(super) fn describe(record: &PolicyRecord<'_>) -> PolicyView {
         state: released::state(&record.lifecycle, succession, last_act, record.scope.rules),
         changed,
         changed_by: if changed { authorship::pending_authors(record) } else { Vec::new() },
-        rejected: rejections(log, &record.statements),
+        rejected: rejections(state.log, &record.statements),
         disputed: is_disputed(record, &approved, succession),
         approved,
         proposed,
-        superseded_by: successor.map(|found| label(log, calendars, &found.uid).to_owned()),
+        superseded_by: successor.map(|found| label(state, &found.uid).to_owned()),
         may: None,
     }
 }
@@ -69,7 +70,11 @@ pub(crate) fn discarded(record: &PolicyRecord<'_>) -> Vec<ApprovalView> {
     if record.reviewed().is_none_or(|view| view.changed) {
         return Vec::new();
     }
-    proposed_versions(record.scope.log, &record.statements, &discards::proposals(record, None))
+    proposed_versions(
+        record.scope.state.log,
+        &record.statements,
+        &discards::proposals(record, None),
+    )
 }
 
 /// The working copy, compared with the adopted version.
@@ -208,7 +213,7 @@ fn is_disputed(
     has_rival_approvals(record.scope, approved)
         || succession == Succession::Contested
         || has_current_revocation(&record.statements)
-        || is_approved_and_rejected(record.scope.log, &record.statements)
+        || is_approved_and_rejected(record.scope.state.log, &record.statements)
 }
 
 /// Whether approvers concurrently signed versions that differ in more than form.

@@ -38,7 +38,7 @@ impl Version {
     fn timeline(&self, record: &PolicyRecord<'_>) -> &Timeline {
         self.timeline.get_or_init(|| match &record.statements.accepted[&self.entry].kind {
             StatementKind::Approved(content) => {
-                Timeline::of(&content.object(record.scope.log.graph()))
+                Timeline::of(&content.object(record.scope.state.log.graph()))
             }
             _ => record.timeline().clone(),
         })
@@ -60,7 +60,7 @@ pub(super) fn added(
     };
 
     // Joining counts only if it did not precede the first version.
-    let member = scope.log.roster().known(&office.first_key())?;
+    let member = scope.state.log.roster().known(&office.first_key())?;
     let admissions = member.admissions().filter(|at| (scope.includes)(*at));
     let admission = admissions.min_by_key(|at| scope.rank(*at));
     let late_admission = admission.filter(|at| !scope.precedes(*at, first.entry));
@@ -101,7 +101,7 @@ pub(super) fn versions(record: &PolicyRecord<'_>) -> Vec<Version> {
     // Replay the published edits, but only the fields that decide the audience.
     let may_matter = scope.prefilter(&record.uid, |edit| edit.paths().any(is_relevant));
     for entry in record.published_edits() {
-        let edit = if may_matter(entry) { edit_of(scope.log.graph(), entry) } else { None };
+        let edit = if may_matter(entry) { edit_of(scope.state.log.graph(), entry) } else { None };
         let mut edits = edit.map(|edit| edit.fields).unwrap_or_default();
         edits.retain(|(path, _)| is_relevant(path));
         let changes_audience = edits.iter().any(|(path, _)| is_audience(path));
@@ -141,7 +141,7 @@ fn is_first_day(path: &str) -> bool {
 }
 
 fn follows_all_admissions(scope: Scope<'_>, entry: Index) -> bool {
-    let members = scope.log.roster().members().values();
+    let members = scope.state.log.roster().members().values();
     members.flat_map(|member| member.admissions()).all(|admission| scope.precedes(admission, entry))
 }
 

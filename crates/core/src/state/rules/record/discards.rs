@@ -33,7 +33,7 @@ pub(super) fn edits(record: &PolicyRecord<'_>, reviews: &[Index]) -> BTreeSet<In
     let Some(adopted) = record.version_to_restore() else { return BTreeSet::new() };
 
     let published = BTreeSet::from_iter(record.published_edits());
-    let is_reviewed = |at: Index| scope.log.graph().is_ancestor(at, reviews);
+    let is_reviewed = |at: Index| scope.state.log.graph().is_ancestor(at, reviews);
     let is_pending = |at: &Index| !published.contains(at) && !is_reviewed(*at);
 
     // Every pending edit up to the last discard is discarded.
@@ -75,7 +75,7 @@ pub(crate) fn returned(record: &PolicyRecord<'_>) -> Vec<(Index, String)> {
     let mut writes = Vec::new();
     let mut returned_keys = BTreeSet::new();
     for &at in discarded {
-        let Some(edit) = edit_of(record.scope.log.graph(), at) else { continue };
+        let Some(edit) = edit_of(record.scope.state.log.graph(), at) else { continue };
         for (path, leaf) in edit.fields {
             // Writing the adopted value, as a discard does, is no change.
             if adopted.has(&path, leaf.as_ref()) {
@@ -154,7 +154,7 @@ fn proposed_lost_change(record: &PolicyRecord<'_>, proposal: Index) -> bool {
     let StatementKind::Proposed(quoted) = &record.statements.accepted[&proposal].kind else {
         return false;
     };
-    let proposed = quoted.object(scope.log.graph());
+    let proposed = quoted.object(scope.state.log.graph());
     if is_same_version(&proposed, record.working().event.object()) {
         return false;
     }
@@ -187,7 +187,7 @@ fn last_discard(scope: Scope<'_>, uid: &str, adopted: &Object, first: Index) -> 
 
 /// Whether an edit writes no term that the adopted version lacks. This spares most edits a merge of the history.
 fn may_restore(scope: Scope<'_>, edit: Index, adopted: &Values<'_>) -> bool {
-    let Some(edit) = edit_of(scope.log.graph(), edit) else { return false };
+    let Some(edit) = edit_of(scope.state.log.graph(), edit) else { return false };
     let mut terms = edit.fields.iter().filter(|(path, leaf)| leaf.is_some() && is_term(path));
     terms.all(|(path, leaf)| adopted.has(path, leaf.as_ref()))
 }
@@ -213,7 +213,7 @@ fn restores(scope: Scope<'_>, uid: &str, adopted: &Object, last: Index, later: &
     }
 
     // The losing value of an open conflict may also still have the discarded change.
-    let contested = history::contested_at(scope.log, scope.calendars, uid, includes);
+    let contested = history::contested_at(scope.state, uid, includes);
     contested.iter().all(|path| !amendments::is_substantive(path) || marks::is_bookkeeping(path))
 }
 
@@ -239,7 +239,7 @@ impl<'a> Values<'a> {
 
 /// The content that some of a policy's edits merge to.
 fn content_at(scope: Scope<'_>, uid: &str, includes: impl Fn(Index) -> bool) -> Object {
-    let fields = history::fields_at(scope.log, scope.calendars, uid, includes);
+    let fields = history::fields_at(scope.state, uid, includes);
     event::unflatten(&fields.unwrap_or_default())
 }
 

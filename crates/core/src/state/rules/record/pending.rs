@@ -153,7 +153,7 @@ fn unreviewed_parts(
             let StatementKind::Approved(content) = &statements.accepted[&approval].kind else {
                 continue;
             };
-            let approved = comparable_fields(&content.object(record.scope.log.graph()));
+            let approved = comparable_fields(&content.object(record.scope.state.log.graph()));
             let unapproved = selection::differences(&approved, working);
             parts.retain(|key, _| unapproved.contains_key(key));
         }
@@ -173,7 +173,7 @@ fn is_first_to_include(scope: Scope<'_>, proposal: Index, edit: Index, others: &
 
 /// The current approvals, and the rejections that restored an approved version.
 fn reviews(record: &PolicyRecord<'_>) -> Vec<Index> {
-    let log = record.scope.log;
+    let log = record.scope.state.log;
     let statements = &*record.statements;
     let mut approvals = Vec::from_iter(statements.approvals());
 

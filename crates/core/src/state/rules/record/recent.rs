@@ -3,11 +3,9 @@
 //! Only the engine does so, at the end of a step, when no command can change or undo an entry. A record borrows the log, so the
 //! [`PolicyCache`] holds it without its scope.
 
-use fasti_replication::replica::Replica;
-
 use super::versions::Listing;
 use super::{Cache, PolicyRecord, WorkingSource};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::policy_cache::PolicyCache;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::lifecycle::Lifecycle;
@@ -24,18 +22,13 @@ struct Detached {
 
 impl RecentRecords {
     /// Takes out a policy's present record, if it is cached. Give it back with [`Self::keep`].
-    pub(crate) fn take<'a>(
-        &mut self,
-        log: &'a Replica,
-        calendars: &'a CalendarState,
-        uid: &str,
-    ) -> Option<PolicyRecord<'a>> {
-        let Detached { lifecycle, has_status_edits, cache } = self.0.take(log, calendars, uid)?;
-        let scope = Scope::now(log, calendars);
+    pub(crate) fn take<'a>(&mut self, state: State<'a>, uid: &str) -> Option<PolicyRecord<'a>> {
+        let Detached { lifecycle, has_status_edits, cache } = self.0.take(state, uid)?;
+        let scope = Scope::now(state);
         Some(PolicyRecord {
             scope,
             uid: uid.to_owned(),
-            today: calendars.today(),
+            today: state.calendars.today(),
             statements: scope.statements(uid),
             lifecycle,
             listing: Listing::All,
@@ -48,24 +41,23 @@ impl RecentRecords {
 
     /// Keeps a record of all entries, today. It is dropped if its event is gone, or is an ordinary one.
     pub(crate) fn keep(&mut self, record: PolicyRecord<'_>) {
-        let Scope { log, calendars, .. } = record.scope;
+        let state = record.scope.state;
         let loaded = record.load();
-        if loaded.exists && PolicyRecord::is_needed(calendars, &loaded.copy) {
+        if loaded.exists && PolicyRecord::is_needed(state.calendars, &loaded.copy) {
             let PolicyRecord { uid, lifecycle, has_status_edits, cache, .. } = record;
-            self.0.put(log, calendars, &uid, Detached { lifecycle, has_status_edits, cache });
+            self.0.put(state, &uid, Detached { lifecycle, has_status_edits, cache });
         }
     }
 
     /// Reads the result of [`PolicyRecord::now`]. `None` if the event does not exist.
     pub(crate) fn read<T>(
         &mut self,
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         uid: &str,
         read: impl FnOnce(&PolicyRecord<'_>) -> T,
     ) -> Option<T> {
-        let cached = self.take(log, calendars, uid);
-        let record = cached.or_else(|| PolicyRecord::now(log, calendars, uid).existing())?;
+        let cached = self.take(state, uid);
+        let record = cached.or_else(|| PolicyRecord::now(state, uid).existing())?;
         let result = read(&record);
         self.keep(record);
         Some(result)
@@ -76,8 +68,8 @@ impl RecentRecords {
     }
 
     /// See [`PolicyCache::drop_outdated`].
-    pub(crate) fn drop_outdated(&mut self, log: &Replica, calendars: &CalendarState) {
-        self.0.drop_outdated(log, calendars);
+    pub(crate) fn drop_outdated(&mut self, state: State<'_>) {
+        self.0.drop_outdated(state);
     }
 
     /// The versions in each record, so that a test can look for erased content.

@@ -22,7 +22,7 @@ pub(super) fn revocations(record: &PolicyRecord<'_>) -> Vec<Index> {
         revocations.retain(|at| scope.precedes(approval, *at));
     }
 
-    revocations.sort_by_key(|at| (scope.log.graph().node(*at).time, scope.rank(*at)));
+    revocations.sort_by_key(|at| (scope.state.log.graph().node(*at).time, scope.rank(*at)));
     revocations
 }
 
@@ -35,5 +35,5 @@ pub(super) fn has_later_work(record: &PolicyRecord<'_>) -> bool {
 
     let refusals = Vec::from_iter(decisions | rejections);
     let edits = record.scope.edits(&record.uid);
-    edits.iter().any(|edit| !record.scope.log.graph().is_ancestor(*edit, &refusals))
+    edits.iter().any(|edit| !record.scope.state.log.graph().is_ancestor(*edit, &refusals))
 }

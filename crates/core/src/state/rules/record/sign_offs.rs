@@ -31,8 +31,8 @@ pub(crate) struct Signed {
 
 /// All offices' sign-offs in the scope, oldest first, each with its retraction.
 pub(super) fn all(scope: Scope<'_>, uid: &str) -> Vec<Signed> {
-    let log = scope.log;
-    let listing = scope.calendars.documents().listing(log.graph(), uid);
+    let log = scope.state.log;
+    let listing = scope.state.calendars.documents().listing(log.graph(), uid);
     let mut sign_offs = Vec::new();
     let mut retractions = BTreeMap::new();
 

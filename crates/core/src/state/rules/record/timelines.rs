@@ -126,7 +126,7 @@ fn decisions(record: &PolicyRecord<'_>) -> Vec<StatusChange> {
     let mut changes = Vec::new();
     for (&entry, statement) in &record.statements.accepted {
         let cancels = match &statement.kind {
-            StatementKind::Approved(content) => content.is_canceled(record.scope.log.graph()),
+            StatementKind::Approved(content) => content.is_canceled(record.scope.state.log.graph()),
             // Revoking a first proposal ends nothing that was in force, so it leaves no gap.
             StatementKind::Revoked if was_adopted_at(record, entry) => true,
             _ => continue,
@@ -166,7 +166,7 @@ fn status_edits(record: &PolicyRecord<'_>) -> Vec<StatusChange> {
             continue;
         }
 
-        let Some(edit) = surviving_edit(scope.log, entry) else { continue };
+        let Some(edit) = surviving_edit(scope.state.log, entry) else { continue };
         let Some((_, status)) = edit.fields.iter().find(|(path, _)| path == "status") else {
             continue;
         };

@@ -30,6 +30,7 @@ pub(crate) use self::sources::VersionSource;
 use self::sources::precedes;
 use super::PolicyRecord;
 use super::sign_offs::Signed;
+use crate::state::State;
 use crate::state::approvals;
 use crate::state::rules::adoption::Scope;
 
@@ -131,7 +132,7 @@ impl PolicyVersions {
 
 /// The last edits that took effect without an approval, in a record of all entries.
 pub(super) fn last_published(record: &PolicyRecord<'_>) -> VersionSource {
-    let Scope { log, calendars, .. } = record.scope;
+    let State { log, calendars } = record.scope.state;
     if record.reviewed().is_none() {
         return calendars.documents().latest(log.graph(), &record.uid);
     }
@@ -150,7 +151,7 @@ fn version_of(record: &PolicyRecord<'_>, run: &[Candidate], all: &[Candidate]) -
     let received = run.iter().filter(|candidate| candidate.is_approval == is_approved);
 
     // A sign-off is for the content, so it counts whichever of these sources it names.
-    let mut signable = repeated_sources(record.scope.log.graph(), all, run);
+    let mut signable = repeated_sources(record.scope.state.log.graph(), all, run);
     signable.extend(run.iter().map(|candidate| &candidate.source));
     let all_sign_offs =
         record.all_sign_offs().iter().filter(|signed| signable.contains(&&signed.source));

@@ -17,11 +17,10 @@ use fasti_booking::ResourceBookings;
 use fasti_calendar::{Occurrence, Series};
 use fasti_events::parsed::Event;
 use fasti_events::room_label::{self, TAKEN, UNBOOKED};
-use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 use serde_json::Value;
 
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::bookings::occurrence_id;
 use crate::state::rules::collisions::occupancy::is_taken;
 use crate::state::rules::conflicts::moved;
@@ -47,8 +46,7 @@ pub(super) enum Expected {
 impl Shortage {
     /// `None` if no occurrence lacks the room.
     pub(super) fn find(
-        log: &Replica,
-        calendars: &CalendarState,
+        state: State<'_>,
         room: ResourceBookings<'_>,
         uid: &str,
         event: &Event,
@@ -57,7 +55,7 @@ impl Shortage {
         let live_claims = || room.live(uid, |_| true);
         let bookers: BTreeSet<OfficeId> = live_claims().map(|key| room.author(key)).collect();
         let awaits_move_decision =
-            bookers.iter().any(|office| moved::may_await_user(log, calendars, room, uid, office));
+            bookers.iter().any(|office| moved::may_await_user(state, room, uid, office));
         let canceled = room.given_up(uid, |_| true);
 
         // Most events are in none of the three cases, which spares listing their occurrences.
@@ -69,7 +67,7 @@ impl Shortage {
         }
 
         let series = event.series().ok()?;
-        let invited = Invited::of(calendars, uid, event);
+        let invited = Invited::of(state.calendars, uid, event);
         let booked = room.occurrences(uid, |_| true);
         let occurrences = claimed_occurrences(room, uid, event);
 

@@ -6,9 +6,7 @@
 //! to outlast a rename. The original stays until it is released: it dates the
 //! hold, and its name may be the ID of another office's private calendar.
 
-use fasti_replication::replica::Replica;
-
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::retention::{Hold, Kept, Rules};
 use crate::state::rules::names::HoldNames;
 
@@ -22,15 +20,15 @@ pub(crate) struct Alias {
 }
 
 /// The aliases among stored rules. Releasing a copy ends its alias.
-pub(crate) fn find(log: &Replica, calendars: &CalendarState, stored: &Rules) -> Vec<Alias> {
+pub(crate) fn find(state: State<'_>, stored: &Rules) -> Vec<Alias> {
     let mut aliases = Vec::new();
     if stored.holds.is_empty() {
         return aliases;
     }
-    let names = HoldNames::new(log, calendars);
+    let names = HoldNames::new(state);
     for (name, hold) in &stored.holds {
         for id in names.resolve(name).into_iter().filter(|id| id != name) {
-            let is_copied = calendars.retention().has_repeated(log.graph(), &id, hold);
+            let is_copied = state.calendars.retention().has_repeated(state.log.graph(), &id, hold);
             let is_released = is_copied && !stored.holds.contains_key(&id);
             if !is_released {
                 aliases.push(Alias { name: name.clone(), id, hold: hold.clone(), is_copied });
@@ -41,8 +39,8 @@ pub(crate) fn find(log: &Replica, calendars: &CalendarState, stored: &Rules) -> 
 }
 
 /// Extends stored rules to the IDs that their holds match.
-pub(crate) fn apply(log: &Replica, calendars: &CalendarState, mut rules: Rules) -> Rules {
-    for Alias { id, hold, .. } in find(log, calendars, &rules) {
+pub(crate) fn apply(state: State<'_>, mut rules: Rules) -> Rules {
+    for Alias { id, hold, .. } in find(state, &rules) {
         rules.holds.entry(id).and_modify(|own| own.entries.extend(&hold.entries)).or_insert(hold);
     }
     rules

@@ -46,7 +46,7 @@ pub(crate) fn commit(
     edit: Edit,
 ) -> Result<(EntryHash, EditImpact), CommandError> {
     let uid = edit.uid().to_owned();
-    let conflicts = outdated::with_waiting(Scope::now(tx.log(), tx.calendars()), &uid);
+    let conflicts = outdated::with_waiting(Scope::now(tx.state()), &uid);
     let (entry, mut effect) = tx.commit(edit)?;
 
     let Carried { edits, notes, mut warnings } =
@@ -311,15 +311,13 @@ impl Withdrawal<'_, '_> {
 
     /// The value before an amendment, as the authors of these edits of it knew it.
     fn preceding_known_to(&self, writers: &[Index], day: Date, name: &str) -> Option<Value> {
-        let log = self.tx.log();
-        let calendars = self.tx.calendars();
+        let state = self.tx.state();
         let path = path_in(day, name);
-        let origin =
-            |at: &Index| outdated::origin(Scope::now(log, calendars), self.uid, &path, *at);
+        let origin = |at: &Index| outdated::origin(Scope::now(state), self.uid, &path, *at);
         let origins = Vec::from_iter(writers.iter().map(origin));
 
-        let is_known = |at: Index| log.graph().is_ancestor(at, &origins);
-        let known = history::fields_at(log, calendars, self.uid, is_known)?;
+        let is_known = |at: Index| state.log.graph().is_ancestor(at, &origins);
+        let known = history::fields_at(state, self.uid, is_known)?;
         Some(carry::preceding(&carry::periods(&known, name), day))
     }
 

@@ -52,10 +52,9 @@ pub(crate) fn adopt<'a>(
     publication: &PolicyEvent,
     change: impl Fn() -> Change<'a>,
 ) -> Result<Written, CommandError> {
-    let log = tx.log();
-    let calendars = tx.calendars();
+    let state = tx.state();
     let uid = publication.uid();
-    check_may_adopt(log)?;
+    check_may_adopt(state.log)?;
 
     // `without_pending` is the adopted content, if the working copy differs from it.
     let record = tx.policy(&uid);
@@ -77,19 +76,19 @@ pub(crate) fn adopt<'a>(
         }
         (interpretation, _) => interpretation?,
     };
-    check_public(calendars, &uid)?;
+    check_public(state, &uid)?;
     let edited = content_after(&uid, &interpretation)?;
     let prediction = prediction.transpose()?;
     let adopted = content_after(&uid, prediction.as_ref().unwrap_or(&interpretation))?;
 
     // The edit cannot be taken back, so the approval must be known to fit first.
-    check_approval_fits(log, &uid, &adopted)?;
+    check_approval_fits(state.log, &uid, &adopted)?;
 
     // Approving the same version again would end its supersession.
     let is_repeat = record.lifecycle.was_approved()
         && record.adopted().is_some_and(|previous| is_same(&content(previous.content()), &adopted));
     let supersedes = predecessor(tx, &uid, &object(&adopted))?.into_iter().collect();
-    let before = effective::scheduled(log, calendars, &uid);
+    let before = effective::scheduled(state, &uid);
 
     // Write the edit, and then the approval.
     let (entry, edit_warnings) = match interpretation {
@@ -97,14 +96,14 @@ pub(crate) fn adopt<'a>(
             let (entry, effect) = carry::commit(tx, *edit)?;
             (entry, effect.warnings)
         }
-        _ => (history::last_entry(log, calendars, &uid), Vec::new()),
+        _ => (history::last_entry(state, &uid), Vec::new()),
     };
     let leaves_pending = !is_same(&adopted, &edited);
     let warnings = warnings(edit_warnings, prediction, leaves_pending);
 
     if !is_repeat {
         // A new policy takes the privacy of its calendar.
-        check_public(tx.calendars(), &uid)?;
+        check_public(tx.state(), &uid)?;
         let named = change().named(&publication.condition, tx.calendars().today());
         tx.note_adoption(&uid, &named);
         sign(tx, &uid, object(&adopted), supersedes, before)?;

@@ -88,7 +88,7 @@ impl<'a, 't> Adopted<'a, 't> {
 pub(crate) fn sent_value(tx: &Transaction<'_>, path: &str, leaf: &Leaf) -> Option<Value> {
     let sent = value(path, leaf)?;
     let (day, name) = paths::split(path);
-    let stored = stored_form(tx.log(), tx.calendars(), &carry::path_of(name), leaf.clone());
+    let stored = stored_form(tx.state(), &carry::path_of(name), leaf.clone());
     let value = normalized(&stored.unwrap_or(sent));
 
     // Only an amendment stores null.

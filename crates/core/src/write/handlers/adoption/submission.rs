@@ -31,7 +31,7 @@ pub(crate) fn submit(
         !record.stage().is_adopted() || policy.changed
     };
     if awaits && !record.is_working_copy_proposed() {
-        check_public(tx.calendars(), uid)?;
+        check_public(tx.state(), uid)?;
         let content = content(tx.event(uid)?.event.object());
         tx.append(Approval::Propose(Propose { uid: uid.to_owned(), content }))?;
     }
@@ -41,7 +41,7 @@ pub(crate) fn submit(
 /// Puts an edit before the approvers if the network requires approval.
 pub(crate) fn submit_if_required(tx: &mut Transaction<'_>, uid: &str) {
     if tx.calendars().settings().requires_approval(tx.log().graph(), &|_| true)
-        && policies::id_of(tx.log(), tx.calendars(), uid).is_some()
+        && policies::id_of(tx.state(), uid).is_some()
         && let Err(error) = submit(tx, uid, false)
     {
         tx.alarm(format!(
@@ -67,7 +67,7 @@ pub(crate) fn predecessor(
     }
 
     let Some(id) = named.as_str() else { return Ok(None) };
-    let predecessor = policies::find(tx.log(), tx.calendars(), id)?.uid;
+    let predecessor = policies::find(tx.state(), id)?.uid;
     Ok(if predecessor == uid { None } else { Some(predecessor) })
 }
 

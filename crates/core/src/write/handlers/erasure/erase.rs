@@ -20,11 +20,11 @@ pub(crate) fn erase(
     uids: &BTreeSet<String>,
     keep: bool,
 ) -> Result<EntryHash, CommandError> {
-    permissions::check_erasure(tx.log(), tx.calendars(), uids)?;
+    permissions::check_erasure(tx.state(), uids)?;
     let mut kept = Vec::new();
     if keep {
         for uid in uids {
-            kept.push((uid, Rewrite::before_erasure(tx.log(), tx.calendars(), uid)));
+            kept.push((uid, Rewrite::before_erasure(tx.state(), uid)));
         }
     }
 

@@ -102,7 +102,7 @@ pub(crate) fn erase(
         names: &names,
         account,
         user: account.map(|account| user_of(tx, account)),
-        rules: holds::rules(tx.log(), tx.calendars()),
+        rules: holds::rules(tx.state()),
         listed: ListedPlan::default(),
         result: UserErasurePlan::default(),
         writes: Writes::default(),
@@ -179,14 +179,13 @@ impl Planner<'_> {
         whole: &Flat,
         search: &Search<'_>,
     ) -> Result<(), KeepReason> {
-        let log = tx.log();
-        let calendars = tx.calendars();
+        let state = tx.state();
         let in_log = is_in_log(tx, uid, self.names, self.account, search);
-        let is_readable =
-            tx.event(uid).is_ok() && calendars.documents().problem(log.graph(), uid).is_none();
+        let is_readable = tx.event(uid).is_ok()
+            && state.calendars.documents().problem(state.log.graph(), uid).is_none();
 
         // Remove the person from the versions that would be written again, and from the event with its private details.
-        let mut rewrite = Rewrite::before_erasure(log, calendars, uid);
+        let mut rewrite = Rewrite::before_erasure(state, uid);
         let versions: Result<Vec<Flat>, _> =
             rewrite.versions.iter().map(|fields| search.remove(fields)).collect();
         let (new_whole, versions) = match (search.remove(whole), versions) {
@@ -199,7 +198,7 @@ impl Planner<'_> {
         let is_still_named = versions.iter().any(|fields| search.mentions(&json(fields)));
         let is_pointless = is_still_named && versions == rewrite.versions;
         let rewrites = in_log && !is_pointless;
-        let edits_private = calendars.private().contains(uid) && new_whole != *whole;
+        let edits_private = state.calendars.private().contains(uid) && new_whole != *whole;
         let changes_event = rewrites || edits_private;
         // A removed amendment is history: no user can edit it, and the rewrite drops it.
         let remaining = json(&marks::visible(new_whole.clone()));
@@ -241,19 +240,17 @@ impl Planner<'_> {
     }
 
     fn check_holds(&self, tx: &Transaction<'_>, uid: &str) -> Result<(), KeepReason> {
-        holds::check_erasure(tx.log(), tx.calendars(), &self.rules, uid)
+        holds::check_erasure(tx.state(), &self.rules, uid)
             .map_err(|_| hold_reason(tx, &self.rules, uid))
     }
 
     /// A successor keeps its history, or its predecessor would take effect again. Another policy with signatures
     /// loses it only if the request says so.
     fn check_approvals(&self, tx: &Transaction<'_>, uid: &str) -> Result<(), KeepReason> {
-        if record::superseded_by(tx.log(), tx.calendars(), uid).is_some() {
+        if record::superseded_by(tx.state(), uid).is_some() {
             return Err(KeepReason::Supersedes);
         }
-        if policies::has_signatures(tx.log(), tx.calendars(), uid)
-            && !self.request.void_approvals.contains(uid)
-        {
+        if policies::has_signatures(tx.state(), uid) && !self.request.void_approvals.contains(uid) {
             return Err(KeepReason::Approved);
         }
         Ok(())
@@ -318,7 +315,7 @@ fn user_of(tx: &Transaction<'_>, account: &Account) -> User {
 
 fn unlink_user(tx: &mut Transaction<'_>, user: &User) -> Result<(), CommandError> {
     let office = tx.log().address_name_of(&tx.log().office());
-    let rules = holds::rules(tx.log(), tx.calendars());
+    let rules = holds::rules(tx.state());
 
     // An *heir* is a user who was given an earlier user's address.
     let accounts = tx.calendars().people().accounts();
@@ -349,7 +346,7 @@ fn is_held_for(tx: &Transaction<'_>, rules: &Rules, uid: &str, user: &User) -> b
     calendars.private().contains(uid)
         && !is_calendar(uid)
         && calendars.people().of(uid).belongs_to(user)
-        && !holds::on_event(tx.log(), calendars, rules, uid).is_empty()
+        && !holds::on_event(tx.state(), rules, uid).is_empty()
 }
 
 /// Validates a request. If operators erase themselves, the returned actor omits their name.
@@ -378,7 +375,7 @@ fn resource_name(tx: &Transaction<'_>, uid: &str) -> Option<String> {
 /// The reason to give when a hold stops an erasure. Only a private event's own office knows whether its calendar is held.
 fn hold_reason(tx: &Transaction<'_>, rules: &Rules, uid: &str) -> KeepReason {
     let is_certain = rules.holds.contains_key(&Kept::Event(uid.to_owned()))
-        || privacy::other_owners(tx.log(), tx.calendars(), uid).is_empty();
+        || privacy::other_owners(tx.state(), uid).is_empty();
     if is_certain { KeepReason::Held } else { KeepReason::Private }
 }
 
@@ -388,7 +385,7 @@ fn is_private_appointment(tx: &Transaction<'_>, uid: &str, user: &User) -> bool 
     calendars.private().contains(uid)
         && !is_calendar(uid)
         && calendars.people().of(uid).is_owned_by(user)
-        && !policies::has_signatures(tx.log(), calendars, uid)
+        && !policies::has_signatures(tx.state(), uid)
         && tx.event(uid).is_ok_and(|copy| {
             copy.event.policy().is_none()
                 && Meeting::of(copy.event.object())

@@ -180,7 +180,7 @@ fn released_reasons(before: &Holds, after: &Holds) -> Vec<String> {
 
 fn aliases(tx: &Transaction<'_>) -> Vec<Alias> {
     let stored = tx.calendars().retention().stored_rules(tx.log().graph());
-    hold_aliases::find(tx.log(), tx.calendars(), &stored)
+    hold_aliases::find(tx.state(), &stored)
 }
 
 /// The statement that repeats a rule. It is too long if concurrent holds do not fit in one.

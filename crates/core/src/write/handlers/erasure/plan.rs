@@ -31,8 +31,7 @@ pub(crate) fn retention(
     only: Option<&String>,
     after: &str,
 ) -> Result<(RetentionPreview, Page<PlannedEvent>), CommandError> {
-    let log = tx.log();
-    let calendars = tx.calendars();
+    let state = tx.state();
     let clock = tx.time().div_euclid(1000);
     let name = edit.what.clone();
     let changes_hold = edit.hold.is_some();
@@ -44,15 +43,15 @@ pub(crate) fn retention(
     let mut edited_holds = with_new_holds(tx, &statements);
     edited_holds.holds.retain(|id, _| changes_hold && is_edited(id));
 
-    let mut uids = calendars.projection().events_after(after, PAGE);
+    let mut uids = state.calendars.projection().events_after(after, PAGE);
     let mut plan = ListedPlan::default();
     let mut held = 0;
     for uid in &uids {
         // Count the events that the edit's holds cover. A policy's meetings and dates (its *parts*) are not events of their own.
-        if !holds::on_event(log, calendars, &edited_holds, uid).is_empty() && !parts::is_part(uid) {
+        if !holds::on_event(state, &edited_holds, uid).is_empty() && !parts::is_part(uid) {
             held += 1;
         }
-        match assess(log, calendars, &rules, uid, clock) {
+        match assess(state, &rules, uid, clock) {
             Expiry::Distant => {}
             Expiry::Kept(reason) => add_kept(&mut plan, tx, uid, reason),
             Expiry::At { second, .. } if second > clock => {
@@ -79,7 +78,7 @@ fn rules_after(tx: &Transaction<'_>, statements: &[Keep]) -> Rules {
     }
 
     // Aliases can put a hold back on a released ID, so the statements are applied again.
-    let mut rules = hold_aliases::apply(tx.log(), tx.calendars(), rules);
+    let mut rules = hold_aliases::apply(tx.state(), rules);
     for statement in statements {
         rules.apply(statement.clone());
     }
@@ -88,7 +87,7 @@ fn rules_after(tx: &Transaction<'_>, statements: &[Keep]) -> Rules {
 
 /// The current rules with the holds that these statements place. A hold that they end stays, so that its events can be counted.
 fn with_new_holds(tx: &Transaction<'_>, statements: &[Keep]) -> Rules {
-    let mut rules = holds::rules(tx.log(), tx.calendars());
+    let mut rules = holds::rules(tx.state());
     for statement in statements.iter().filter(|statement| statement.hold.is_some()) {
         rules.apply(statement.clone());
     }
@@ -100,7 +99,7 @@ pub(crate) fn erasure(
     request: &PlanErasure,
 ) -> Result<ListedPlan, CommandError> {
     tx.actor().require(PersonRole::Operator, "erase events")?;
-    permissions::check_erasure(tx.log(), tx.calendars(), &request.uids)?;
+    permissions::check_erasure(tx.state(), &request.uids)?;
     let mut plan = ListedPlan::default();
     for uid in &request.uids {
         add_erased(&mut plan, tx, planned(tx, uid, ErasureAction::Erase));
@@ -110,7 +109,7 @@ pub(crate) fn erasure(
 
 /// Lists an event that loses its entries, and notes if that voids approvals.
 pub(super) fn add_erased(plan: &mut ListedPlan, tx: &Transaction<'_>, event: PlannedEvent) {
-    if policies::has_signatures(tx.log(), tx.calendars(), &event.uid) {
+    if policies::has_signatures(tx.state(), &event.uid) {
         plan.summary.approvals.push(event.uid.clone());
     }
     plan.add(event);
@@ -123,7 +122,7 @@ pub(super) fn add_kept(plan: &mut ListedPlan, tx: &Transaction<'_>, uid: &str, r
 /// Describes an event for a plan. Every operator gets the date and the calendar, which decide retention. The title may be
 /// private to another user.
 pub(super) fn planned(tx: &Transaction<'_>, uid: &str, action: ErasureAction) -> PlannedEvent {
-    let title = views::title(tx.log(), tx.calendars(), tx.actor(), uid);
+    let title = views::title(tx.state(), tx.actor(), uid);
     let event = if is_calendar(uid) { None } else { tx.working_copy(uid) };
     let span = event.as_ref().and_then(|event| event.schedule().local_span());
     PlannedEvent {

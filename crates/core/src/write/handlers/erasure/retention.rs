@@ -74,9 +74,9 @@ pub(super) fn resolve(
     };
 
     // Find what the name means. The warning for a mistyped one must not list other users' private calendars.
-    let visible = calendar_names(tx.log(), tx.calendars(), tx.actor());
+    let visible = calendar_names(tx.state(), tx.actor());
     let (name, name_warning) = calendar_of_edit(tx, &visible, name, months.is_some());
-    let names = HoldNames::new(tx.log(), tx.calendars());
+    let names = HoldNames::new(tx.state());
     let before = stored(tx, &name);
     let mut matched = names.resolve(&name);
     if change.is_none() {
@@ -204,7 +204,7 @@ fn calendar_of_edit(
 
     // A stored rule may be about another office's private calendar, so its name counts as an ID.
     let Keep { months, hold, .. } = stored(tx, &name);
-    if months.is_some() || hold.is_some() || is_calendar_id(tx.calendars(), typed) {
+    if months.is_some() || hold.is_some() || is_calendar_id(tx.state(), typed) {
         let warning =
             format!("this does not change the period of the calendar {id:?}; use that ID");
         return (name, Some(warning));

@@ -22,10 +22,9 @@ use fasti_events::status::Status;
 use fasti_policy::timeline::Timeline;
 use fasti_policy::{self as policy, amendments, carry, marks};
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 use fasti_replication::statement::ERASED_MAX;
 
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::approvals::{Approval, Ignoring, Propose, content, is_same_substance};
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
@@ -48,10 +47,10 @@ pub(super) struct Rewrite {
 
 impl Rewrite {
     /// The rewrite that must follow an erasure of the event's history.
-    pub(super) fn before_erasure(log: &Replica, calendars: &CalendarState, uid: &str) -> Self {
-        let record = PolicyRecord::now(log, calendars, uid);
-        let mut rewrite = Self::of(&record, calendars.shared_fields(log.graph(), uid));
-        if conflicts::has_conflicting_edits(log, calendars, uid) {
+    pub(super) fn before_erasure(state: State<'_>, uid: &str) -> Self {
+        let record = PolicyRecord::now(state, uid);
+        let mut rewrite = Self::of(&record, state.calendars.shared_fields(state.log.graph(), uid));
+        if conflicts::has_conflicting_edits(state, uid) {
             rewrite.warnings.push(format!(
                 "the erasure discards the other values in the conflicts of {uid:?}; resolve them first to choose"
             ));
@@ -60,12 +59,12 @@ impl Rewrite {
     }
 
     /// The rewrite of an erased event whose entries a legal hold has preserved.
-    pub(super) fn after_erasure(log: &Replica, calendars: &CalendarState, uid: &str) -> Self {
-        let outdated = removed_by_earlier_erasures(log, calendars, uid);
+    pub(super) fn after_erasure(state: State<'_>, uid: &str) -> Self {
+        let outdated = removed_by_earlier_erasures(state, uid);
         let includes = |at| !outdated.contains(&at);
-        let scope = Scope { includes: &includes, with_erased: true, ..Scope::now(log, calendars) };
-        let record = PolicyRecord::at(scope, uid, calendars.today());
-        Self::of(&record, holds::surviving_fields(log, calendars, uid))
+        let scope = Scope { includes: &includes, with_erased: true, ..Scope::now(state) };
+        let record = PolicyRecord::at(scope, uid, state.calendars.today());
+        Self::of(&record, holds::surviving_fields(state, uid))
     }
 
     pub(super) fn write(self, tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandError> {
@@ -102,7 +101,7 @@ impl Rewrite {
 
     /// Applies the table at the top of this file. `stored` is the working copy.
     fn of(record: &PolicyRecord<'_>, stored: Flat) -> Self {
-        let log = record.scope.log;
+        let log = record.scope.state.log;
         let uid = &record.uid;
         // Removed amendments are history.
         let mut working = marks::visible(stored);
@@ -162,25 +161,21 @@ impl Rewrite {
 }
 
 /// The warnings for an erasure of these events' history.
-pub(crate) fn warnings(
-    log: &Replica,
-    calendars: &CalendarState,
-    uids: &BTreeSet<String>,
-) -> Vec<String> {
+pub(crate) fn warnings(state: State<'_>, uids: &BTreeSet<String>) -> Vec<String> {
     let uids = uids.iter().take(ERASED_MAX);
-    uids.flat_map(|uid| Rewrite::before_erasure(log, calendars, uid).warnings).collect()
+    uids.flat_map(|uid| Rewrite::before_erasure(state, uid).warnings).collect()
 }
 
 /// The event's entries that an erasure had already removed before the latest one. The hold does not bring those back.
-fn removed_by_earlier_erasures(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Index> {
-    let precedes = |earlier: Index, later: Index| log.graph().is_ancestor(earlier, &[later]);
-    let erasures = history::erasures(log, calendars, uid);
+fn removed_by_earlier_erasures(state: State<'_>, uid: &str) -> Vec<Index> {
+    let precedes = |earlier: Index, later: Index| state.log.graph().is_ancestor(earlier, &[later]);
+    let erasures = history::erasures(state, uid);
     let has_successor =
         |at: Index| erasures.iter().any(|&other| other != at && precedes(at, other));
     let earlier_erasures = Vec::from_iter(erasures.iter().copied().filter(|at| has_successor(*at)));
 
     // An erasure removes every entry that does not follow it.
-    let mut entries = history::entries(calendars, uid);
+    let mut entries = history::entries(state.calendars, uid);
     entries.retain(|at| earlier_erasures.iter().any(|erasure| !precedes(*erasure, *at)));
     entries
 }
@@ -192,7 +187,7 @@ fn reason_for_draft(
     after: &Timeline,
     offices: &[OfficeIdentity],
 ) -> Option<&'static str> {
-    let Scope { log, calendars, .. } = record.scope;
+    let State { log, calendars } = record.scope.state;
     if !record.stage().is_adopted() {
         Some("the erasure voids its revocation")
     } else if !is_policy {
@@ -216,7 +211,7 @@ fn rival(fields: &Flat, path: &str) -> Option<Leaf> {
 
 /// The timeline that the adopted version would have if it were published again today, without its entries.
 fn after_rewrite(record: &PolicyRecord<'_>, is_canceled: bool) -> Timeline {
-    let erased = history::entries(record.scope.calendars, &record.uid);
+    let erased = history::entries(record.scope.state.calendars, &record.uid);
     let includes = |at| !erased.contains(&at);
     let scope = Scope { includes: &includes, with_erased: false, ..record.scope };
     let rest = PolicyRecord::at(scope, &record.uid, record.today);

@@ -25,11 +25,11 @@ use super::erase_person::PrivateScan;
 use super::hold_edits;
 use super::rewrite::Rewrite;
 use crate::model::KeptView;
-use crate::state::CalendarState;
 use crate::state::retention::cleanup::Cleanup;
 use crate::state::retention::{Kept, Rule};
 use crate::state::rules::expiry::{Expiry, assess, has_requested};
 use crate::state::rules::{holds, privacy};
+use crate::state::{CalendarState, State};
 use crate::write::transaction::Transaction;
 
 const SCAN_INTERVAL: u64 = 86_400 * SECOND;
@@ -161,9 +161,10 @@ impl Sweep {
     }
 
     /// The periods and holds, with the events that are overdue or expire within a month.
-    pub(crate) fn kept(&self, log: &Replica, calendars: &CalendarState) -> Vec<KeptView> {
+    pub(crate) fn kept(&self, state: State<'_>) -> Vec<KeptView> {
         let view = |subject: &Kept| {
-            let Rule { months, holds } = calendars.retention().rule(log.graph(), subject);
+            let Rule { months, holds } =
+                state.calendars.retention().rule(state.log.graph(), subject);
             let (calendar, event) = match subject {
                 Kept::Calendar(id) => (Some(id.clone()), None),
                 Kept::Event(uid) => (None, Some(uid.clone())),
@@ -175,7 +176,7 @@ impl Sweep {
             let next = upcoming.map(|upcoming| upcoming.first.saturating_mul(1000));
             KeptView { calendar, event, months, holds, going, next }
         };
-        let all = calendars.retention().all().map(view);
+        let all = state.calendars.retention().all().map(view);
         all.filter(|view| view.months.is_some() || !view.holds.is_empty()).collect()
     }
 
@@ -212,11 +213,11 @@ impl Sweep {
         let Some(mut scan) = self.scan.take() else { return };
         let mut uids = tx.calendars().projection().events_after(&scan.after, BATCH);
         // A hold can come to match a calendar during the scan.
-        let rules = holds::rules(tx.log(), tx.calendars());
+        let rules = holds::rules(tx.state());
 
         let mut expired = Expired::default();
         for uid in &uids {
-            match assess(tx.log(), tx.calendars(), &rules, uid, clock) {
+            match assess(tx.state(), &rules, uid, clock) {
                 Expiry::At { second, calendar } => {
                     let none_yet = Upcoming { count: 0, first: second };
                     let upcoming = scan.upcoming.entry(calendar).or_insert(none_yet);
@@ -258,9 +259,9 @@ impl Expired {
         }
 
         let log = tx.log();
-        let mut other_owners = privacy::owners(log, tx.calendars(), uid);
+        let mut other_owners = privacy::owners(tx.state(), uid);
         let is_owner = other_owners.remove(&log.origin());
-        let was_requested_by = |office| has_requested(log, tx.calendars(), uid, office, clock);
+        let was_requested_by = |office| has_requested(tx.state(), uid, office, clock);
 
         let may_erase = if is_secret {
             false
@@ -326,7 +327,7 @@ fn reinstate(tx: &mut Transaction<'_>) {
             continue;
         }
 
-        let rewrite = Rewrite::after_erasure(tx.log(), tx.calendars(), &uid);
+        let rewrite = Rewrite::after_erasure(tx.state(), &uid);
         rewrite.warnings.iter().for_each(|warning| tx.alarm(warning.clone()));
         match rewrite.write(tx, &uid) {
             Ok(()) => {

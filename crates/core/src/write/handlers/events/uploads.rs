@@ -100,7 +100,7 @@ fn apply_with_note(
 fn note_replacement(tx: &mut Transaction<'_>, written: &Written, text: Option<&str>) {
     let uid = &written.uid;
     let Some(text) = text else { return tx.set_note(uid, None) };
-    let Some(event) = effective::scheduled(tx.log(), tx.calendars(), uid) else {
+    let Some(event) = effective::scheduled(tx.state(), uid) else {
         return tx.set_note(uid, None);
     };
 
@@ -121,7 +121,7 @@ fn note_replacement(tx: &mut Transaction<'_>, written: &Written, text: Option<&s
 
 /// Puts a warning about the user's save into their copy, after any note that the same save has left.
 pub(crate) fn warn_app(tx: &mut Transaction<'_>, uid: &str, warning: &str) {
-    let Some(event) = effective::scheduled(tx.log(), tx.calendars(), uid) else { return };
+    let Some(event) = effective::scheduled(tx.state(), uid) else { return };
     let stored = copies::note(tx.calendars().people().pages(), tx.editor(), uid);
 
     let note = if let Some(mut first) = stored.filter(|first| first.time == tx.time()) {

@@ -245,7 +245,7 @@ fn warn_of_comment(tx: &mut Transaction<'_>, uid: &str, copy: &Object) {
         && let Some(user) = meetings::user(tx.log(), tx.actor())
         && let Ok(stored) = tx.event(uid)
         && uploaded > comments(stored.event.object())
-        && meetings::role(tx.calendars(), uid, stored.event.object(), &user) == Role::Attendee
+        && meetings::role(tx.state(), uid, stored.event.object(), &user) == Role::Attendee
     {
         tx.alarm(format!("event {uid:?}: the comment on a response is not stored"));
     }
@@ -297,11 +297,11 @@ fn is_mailed_copy(tx: &Transaction<'_>, upload: &Object, occupant: Option<&Event
         return false;
     }
 
-    if meetings::joins(tx.calendars(), uid, event, upload, &user) {
+    if meetings::joins(tx.state(), uid, event, upload, &user) {
         return true;
     }
     // An attendee's app saves the meeting at a new place.
-    occupant.is_none() && meetings::role(tx.calendars(), uid, event, &user) == Role::Attendee
+    occupant.is_none() && meetings::role(tx.state(), uid, event, &user) == Role::Attendee
 }
 
 /// Returns the event after a round trip through iCalendar, as if an app had uploaded it.

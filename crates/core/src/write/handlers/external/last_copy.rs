@@ -31,14 +31,14 @@ fn has_overlooked_copy(tx: &Transaction<'_>, uid: &str) -> bool {
         return false;
     }
 
-    let log = tx.log();
-    let calendars = tx.calendars();
-    let writer = |field: &str| history::last_writer(log, calendars, uid, |path| path == field);
+    let state = tx.state();
+    let log = state.log;
+    let writer = |field: &str| history::last_writer(state, uid, |path| path == field);
     let Some(cancellation) = writer("status") else { return false };
 
     // The event as the canceling office knew it.
     let was_known = |at| log.graph().is_ancestor(at, &[cancellation]);
-    let as_canceled = history::fields_at(log, calendars, uid, was_known).unwrap_or_default();
+    let as_canceled = history::fields_at(state, uid, was_known).unwrap_or_default();
     let had_lost_all_copies = as_canceled.keys().any(|path| path.starts_with(COPIES))
         && !as_canceled.iter().any(|(path, leaf)| is_live_copy(path, leaf));
     if !had_lost_all_copies {
@@ -48,7 +48,7 @@ fn has_overlooked_copy(tx: &Transaction<'_>, uid: &str) -> bool {
     // A copy that was imported after the cancellation has already been compared with it.
     let is_overlooked =
         |at| log.origin_of(at) == log.origin() && !log.graph().is_ancestor(cancellation, &[at]);
-    let current = calendars.visible_fields(log.graph(), uid);
+    let current = state.calendars.visible_fields(log.graph(), uid);
     current
         .iter()
         .any(|(path, leaf)| is_live_copy(path, leaf) && writer(path).is_some_and(is_overlooked))

@@ -201,7 +201,7 @@ fn remove_booked_room(
     let saved = tx.event(next)?.event.into_object();
     let mut own = saved.clone();
     let source = booked_room::InputKind::App(tx.time());
-    booked_room::remove(tx.log(), tx.calendars(), first, &mut own, source);
+    booked_room::remove(tx.state(), first, &mut own, source);
     if own != saved {
         let edits = event::replace(&event::flatten(&saved)?, &event::flatten(&own)?);
         events::write(tx, next, Change::Fields(edits), &Condition::Always)?;
@@ -267,7 +267,7 @@ fn link(tx: &mut Transaction<'_>, first: &str, next: &str) -> Result<(), Command
         return Ok(());
     }
     for (uid, other, relation) in [(next, first, "first"), (first, next, "next")] {
-        let target = EditTarget::load(tx.log(), tx.calendars(), uid);
+        let target = EditTarget::load(tx.state(), uid);
         let related =
             json!({ "@type": "Relation", "relation": BTreeMap::from([(relation, true)]) });
         let patch = Object::from_iter([("relatedTo".into(), json!({ other: related }))]);

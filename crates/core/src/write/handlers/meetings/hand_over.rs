@@ -45,21 +45,20 @@ impl Ties {
         if event.policy().is_some() {
             return None;
         }
-        let calendars = tx.calendars();
+        let state = tx.state();
         let uid = &request.uid;
-        let people = calendars.people().of(uid);
+        let people = state.calendars.people().of(uid);
         let meeting = Meeting::of(event.object());
 
-        let is_private = calendars.private().contains(uid);
+        let is_private = state.calendars.private().contains(uid);
         let is_current = is_ongoing_or_upcoming(tx, uid, event);
 
         // An event that another user organizes, as after a hand-over, no longer depends on its creator.
-        let has_other_organizer = meeting
-            .organizer()
-            .is_some_and(|address| meetings::is_colleague(calendars, user, address));
+        let has_other_organizer =
+            meeting.organizer().is_some_and(|address| meetings::is_colleague(state, user, address));
 
         // An event without a policy's terms can still be a policy's meeting or deadline, or have been proposed for approval.
-        let is_policy_related = || staff::is_policy_uid(calendars, uid);
+        let is_policy_related = || staff::is_policy_uid(state, uid);
         let is_own_public_event = is_current
             && !is_private
             && !has_other_organizer
@@ -103,7 +102,7 @@ pub(crate) fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<
     let event = tx.working_copy(uid)?;
     let Ties { is_private, organizes, owns, has_other_organizer } =
         Ties::of(tx, request, &user, &event)?;
-    let title = views::title(log, tx.calendars(), tx.actor(), uid);
+    let title = views::title(tx.state(), tx.actor(), uid);
 
     let refusal = |reason: &str| Err(CommandError::NotAllowed(reason.into()));
     // The history names the operator, who acts with the user's access.
@@ -151,7 +150,7 @@ fn transfer(
     owns: bool,
 ) -> Result<(), CommandError> {
     if let Some(organizer) = organizer {
-        let target = EditTarget::load(tx.log(), tx.calendars(), &request.uid);
+        let target = EditTarget::load(tx.state(), &request.uid);
         let mut successor = vec![request.address.clone()];
         successor.extend_from_slice(tx.calendars().directory().addresses_of(&request.address));
         let edits = replace_organizer(target.fields(), organizer, &successor)?;

@@ -99,7 +99,7 @@ fn try_write(
     change: &Change<'_>,
     condition: &Condition,
 ) -> Result<Option<Written>, CommandError> {
-    let input = MeetingInput::of(tx.log(), tx.calendars(), tx.actor(), uid, change, condition)?;
+    let input = MeetingInput::of(tx.state(), tx.actor(), uid, change, condition)?;
     let Some(MeetingInput { before, after, personal }) = input else { return Ok(None) };
     let is_from_app = matches!(change, Change::Upload { .. });
     let outcome = edit(tx, uid, &before, &after, is_from_app)?;
@@ -146,7 +146,7 @@ pub(crate) fn split(
     }
     outcome.write_terms(tx)?;
 
-    let approval = effective::of(tx.log(), tx.calendars(), &tx.event(&outcome.policy)?).approval;
+    let approval = effective::of(tx.state(), &tx.event(&outcome.policy)?).approval;
     let view = |series: Option<WorkingCopy>| {
         let shown = series.and_then(|copy| present(copy.into_versions(), Outlet::Office));
         let view = shown.ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))?.into_view();

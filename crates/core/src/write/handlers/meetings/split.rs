@@ -43,9 +43,9 @@ pub(crate) fn split(
     request: Split,
 ) -> Result<[EventView; 2], CommandError> {
     let Split { uid, recurrence_id, new_uid, mut patch, condition, dry_run } = request;
-    let target = EditTarget::load(tx.log(), tx.calendars(), &uid);
-    staff::check_target(tx.log(), tx.calendars(), tx.actor(), &uid)?;
-    meetings::check_editable(tx.log(), tx.calendars(), tx.actor(), &uid)?;
+    let target = EditTarget::load(tx.state(), &uid);
+    staff::check_target(tx.state(), tx.actor(), &uid)?;
+    meetings::check_editable(tx.state(), tx.actor(), &uid)?;
     let original = target.existing(&condition)?.event.object().clone();
     check_splittable(tx, &target, &new_uid)?;
 
@@ -73,8 +73,7 @@ pub(crate) fn split(
     ical::formatted::drop_outdated_twins(&original, &mut following);
     check_holds(tx, &uid, Event::new(following.clone()).calendar())?;
     let rooms = claims_from(tx, &uid, &first_id)?;
-    if !rooms.is_empty() && privacy::effective(tx.calendars(), &new_uid, &fields) == Privacy::Secret
-    {
+    if !rooms.is_empty() && privacy::effective(tx.state(), &new_uid, &fields) == Privacy::Secret {
         let problem = "a series with a room cannot be secret, because all offices see bookings";
         return Err(invalid("patch/privacy", problem));
     }
@@ -94,7 +93,7 @@ pub(crate) fn split(
     pass_bookings(tx, &uid, &new_uid, rooms)?;
     claims::follow_edit(tx, &new_uid, Some(&Event::new(original)), &following)?;
 
-    let view = |uid: &str| views::event(tx.log(), tx.calendars(), tx.actor(), uid);
+    let view = |uid: &str| views::event(tx.state(), tx.actor(), uid);
     Ok([view(&uid)?, view(&new_uid)?])
 }
 
@@ -133,7 +132,7 @@ fn replace(
     condition: &Condition,
 ) -> Result<Vec<String>, CommandError> {
     remove_derived(&mut event);
-    let target = EditTarget::load(tx.log(), tx.calendars(), uid);
+    let target = EditTarget::load(tx.state(), uid);
     let edits = event::replace(target.fields(), &event::flatten(&event)?);
     match tx.interpret(uid, Change::Fields(edits), condition)? {
         Interpretation::Edit(edit) => tx.commit(*edit).map(|(_, effect)| effect.warnings),
@@ -170,20 +169,20 @@ fn check_splittable(
     new_uid: &str,
 ) -> Result<(), CommandError> {
     check_uid(new_uid)?;
-    staff::check_target(tx.log(), tx.calendars(), tx.actor(), new_uid)?;
+    staff::check_target(tx.state(), tx.actor(), new_uid)?;
     if tx.event(new_uid).is_ok() || policy::id_of(new_uid).is_some() {
         return Err(invalid("uid", format!("{new_uid:?} is already in use or names a policy")));
     }
 
-    let calendars = tx.calendars();
+    let state = tx.state();
     let uid = target.uid();
     let fields = target.fields();
     let problem = if policy::is_policy(uid, fields) {
         "a policy cannot be split; publish a new policy that supersedes it"
     } else if tx.policy(uid).version_to_restore().is_some() {
         "an approved series cannot be split; create a new series and approve it as this one's successor"
-    } else if !calendars.private().contains(uid)
-        && privacy::effective(calendars, uid, fields) != Privacy::Public
+    } else if !state.calendars.private().contains(uid)
+        && privacy::effective(state, uid, fields) != Privacy::Public
     {
         "this series is private at another office, and only that office can split it"
     } else {
@@ -206,7 +205,7 @@ fn check_conflicts(tx: &Transaction<'_>, uid: &str, first_id: &str) -> Result<()
         },
         _ => false,
     };
-    match conflicts::within(tx.log(), tx.calendars(), uid).into_iter().find(is_taken) {
+    match conflicts::within(tx.state(), uid).into_iter().find(is_taken) {
         None => Ok(()),
         Some(conflict) => Err(CommandError::NotAllowed(format!(
             "this series has an open conflict in {:?}; resolve that before you split it",
@@ -217,9 +216,9 @@ fn check_conflicts(tx: &Transaction<'_>, uid: &str, first_id: &str) -> Result<()
 
 /// Refuses to move occurrences out of a legal hold. Only its own calendar's hold covers a new series.
 fn check_holds(tx: &Transaction<'_>, uid: &str, new_calendar: &str) -> Result<(), CommandError> {
-    let mut rules = holds::rules(tx.log(), tx.calendars());
+    let mut rules = holds::rules(tx.state());
     rules.holds.remove(&Kept::Calendar(new_calendar.into()));
-    match holds::on_event(tx.log(), tx.calendars(), &rules, uid).first() {
+    match holds::on_event(tx.state(), &rules, uid).first() {
         None => Ok(()),
         Some(hold) => Err(CommandError::NotAllowed(format!(
             "event {uid:?} is under a legal hold ({}) that would not cover a new series in calendar {new_calendar:?}; edit single occurrences or the whole series instead",
@@ -233,8 +232,8 @@ fn check_new(tx: &Transaction<'_>, uid: &str, fields: &Flat) -> Result<Object, C
     let edits: FieldEdits = event::replace(&Flat::new(), fields);
     let size = postcard::to_vec(&edits).unwrap_or_default().len() + ENTRY_OVERHEAD_BYTES;
     tx.log().capacity().check_bytes(size)?;
-    let event = EditTarget::load(tx.log(), tx.calendars(), uid).after(&edits)?;
-    staff::check_result(tx.log(), tx.calendars(), tx.actor(), None, &event)?;
+    let event = EditTarget::load(tx.state(), uid).after(&edits)?;
+    staff::check_result(tx.state(), tx.actor(), None, &event)?;
     Ok(event)
 }
 
@@ -253,8 +252,7 @@ fn claims_from(
             let slot = register.slot(key);
             if slot.occurrence.as_str() >= first_id && slot.end > tx.time().div_euclid(1000) {
                 permissions::check_claim_change(
-                    tx.log(),
-                    tx.calendars(),
+                    tx.state(),
                     &register.id,
                     key,
                     ClaimChange::Cancel,

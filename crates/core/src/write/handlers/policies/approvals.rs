@@ -123,7 +123,7 @@ pub(crate) fn sign_version(
 ) -> Result<(), CommandError> {
     let mut superseded = BTreeSet::from_iter(predecessor(tx, uid, &approved)?);
     for other in supersedes {
-        let other = policies::find(tx.log(), tx.calendars(), other)?.uid;
+        let other = policies::find(tx.state(), other)?.uid;
         if other == uid {
             return Err(invalid("supersedes", "a policy cannot supersede itself"));
         }
@@ -134,17 +134,17 @@ pub(crate) fn sign_version(
         return Err(invalid("supersedes", problem));
     }
 
-    let before = effective::scheduled(tx.log(), tx.calendars(), uid);
+    let before = effective::scheduled(tx.state(), uid);
     sign(tx, uid, approved, superseded, before)
 }
 
 /// A conflict's choice `withdraw`. It retracts the actor's proposal if they have one, and otherwise revokes the policy.
 pub(crate) fn withdraw(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
-    let uid = policies::find(tx.log(), tx.calendars(), id)?.uid;
-    check_withdrawal(tx.log(), tx.calendars(), tx.actor(), &uid)?;
+    let uid = policies::find(tx.state(), id)?.uid;
+    check_withdrawal(tx.state(), tx.actor(), &uid)?;
     // A plain withdrawal from an approving office would count as an approver's decision.
-    let retracts = tx.log().has_role(Role::Approver)
-        && withdraws_as_proposer(tx.log(), tx.calendars(), tx.actor(), &uid);
+    let retracts =
+        tx.log().has_role(Role::Approver) && withdraws_as_proposer(tx.state(), tx.actor(), &uid);
     let statement = if retracts { Approval::Retract } else { Approval::Withdraw };
     tx.append(statement(Withdraw { uid: uid.clone() }))?;
     warn_if_still_pending(tx, &uid);
@@ -153,10 +153,9 @@ pub(crate) fn withdraw(tx: &mut Transaction<'_>, id: &str) -> Result<(), Command
 
 /// Ends this office's proposal, and nothing else.
 pub(crate) fn retract(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
-    let log = tx.log();
-    let calendars = tx.calendars();
-    let uid = policies::find(log, calendars, id)?.uid;
-    if !withdraws_as_proposer(log, calendars, tx.actor(), &uid) {
+    let state = tx.state();
+    let uid = policies::find(state, id)?.uid;
+    if !withdraws_as_proposer(state, tx.actor(), &uid) {
         return Err(CommandError::NotAllowed(format!(
             "you have no open proposal for policy {id:?}"
         )));
@@ -169,7 +168,7 @@ pub(crate) fn retract(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandE
 /// A retraction ends a proposal, but leaves a change to an adopted policy in the working copy.
 fn warn_if_still_pending(tx: &mut Transaction<'_>, uid: &str) {
     if tx.policy(uid).view().changed {
-        let id = policies::label(tx.log(), tx.calendars(), uid);
+        let id = policies::label(tx.state(), uid);
         tx.warn(format!(
             "the change to {id:?} still awaits approval; to discard it, find it in `fasti conflicts` and resolve it with --keep restore"
         ));
@@ -291,10 +290,10 @@ pub(crate) fn approve_again(
     content: Object,
 ) -> Result<(), CommandError> {
     check_approver(tx.log(), tx.actor(), "approve policies")?;
-    check_public(tx.calendars(), uid)?;
+    check_public(tx.state(), uid)?;
     write(tx, uid, Change::Revert(content), &Condition::Always)?;
-    let policy = policies::find(tx.log(), tx.calendars(), uid)?;
-    let before = effective::scheduled(tx.log(), tx.calendars(), uid);
+    let policy = policies::find(tx.state(), uid)?;
+    let before = effective::scheduled(tx.state(), uid);
     sign(tx, uid, policy.event.into_object(), BTreeSet::new(), before)
 }
 
@@ -304,9 +303,9 @@ fn find_public(
     id: &str,
     condition: &Condition,
 ) -> Result<WorkingCopy, CommandError> {
-    let policy = policies::find(tx.log(), tx.calendars(), id)?;
-    check_not_part(tx.calendars(), &policy.uid)?;
+    let policy = policies::find(tx.state(), id)?;
+    check_not_part(tx.state(), &policy.uid)?;
     check_condition(condition, Some(&policy))?;
-    check_public(tx.calendars(), &policy.uid)?;
+    check_public(tx.state(), &policy.uid)?;
     Ok(policy)
 }

@@ -21,8 +21,8 @@ use crate::write::transaction::Transaction;
 
 /// Reinstates the actor's own work or, if none has ended, the work that ended last. It puts no terms in force.
 pub(crate) fn reinstate(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
-    let uid = policies::find(tx.log(), tx.calendars(), id)?.uid;
-    check_public(tx.calendars(), &uid)?;
+    let uid = policies::find(tx.state(), id)?.uid;
+    check_public(tx.state(), &uid)?;
 
     let record = tx.policy(&uid);
     let (own, others): (Vec<_>, Vec<_>) = endings::of(&record)

@@ -15,8 +15,7 @@ pub(crate) fn edit(
     edit: EditPolicySettings,
 ) -> Result<PolicySettingsView, CommandError> {
     check_admin(tx.log(), "change the settings for policies")?;
-    let view =
-        |tx: &Transaction<'_>| terms::settings(Scope::now(tx.log(), tx.calendars()), tx.time());
+    let view = |tx: &Transaction<'_>| terms::settings(Scope::now(tx.state()), tx.time());
     let before = view(tx);
     if let Some(name) = edit.time_zone.filter(|name| *name != before.time_zone) {
         if Zone::iana(&name).is_none() {

@@ -115,7 +115,7 @@ fn append(
 fn version_in_effect<'a>(record: &'a PolicyRecord<'_>) -> Result<&'a PolicyVersion, CommandError> {
     let versions = record.versions();
     let timeline = record.timeline();
-    let office = record.scope.log.origin();
+    let office = record.scope.state.log.origin();
     if let Some(position) = versions.adopted
         && may_sign(timeline, &office, record.today)
     {
@@ -166,7 +166,7 @@ fn other_open_requests(record: &PolicyRecord<'_>, answered: &[Request]) -> Vec<R
 }
 
 fn own_duty(record: &PolicyRecord<'_>, request: &Request) -> DutyView {
-    record.duty(record.scope.log.origin(), request, record.today)
+    record.duty(record.scope.state.log.origin(), request, record.today)
 }
 
 fn request_view(DutyView { request, due, .. }: DutyView) -> RequestView {
@@ -209,7 +209,7 @@ fn missed_requests(id: &str, answered: &[DutyView]) -> Option<String> {
 
 /// This office's valid sign-offs, oldest first.
 fn own<'a>(record: &'a PolicyRecord<'_>) -> impl Iterator<Item = &'a Signed> {
-    let all = record.sign_offs(record.scope.log.origin(), record.today);
+    let all = record.sign_offs(record.scope.state.log.origin(), record.today);
     all.filter(|signed| signed.retraction.is_none())
 }
 
@@ -225,19 +225,18 @@ fn check_note(note: &str) -> Result<String, CommandError> {
 
 /// The policy with an ID, if it can be signed off.
 fn find<'a>(tx: &'a Transaction<'_>, id: &str) -> Result<PolicyRecord<'a>, CommandError> {
-    let log = tx.log();
-    let calendars = tx.calendars();
-    let copy = policies::find(log, calendars, id)?;
-    if copy.event.policy().is_none() && !policies::has_approvals(calendars, &copy.uid) {
+    let state = tx.state();
+    let copy = policies::find(state, id)?;
+    if copy.event.policy().is_none() && !policies::has_approvals(state.calendars, &copy.uid) {
         return Err(CommandError::UnknownPolicy(id.to_owned()));
     }
-    if permissions::check_public(calendars, &copy.uid).is_err() {
+    if permissions::check_public(state, &copy.uid).is_err() {
         return Err(CommandError::NotAllowed(format!(
             "policy {:?} is private, and all offices can read a sign-off; make it public first",
-            policies::label(log, calendars, &copy.uid)
+            policies::label(state, &copy.uid)
         )));
     }
-    Ok(PolicyRecord::of(log, calendars, copy))
+    Ok(PolicyRecord::of(state, copy))
 }
 
 /// Like [`find`], but lists the earlier versions only if the digest may name one. Each costs the parsing of an approval.

@@ -34,7 +34,7 @@ pub(crate) fn submit(
     let draft = &*request.draft.clone();
     term_edits::check(tx, &request)?;
     let uid = policy::uid(&request.policy);
-    let entries = Entries::find(Scope::now(tx.log(), tx.calendars()), &uid, &draft.search);
+    let entries = Entries::find(Scope::now(tx.state()), &uid, &draft.search);
     if entries.count() != draft.entry_count {
         return Err(CommandError::AlreadyProcessed);
     }

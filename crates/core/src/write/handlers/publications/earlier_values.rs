@@ -70,7 +70,7 @@ impl<'a, 't> Earlier<'a, 't> {
         let concurrent = writers.windows(2).filter(|pair| log.is_concurrent(pair[0], &[pair[1]]));
         concurrent.take(MERGES_MAX).find_map(|pair| {
             let later = pair[0];
-            let fields = history::fields_at(log, self.tx.calendars(), &uid, |at| at <= later)?;
+            let fields = history::fields_at(self.tx.state(), &uid, |at| at <= later)?;
             let values = fields.into_iter().filter(|(path, _)| is_path_of(path, name));
             values.map(|(_, leaf)| leaf.to_json()).find(test)
         })
@@ -88,7 +88,7 @@ impl History for Earlier<'_, '_> {
 
     fn stored_form(&self, name: &str, leaf: &Leaf) -> Option<Value> {
         let path = carry::path_of(name);
-        stored_form(self.tx.log(), self.tx.calendars(), &path, leaf.clone())
+        stored_form(self.tx.state(), &path, leaf.clone())
     }
 
     fn find(&self, name: &str, test: &dyn Fn(&Value) -> bool) -> Option<Value> {
@@ -96,12 +96,12 @@ impl History for Earlier<'_, '_> {
             return self.stored_form(name, stated);
         }
 
-        let log = self.tx.log();
-        let calendars = self.tx.calendars();
+        let state = self.tx.state();
         let uid = self.request.uid();
         let mut writers: Vec<Index> = Vec::new();
-        for at in history::edits(log, calendars, &uid).into_iter().rev().take(EDITS_MAX) {
-            let mut fields = edit_of(log.graph(), at).map(|edit| edit.fields).unwrap_or_default();
+        for at in history::edits(state, &uid).into_iter().rev().take(EDITS_MAX) {
+            let mut fields =
+                edit_of(state.log.graph(), at).map(|edit| edit.fields).unwrap_or_default();
             fields.retain(|(path, _)| is_path_of(path, name));
             if fields.is_empty() {
                 continue;
@@ -114,7 +114,7 @@ impl History for Earlier<'_, '_> {
             }
 
             // If the edit stored a merge, its annotation has the value that was sent. The sending system's record still has that one.
-            let notes = Annotation::read(log.graph(), at).fields.into_iter();
+            let notes = Annotation::read(state.log.graph(), at).fields.into_iter();
             let mut sent =
                 notes.filter(|(path, _)| is_path_of(path, name)).filter_map(|(_, note)| note.own);
             if let Some(own) = sent.find(|own| test(&own.to_json())) {

@@ -73,7 +73,7 @@ pub(super) fn merges(tx: &Transaction<'_>, uid: &str, seen: &[SeenValue]) -> Vec
 fn latest_writes(tx: &Transaction<'_>, uid: &str) -> BTreeMap<String, Vec<FieldWrite>> {
     let log = tx.log();
     let mut by_path = BTreeMap::<String, Vec<FieldWrite>>::new();
-    for at in history::edits(log, tx.calendars(), uid).into_iter().rev().take(MERGES_MAX) {
+    for at in history::edits(tx.state(), uid).into_iter().rev().take(MERGES_MAX) {
         let mut notes = Annotation::read(log.graph(), at).fields;
         for (path, stored) in edit_of(log.graph(), at).into_iter().flat_map(|edit| edit.fields) {
             let sent = notes.remove(&path).and_then(|note| note.own);
@@ -124,7 +124,7 @@ fn target_of<'a>(seen: &'a [SeenValue], field: &str, value: &Value) -> Option<&'
 /// The value at a stored path just before an edit. It is computed, because it can be a merge of concurrent edits that no entry has.
 fn value_before(tx: &Transaction<'_>, uid: &str, path: &str, edit: Index) -> Option<Leaf> {
     let (day, field) = amendments::locate(path)?;
-    let mut fields = history::fields_at(tx.log(), tx.calendars(), uid, |at| at < edit)?;
+    let mut fields = history::fields_at(tx.state(), uid, |at| at < edit)?;
     if let Some(leaf) = fields.remove(path) {
         return Some(leaf);
     }

@@ -109,7 +109,7 @@ fn newer_writes(tx: &Transaction<'_>, uid: &str, time: i64) -> Vec<Write> {
     let graph = tx.log().graph();
     let rules = tx.calendars().documents().rules(graph);
     let mut writes = Vec::new();
-    for at in history::edits(tx.log(), tx.calendars(), uid) {
+    for at in history::edits(tx.state(), uid) {
         // An author's time is at most `LEAD_MAX` after the header's, so old edits need not be read.
         let latest_possible = micros(graph.node(at).time).saturating_add(LEAD_MAX);
         if latest_possible <= time || !rules.is_level_4(at) {
@@ -191,7 +191,7 @@ fn newer_below_level_4(tx: &Transaction<'_>, uid: &str, sender: &Sender) -> BTre
         Some(time) > sender.time && !tx.calendars().documents().rules(graph).is_level_4(*at)
     };
 
-    let edits = history::edits(tx.log(), tx.calendars(), uid).into_iter().filter(is_newer);
+    let edits = history::edits(tx.state(), uid).into_iter().filter(is_newer);
     let fields = edits.filter_map(|at| edit_of(graph, at)).flat_map(|edit| edit.fields);
     fields.filter_map(|(path, _)| paths::of_stored(&path)).collect()
 }

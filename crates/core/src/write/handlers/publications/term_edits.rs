@@ -16,12 +16,11 @@ use fasti_policy::sender_time::Sender;
 use fasti_policy::term_edits::{Edited, pending_merge_warning, terms_on};
 use fasti_policy::write_back::{Base, Salt};
 use fasti_policy::{self as policy, FieldOutcome, PolicyEvent, PolicyKind, paths};
-use fasti_replication::replica::Replica;
 
 use super::write_back::{self, StartingRecord};
 use super::{applying, seen_values, sender};
 use crate::model::EditTerms;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::{history, meetings};
 use crate::write::authorship::AuthorTime;
 use crate::write::transaction::Transaction;
@@ -42,17 +41,18 @@ pub(super) struct Saved {
 /// Refuses an edit of a policy that the actor may not see, or from before an erasure.
 pub(super) fn check(tx: &Transaction<'_>, request: &EditTerms) -> Result<(), CommandError> {
     // Values that were read before an erasure could bring erased text back.
-    if request.erasures != erasure_count(tx.log(), tx.calendars()) {
+    if request.erasures != erasure_count(tx.state()) {
         return Err(CommandError::Unavailable(
             "an erasure has arrived since the edit was read".into(),
         ));
     }
-    meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &policy::uid(&request.policy))
+    meetings::check_visible(tx.state(), tx.actor(), &policy::uid(&request.policy))
 }
 
 /// The number of erasures and of requests to erase a person.
-pub(super) fn erasure_count(log: &Replica, calendars: &CalendarState) -> u64 {
-    (log.erasures().all().len() + calendars.retention().person_requests().count()) as u64
+pub(super) fn erasure_count(state: State<'_>) -> u64 {
+    (state.log.erasures().all().len() + state.calendars.retention().person_requests().count())
+        as u64
 }
 
 /// Writes the differences between the request's base and its terms. The caller reports the outcomes.
@@ -181,7 +181,7 @@ fn base_of_draft(request: &EditTerms, edited: &Edited) -> Result<Base, CommandEr
 
 pub(super) fn is_created_by_actor(tx: &Transaction<'_>, uid: &str) -> bool {
     let log = tx.log();
-    let Some(&first_edit) = history::edits(log, tx.calendars(), uid).first() else { return false };
+    let Some(&first_edit) = history::edits(tx.state(), uid).first() else { return false };
 
     // An empty name means the same as none.
     let creator = log.person_of(first_edit).filter(|name| !name.is_empty());

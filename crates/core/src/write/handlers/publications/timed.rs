@@ -43,7 +43,7 @@ pub(super) fn apply_newer(
 ) -> Result<Written, CommandError> {
     let uid = request.uid();
     let today = tx.calendars().today();
-    meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid)?;
+    meetings::check_visible(tx.state(), tx.actor(), &uid)?;
     let event = tx.event(&uid).map(|copy| copy.event.into_object()).unwrap_or_default();
     let mut kind = request.kind;
     let mut fields = paths::flatten(request.fields())?;

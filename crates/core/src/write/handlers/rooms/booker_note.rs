@@ -79,7 +79,7 @@ impl<'a> BookerNote<'a> {
             None if found.starts.is_empty() => None,
             // A guest's response changes the item, perhaps before the booker has read the note.
             None if found.starts == known.starts => earlier.clone(),
-            None => effective::scheduled(tx.log(), tx.calendars(), uid).map(|event| {
+            None => effective::scheduled(tx.state(), uid).map(|event| {
                 let text = format!("was saved with a warning: {}", found.warning);
                 EditNote::until_moved(uid, event.object(), text, tx.time())
             }),
@@ -91,5 +91,5 @@ impl<'a> BookerNote<'a> {
 
 fn collisions(tx: &mut Transaction<'_>, uid: &str) -> TypedRooms {
     tx.refresh_bookings();
-    warnings::of_typed_rooms(tx.log(), tx.calendars(), uid, tx.time()).unwrap_or_default()
+    warnings::of_typed_rooms(tx.state(), uid, tx.time()).unwrap_or_default()
 }

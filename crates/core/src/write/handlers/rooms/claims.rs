@@ -26,11 +26,10 @@ use fasti_events::parsed::Event;
 use fasti_events::schedule::ZONE;
 use fasti_policy::parts;
 use fasti_replication::bodies::resource::{Grant, Reservation};
-use fasti_replication::replica::Replica;
 
 use super::meeting_rooms;
 use super::reconcile::{self, Refused, reconcile, times};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::bookings;
 use crate::state::rules::conflicts::moved;
 use crate::state::rules::invitations::{INVITED_MAX, Invited};
@@ -42,11 +41,11 @@ use crate::write::interpret::{Change, Interpretation};
 use crate::write::transaction::Transaction;
 
 /// Whether other offices wait for this one to grant their requests.
-pub(crate) fn has_requests(log: &Replica, calendars: &CalendarState) -> bool {
-    let bookings = calendars.bookings();
+pub(crate) fn has_requests(state: State<'_>) -> bool {
+    let bookings = state.calendars.bookings();
     bookings.is_asked()
-        && log.may_write()
-        && bookings.next_grant(&log.origin().first_key()).is_some()
+        && state.log.may_write()
+        && bookings.next_grant(&state.log.origin().first_key()).is_some()
 }
 
 /// Grants all requests. Their order in this office's log decides which are held.
@@ -81,18 +80,18 @@ pub(crate) fn follow(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandE
         return Ok(());
     }
 
-    let event = match effective::scheduled(tx.log(), tx.calendars(), uid) {
+    let event = match effective::scheduled(tx.state(), uid) {
         // The organizer's copy may overrule an invitee's cancellation, so the bookings free their time and keep following.
         Some(event) if !event.is_canceled() || is_external_meeting(event.object()) => event,
         // The edits of a removed office may be accepted again, so its event keeps its bookings.
-        None if !history::was_erased(tx.log(), tx.calendars(), uid) => return Ok(()),
+        None if !history::was_erased(tx.state(), uid) => return Ok(()),
         _ => return release(tx, uid, &resources),
     };
 
     for resource in resources {
         // An approval since the booking may have taken the resource out of some occurrences.
         let register = bookings::register(tx.calendars(), &resource)?;
-        if let Some(old) = wanted::approved_when_booked(tx.log(), tx.calendars(), register, uid)
+        if let Some(old) = wanted::approved_when_booked(tx.state(), register, uid)
             && old.ids().contains(&resource)
         {
             let new = Invited::of(tx.calendars(), uid, &event);
@@ -115,7 +114,7 @@ fn accept_move(
 ) -> Result<(), CommandError> {
     let register = bookings::register(tx.calendars(), &resource)?;
     let office = tx.log().origin().first_key();
-    if moved::by_third_party(tx.log(), tx.calendars(), register, uid, &office).is_some() {
+    if moved::by_third_party(tx.state(), register, uid, &office).is_some() {
         reconcile::release(tx, resource, uid, &[], Some(Flag::Unused))?;
     }
     Ok(())
@@ -150,8 +149,8 @@ pub(crate) fn follow_change(
     }
 
     // Release the resources that are no longer invited.
-    let old = wanted::invited_unless_canceled(tx.calendars(), uid, before);
-    let new = wanted::invited_unless_canceled(tx.calendars(), uid, Some(after));
+    let old = wanted::invited_unless_canceled(tx.state(), uid, before);
+    let new = wanted::invited_unless_canceled(tx.state(), uid, Some(after));
     for resource in old.ids() {
         uninvite(tx, resource, uid, &old, &new)?;
     }
@@ -167,7 +166,7 @@ pub(crate) fn follow_change(
     }
     for resource in new.ids() {
         if check_caught_up(tx, &resource).is_ok()
-            && let Some(event) = effective::scheduled(tx.log(), tx.calendars(), uid)
+            && let Some(event) = effective::scheduled(tx.state(), uid)
         {
             update(tx, resource, uid, &event, Demand::Invitation { before })?;
         }
@@ -211,8 +210,7 @@ pub(crate) fn continue_series(
 pub(crate) fn followed(tx: &Transaction<'_>, uid: &str) -> Vec<ResourceId> {
     let bookings = tx.calendars().bookings();
     let registers = bookings.of_event(uid).filter_map(|id| bookings.register(&id));
-    let followed =
-        registers.filter(|register| wanted::follows(tx.log(), tx.calendars(), *register, uid));
+    let followed = registers.filter(|register| wanted::follows(tx.state(), *register, uid));
     followed.map(|register| register.id).collect()
 }
 
@@ -223,7 +221,7 @@ pub(crate) fn request(
     uid: &str,
 ) -> Result<(), CommandError> {
     let calendars = tx.calendars();
-    let Some(mut event) = effective::scheduled(tx.log(), calendars, uid) else { return Ok(()) };
+    let Some(mut event) = effective::scheduled(tx.state(), uid) else { return Ok(()) };
     let room = bookings::register(calendars, &resource)?;
     // An office that syncs a room's calendar is probably near the room.
     let own_zone = calendars.directory().zone_of(&tx.log().origin().first_key());
@@ -325,9 +323,7 @@ pub(crate) fn release_claims(
     uid: &str,
     mut keys: Vec<Key>,
 ) -> Result<(), CommandError> {
-    keys.retain(|key| {
-        check_claim_change(tx.log(), tx.calendars(), &resource, *key, ClaimChange::Cancel).is_ok()
-    });
+    keys.retain(|key| check_claim_change(tx.state(), &resource, *key, ClaimChange::Cancel).is_ok());
     reconcile::release(tx, resource, uid, &keys, None)
 }
 
@@ -339,10 +335,9 @@ pub(crate) fn check_invitations(
     after: &Event,
 ) -> Result<(), CommandError> {
     tx.refresh_bookings();
-    let log = tx.log();
-    let calendars = tx.calendars();
-    let old = wanted::invited_unless_canceled(calendars, uid, before);
-    let new = Invited::of(calendars, uid, after);
+    let state = tx.state();
+    let old = wanted::invited_unless_canceled(state, uid, before);
+    let new = Invited::of(state.calendars, uid, after);
     if new.is_truncated() && !old.is_truncated() {
         return Err(invalid(
             "participants",
@@ -351,15 +346,17 @@ pub(crate) fn check_invitations(
     }
 
     // An edit of an approved event changes no booking yet.
-    if PolicyRecord::now(log, calendars, uid).version_to_restore().is_some() {
+    if PolicyRecord::now(state, uid).version_to_restore().is_some() {
         return Ok(());
     }
 
     new.ids().iter().try_for_each(|resource| check_caught_up(tx, resource))?;
     // This office must be allowed to cancel each claim that the edit uninvites.
     for resource in old.ids() {
-        for key in wanted::uninvited(bookings::register(calendars, &resource)?, uid, &old, &new) {
-            check_claim_change(log, calendars, &resource, key, ClaimChange::Cancel)?;
+        for key in
+            wanted::uninvited(bookings::register(state.calendars, &resource)?, uid, &old, &new)
+        {
+            check_claim_change(state, &resource, key, ClaimChange::Cancel)?;
         }
     }
     Ok(())

@@ -31,7 +31,7 @@ pub(crate) fn choose(
         return Err(invalid("uid", "this policy has no upcoming meeting at this office"));
     }
 
-    if !chosen(tx.calendars(), base, &tx.log().origin().first_key()).contains(&resource) {
+    if !chosen(tx.state(), base, &tx.log().origin().first_key()).contains(&resource) {
         reconcile::release(tx, resource, base, &[], Some(Flag::Adopt))?;
     }
     update(tx, base, Some(resource))
@@ -45,7 +45,7 @@ pub(crate) fn abandon(
     only: Option<ResourceId>,
 ) -> Result<bool, CommandError> {
     let office = tx.log().origin().first_key();
-    let mut resources = chosen(tx.calendars(), base, &office);
+    let mut resources = chosen(tx.state(), base, &office);
     if let Some(only) = only {
         let register = bookings::register(tx.calendars(), &only)?;
         let owns_chosen_room = register.owner() == office && register.is_adopted_by_any(base);
@@ -111,7 +111,7 @@ fn update(
     // Check each room that this office has chosen, that is booked, or that the policy names.
     let mut resources = BTreeSet::new();
     for series in &all {
-        resources.extend(chosen(tx.calendars(), &series.base, &office));
+        resources.extend(chosen(tx.state(), &series.base, &office));
         resources.extend(tx.calendars().bookings().of_event(series.uid));
         resources.extend(series.event.as_ref().and_then(|event| parts::room(event.object())));
     }
@@ -144,7 +144,7 @@ fn update(
 fn related_series(tx: &Transaction<'_>, uid: &str, base: &str) -> BTreeSet<String> {
     let mut uids = BTreeSet::from_iter(series(tx.calendars(), base));
     if let Some(first) = uids.first() {
-        let bases = succession(tx.log(), tx.calendars(), &effective::source(tx.calendars(), first));
+        let bases = succession(tx.state(), &effective::source(tx.calendars(), first));
         uids.extend(bases.iter().flat_map(|base| series(tx.calendars(), base)));
     }
     uids.insert(uid.to_owned());

@@ -89,7 +89,7 @@ pub(crate) fn times<'a>(
     demand: Demand<'_>,
 ) -> Option<Wanted<'a>> {
     let register = tx.calendars().bookings().register(&resource)?;
-    let times = wanted::times(tx.log(), tx.calendars(), register, uid, event, demand, tx.time())?;
+    let times = wanted::times(tx.state(), register, uid, event, demand, tx.time())?;
     Some(Wanted { uid, times })
 }
 

@@ -75,9 +75,7 @@ pub(crate) fn edit(
     tx.refresh_bookings();
 
     let register = bookings::register(tx.calendars(), &resource)?;
-    if is_smaller
-        && let Some(warning) = warnings::of_capacity(tx.log(), tx.calendars(), register, tx.time())
-    {
+    if is_smaller && let Some(warning) = warnings::of_capacity(tx.state(), register, tx.time()) {
         tx.warn(warning);
     }
     Ok(resource)

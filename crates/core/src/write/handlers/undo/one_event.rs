@@ -70,21 +70,20 @@ pub(super) fn undo_event(
 
 /// `None` if the event does not exist.
 fn plan_event(tx: &Transaction<'_>, uid: &str, selection: &Selection<'_>) -> Option<EventUndo> {
-    let log = tx.log();
-    let calendars = tx.calendars();
+    let state = tx.state();
+    let log = state.log;
     let is_selected = |at: Index| selection.contains(log, at);
 
     // `later` has the other edits that the selected ones had not seen.
     let (selected, remaining): (Vec<Index>, Vec<Index>) =
-        history::edits(log, calendars, uid).into_iter().partition(|at| is_selected(*at));
+        history::edits(state, uid).into_iter().partition(|at| is_selected(*at));
     let mut later = remaining.clone();
     later.retain(|at| !log.graph().is_ancestor(*at, &selected));
-    let target = EditTarget::load(log, calendars, uid);
+    let target = EditTarget::load(state, uid);
     let event = &target.current()?.event;
 
     // Plan the edit.
-    let without =
-        history::fields_at(log, calendars, uid, |at| !selected.contains(&at)).unwrap_or_default();
+    let without = history::fields_at(state, uid, |at| !selected.contains(&at)).unwrap_or_default();
     // Without the selected edits, an event that the user created does not exist.
     let existed = event::is_created(&without);
     let mut edits = if existed {

@@ -20,18 +20,17 @@ pub(crate) fn restore(
     request: &Restore,
 ) -> Result<Written, CommandError> {
     let Restore { uid, as_of, fields, condition } = request;
-    let log = tx.log();
-    let calendars = tx.calendars();
-    staff::check_target(log, calendars, tx.actor(), uid)?;
-    let target = EditTarget::load(log, calendars, uid);
+    let state = tx.state();
+    staff::check_target(state, tx.actor(), uid)?;
+    let target = EditTarget::load(state, uid);
     target.existing(condition)?;
-    if calendars.private().contains(uid) {
+    if state.calendars.private().contains(uid) {
         return Err(CommandError::NotAllowed(format!(
             "event {uid:?} is private and has no history"
         )));
     }
 
-    let (earlier, _) = history::fields_as_of(log, calendars, uid, as_of)?;
+    let (earlier, _) = history::fields_as_of(state, uid, as_of)?;
     let mut edits = event::replace(target.fields(), &earlier);
     // Preserved iCalendar lines are formatting, and stay as they are.
     edits.retain(|path, _| !event::is_kept(path));

@@ -10,11 +10,10 @@ use fasti_events::participant::PARTICIPANTS;
 use fasti_events::policy_terms::Policy;
 use fasti_events::time_fields::{self, EXCLUDED, FIRST_DAY, LAST_DAY};
 use fasti_policy::{amendments, marks, selection, text};
-use fasti_replication::replica::Replica;
 use jiff::civil::Date;
 use serde_json::Value;
 
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::{nested, outdated, sides};
 use crate::write::interpret::target::EditTarget;
@@ -22,41 +21,39 @@ use crate::write::interpret::{review, terms};
 
 /// Returns the edits that resolve the conflict at `path` with `value`.
 pub(super) fn edits(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     path: &str,
     value: Value,
 ) -> Result<FieldEdits, CommandError> {
-    if nested::is_listed(calendars, target.uid(), path) {
-        return between_value_and_object(log, calendars, target.uid(), path, value);
+    if nested::is_listed(state.calendars, target.uid(), path) {
+        return between_value_and_object(state, target.uid(), path, value);
     }
     if !path.starts_with(event::AMENDMENTS) {
-        return in_field(log, calendars, target, path, value);
+        return in_field(state, target, path, value);
     }
     match marks::removal(path) {
         Some(day) => between_amendment_and_removal(target.fields(), path, day, &value),
-        None => in_amendment(log, calendars, target, path, value),
+        None => in_amendment(state, target, path, value),
     }
 }
 
 /// Resolves a conflict between a plain value and an object, such as `5000` and `{"amount": 100}`. The two are stored under
 /// different paths, so the edits remove all of those and then write the chosen value.
 fn between_value_and_object(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     uid: &str,
     path: &str,
     value: Value,
 ) -> Result<FieldEdits, CommandError> {
-    let conflict = nested::listed(Scope::now(log, calendars), uid, path);
+    let conflict = nested::listed(Scope::now(state), uid, path);
     let members = conflict.into_iter().flat_map(|conflict| conflict.members);
     let mut edits: FieldEdits = members.chain([path.to_owned()]).map(|path| (path, None)).collect();
 
     let mut chosen = event::flatten(&patch_for(path, value))?;
     chosen.retain(|other, _| selection::covers(path, other));
     let empty = Flat::new();
-    edits.extend(terms::resolve(log, calendars, &empty, event::replace(&empty, &chosen))?);
+    edits.extend(terms::resolve(state, &empty, event::replace(&empty, &chosen))?);
     Ok(edits)
 }
 
@@ -79,19 +76,18 @@ fn between_amendment_and_removal(
 
 /// Resolves a conflict in a field of an *amendment*, which sets a policy's terms from a given day.
 fn in_amendment(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     path: &str,
     value: Value,
 ) -> Result<FieldEdits, CommandError> {
     let uid = target.uid();
     let fields = target.fields();
-    let scope = Scope::now(log, calendars);
+    let scope = Scope::now(state);
     let is_null = value.is_null();
 
     let chosen = event::replace(&Flat::new(), &event::flatten(&patch_for(path, value))?);
-    let mut edits = terms::resolve(log, calendars, fields, event::carried_over(fields, &chosen))?;
+    let mut edits = terms::resolve(state, fields, event::carried_over(fields, &chosen))?;
     edits.entry(path.to_owned()).or_insert_with(|| fields.get(path).cloned());
 
     // Null would otherwise clear the term, although the offered side only took it out of the amendment.
@@ -99,7 +95,7 @@ fn in_amendment(
         edits.insert(path.to_owned(), None);
     }
 
-    review::hold_back_choice_if_needed(log, calendars, uid, path, &mut edits);
+    review::hold_back_choice_if_needed(state, uid, path, &mut edits);
     // The amendment can also conflict with a change to earlier terms, and the choice must not publish a proposal there either.
     let publishes_proposal = outdated::open(scope, uid)
         .iter()
@@ -112,8 +108,7 @@ fn in_amendment(
 
 /// Resolves a conflict in any other field.
 fn in_field(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     path: &str,
     value: Value,
@@ -129,7 +124,7 @@ fn in_field(
         edits = target.complete(edits)?;
     }
     edits.entry(path.to_owned()).or_insert_with(|| fields.get(path).cloned());
-    review::hold_back_choice_if_needed(log, calendars, target.uid(), path, &mut edits);
+    review::hold_back_choice_if_needed(state, target.uid(), path, &mut edits);
 
     // A policy stores its text twice, and a choice for either field resolves both.
     let text_paths = [text::FIELD, text::COPY_PATH];
@@ -138,7 +133,7 @@ fn in_field(
         && let Some(chosen @ (None | Some(Leaf::Text(_)))) = edits.get(path).cloned()
     {
         edits.extend(text_paths.map(|path| (path.to_owned(), chosen.clone())));
-        text::fit(fields, &mut edits, log.capacity().bytes);
+        text::fit(fields, &mut edits, state.log.capacity().bytes);
     }
     Ok(edits)
 }

@@ -9,10 +9,9 @@ use fasti_events::event::{self, FieldEdits, Flat};
 use fasti_events::place::{KNOWN_AS, Place, content};
 use fasti_events::time_fields::LAST_DAY;
 use fasti_policy::{FieldOutcome, marks, text};
-use fasti_replication::replica::Replica;
 use serde_json::{Value, json};
 
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::working_copy::{WorkingCopy, remove_derived};
 use crate::state::rules::names::check_uid;
 use crate::state::rules::record::PolicyRecord;
@@ -35,29 +34,26 @@ enum Base {
 
 /// Saves a whole event. `effective` is the effective version, if the request has its ETag.
 pub(super) fn replace(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     event: Object,
     effective: Option<WorkingCopy>,
     condition: &Condition,
 ) -> Result<Saved, CommandError> {
-    let effective =
-        effective.or_else(|| effective_with_description(log, calendars, target, &event));
+    let effective = effective.or_else(|| effective_with_description(state, target, &event));
     let edits = target.replace_with(event, condition)?;
 
     let Some(effective) = effective else {
-        return complete(log, calendars, target, edits, Base::WorkingCopy);
+        return complete(state, target, edits, Base::WorkingCopy);
     };
     let saved_fields = |_: &Flat| Ok(event::edited(target.fields().clone(), &edits));
     let edits = rebase_from_effective(target, &effective, saved_fields)?;
-    complete(log, calendars, target, edits, Base::Effective)
+    complete(state, target, edits, Base::Effective)
 }
 
 /// Saves a merge patch. `effective` is the effective version, if the request has its ETag.
 pub(super) fn patch(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     mut patch: Object,
     effective: Option<WorkingCopy>,
@@ -71,26 +67,25 @@ pub(super) fn patch(
 
     let Some(effective) = effective else {
         let edits = event::merge_patch(target.fields(), &patch)?;
-        return complete(log, calendars, target, edits, Base::WorkingCopy);
+        return complete(state, target, edits, Base::WorkingCopy);
     };
     let edits = rebase_from_effective(target, &effective, |before| {
         Ok(event::edited(before.clone(), &event::merge_patch(before, &patch)?))
     })?;
-    complete(log, calendars, target, edits, Base::Effective)
+    complete(state, target, edits, Base::Effective)
 }
 
 /// Saves a calendar app's upload: the fields that it changed, and the event's *address*, which is its calendar and resource
 /// name (`place`) and the UID by which the app knows it.
 pub(super) fn upload(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     event: &Object,
     place: &Place,
     condition: &Condition,
 ) -> Result<Saved, CommandError> {
     let uid = target.uid();
-    let effective = target.effective(log, calendars);
+    let effective = target.effective(state);
     let base = if effective.is_some() { Base::Effective } else { Base::WorkingCopy };
     // The version that apps have. `None` if the event is new, or was removed from its calendar.
     let listed = target.listed(effective.as_ref());
@@ -109,21 +104,20 @@ pub(super) fn upload(
 
     let address = address_patch(uid, listed, place, client_uid);
     edits.extend(address_edits(target, listed, &address, base)?);
-    complete(log, calendars, target, edits, base)
+    complete(state, target, edits, base)
 }
 
 /// Validates a save's terms, merges its edits with pending changes, and gives each field an outcome.
 fn complete(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     edits: FieldEdits,
     base: Base,
 ) -> Result<Saved, CommandError> {
     let fields = target.fields();
-    let mut requested = terms::resolve(log, calendars, fields, edits)?;
+    let mut requested = terms::resolve(state, fields, edits)?;
     let adopted = match base {
-        Base::Effective => merge_with_pending(log, calendars, target, &mut requested)?,
+        Base::Effective => merge_with_pending(state, target, &mut requested)?,
         Base::WorkingCopy => None,
     };
 
@@ -131,7 +125,7 @@ fn complete(
     let editor_chose_end = base == Base::Effective || requested.contains_key(LAST_DAY);
     let mut edits = target.complete(requested)?;
     if !editor_chose_end && edits.contains_key(LAST_DAY) {
-        review::hold_back_if_days_pending(log, calendars, target.uid(), &mut edits);
+        review::hold_back_if_days_pending(state, target.uid(), &mut edits);
     }
 
     let outcomes = seen::outcomes(target, adopted.as_ref().unwrap_or(fields), &edits);
@@ -143,18 +137,17 @@ fn complete(
 /// Returns the fields against which the outcomes are judged: the adopted ones, with the pending values that merged. `None` if
 /// the event has no separate adopted version.
 fn merge_with_pending(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     edits: &mut FieldEdits,
 ) -> Result<Option<Flat>, CommandError> {
-    let record = PolicyRecord::now(log, calendars, target.uid());
+    let record = PolicyRecord::now(state, target.uid());
     let Some(adopted) = record.version_to_restore() else { return Ok(None) };
     let mut adopted = event::flatten(adopted)?;
 
     let awaits_approval = edits.contains_key(marks::REVIEW_PATH) || !record.applies_edits_at_once();
     if awaits_approval {
-        seen::merge_with_pending(log.levels().active(), target.fields(), &mut adopted, edits);
+        seen::merge_with_pending(state.log.levels().active(), target.fields(), &mut adopted, edits);
     }
     Ok(Some(adopted))
 }
@@ -162,8 +155,7 @@ fn merge_with_pending(
 /// The effective version, if `event` has its description and not the working copy's. A file exported from a calendar app has
 /// no ETag, but has the effective version's notes.
 fn effective_with_description(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     event: &Object,
 ) -> Option<WorkingCopy> {
@@ -172,7 +164,7 @@ fn effective_with_description(
     if target.current().is_some_and(has_text) {
         return None;
     }
-    target.effective(log, calendars).filter(has_text)
+    target.effective(state).filter(has_text)
 }
 
 /// Returns the edits of the working copy for a save of the effective version. `save` turns that version's fields into the saved

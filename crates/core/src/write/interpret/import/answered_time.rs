@@ -17,11 +17,10 @@ use fasti_events::responses::{self, Slot};
 use fasti_events::status::Status;
 use fasti_events::timing::is_same_time;
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 
 use super::responses::{Responses, find};
 use crate::model::{CopyOwner, ImportEdit};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::history;
 
 /// Returns the edits of stamps that go with an import. A stamp states only what the copy shows, because it also overrides a
@@ -74,8 +73,7 @@ pub(super) fn repeated_response(
 
 /// Whether the meeting has moved since a copy was last synced, and the copy is from before that move.
 pub(super) fn answers_earlier_time(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     current: &Object,
     import: &ImportEdit,
 ) -> bool {
@@ -85,10 +83,10 @@ pub(super) fn answers_earlier_time(
         return false;
     }
 
-    let graph = log.graph();
+    let graph = state.log.graph();
     let uid = &import.uid;
     let version_at = |heads: &[Index]| {
-        history::fields_at(log, calendars, uid, |at| graph.is_ancestor(at, heads))
+        history::fields_at(state, uid, |at| graph.is_ancestor(at, heads))
             .map(|fields| event::unflatten(&fields))
     };
     let seen: Vec<Index> = heads.iter().filter_map(|hash| graph.index(hash)).collect();
@@ -102,7 +100,7 @@ pub(super) fn answers_earlier_time(
     }
 
     // That system has moved the copy. The copy is still behind if the meeting has already had that time here.
-    let edits = history::edits(log, calendars, uid).into_iter();
+    let edits = history::edits(state, uid).into_iter();
     let mut later_versions =
         edits.filter(|at| !graph.is_ancestor(*at, &seen)).filter_map(|at| version_at(&[at]));
     later_versions.any(|version| is_same_time(&version, copy, None))

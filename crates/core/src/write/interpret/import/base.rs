@@ -15,32 +15,27 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 
 use crate::model::{ImportEdit, Observation};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
 
 /// Returns the latest edits that the item had, sorted by hash. The result is empty if there is no common version.
-pub(super) fn heads(
-    log: &Replica,
-    calendars: &CalendarState,
-    import: &ImportEdit,
-    observed: &Observation,
-) -> Vec<Index> {
+pub(super) fn heads(state: State<'_>, import: &ImportEdit, observed: &Observation) -> Vec<Index> {
     let Some((before, recorded)) = &import.before else { return Vec::new() };
-    let graph = log.graph();
+    let graph = state.log.graph();
     let mut seen = Vec::from_iter(recorded.iter().filter_map(|hash| graph.index(hash)));
-    if observed.calendar.is_none() || *recorded == history::heads(log, calendars, &import.uid) {
+    if observed.calendar.is_none() || *recorded == history::heads(state, &import.uid) {
         return seen;
     }
 
-    let mut edits = history::edits(log, calendars, &import.uid);
+    let mut edits = history::edits(state, &import.uid);
     let sealed = observed.sealed_heads.iter().filter_map(|head| graph.index_by_prefix(head));
     seen.extend(sealed.filter(|at| edits.contains(at)));
 
     edits.retain(|at| !graph.is_ancestor(*at, &seen));
     edits.sort_unstable();
     if let Ok(item) = event::flatten(before) {
-        seen.extend(imported_elsewhere(log, &edits, &item));
+        seen.extend(imported_elsewhere(state.log, &edits, &item));
     }
 
     // An entry's index is higher than its ancestors', so descendants come first here.

@@ -20,12 +20,11 @@ use fasti_events::privacy::Privacy;
 use fasti_events::responses::{Slot, is_response};
 use fasti_events::status::Status;
 use fasti_events::{overrides, time_fields, timing};
-use fasti_replication::replica::Replica;
 use serde_json::{Value, json};
 
 use super::responses::{Responses, participant_of};
 use crate::model::{CopyOwner, ImportEdit};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::history;
 use crate::write::interpret::target::EditTarget;
 
@@ -47,8 +46,7 @@ pub(super) fn external_meeting(mut copy: Object, address: &str) -> Option<Object
 /// Returns the edits from the copy of the invitee with this `address`: their responses, and the shared fields of an
 /// external meeting.
 pub(super) fn edits(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     current: &Object,
     import: &ImportEdit,
@@ -58,7 +56,7 @@ pub(super) fn edits(
     if target.current().is_some_and(|copy| copy.event.policy().is_some()) {
         return Ok(FieldEdits::new());
     }
-    let mut edits = shared_edits(log, calendars, target, current, import, address)?;
+    let mut edits = shared_edits(state, target, current, import, address)?;
 
     let fields = event::edited(target.fields().clone(), &edits);
     // A copy that is marked as canceled carries the organizer's decision, not a response.
@@ -83,8 +81,7 @@ pub(super) fn edits(
 
 /// The edits of other fields than responses.
 fn shared_edits(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     current: &Object,
     import: &ImportEdit,
@@ -95,7 +92,7 @@ fn shared_edits(
 
     if is_external_meeting(current) {
         // Only the office that holds a private meeting's details knows which copies it has.
-        let lacks_details = privacy != Privacy::Public && !calendars.private().contains(uid);
+        let lacks_details = privacy != Privacy::Public && !state.calendars.private().contains(uid);
         if lacks_details {
             return Ok(FieldEdits::new());
         }
@@ -111,7 +108,7 @@ fn shared_edits(
     // would make this edit hide the organizer's meeting again.
     if privacy == Privacy::Private
         && current.contains_key(COPIES)
-        && let Some(shared) = history::fields_at(log, calendars, uid, |_| true)
+        && let Some(shared) = history::fields_at(state, uid, |_| true)
         && Privacy::of_fields(&shared) == Privacy::Public
     {
         return Ok(event::replace(target.fields(), &shared));

@@ -22,11 +22,10 @@ use fasti_events::origin::{
 use fasti_events::privacy::Privacy;
 use fasti_events::responses::is_response;
 use fasti_events::status::Status;
-use fasti_replication::replica::Replica;
 
 use super::responses::participant_of;
 use crate::model::{CopyOwner, ImportEdit, Observation};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::working_copy::WorkingCopy;
 use crate::state::rules::history;
 use crate::write::interpret::target::EditTarget;
@@ -54,8 +53,7 @@ pub(super) fn replaces_other_copies(
 /// For example, a guest renames an invitation that Boston imports, while Denver imports the organizer's copy. The guest's title is
 /// no choice for anyone to make. But once a user has edited the meeting in Fasti, its conflicts stay open, as after any other copy.
 pub(in crate::write::interpret) fn settles_conflicts(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     import: &ImportEdit,
     observed: &Observation,
@@ -65,21 +63,22 @@ pub(in crate::write::interpret) fn settles_conflicts(
         return false;
     }
 
-    let is_import = |at| log.person_of(at).is_some_and(|name| name.starts_with(SYSTEM_PREFIX));
-    history::edits(log, calendars, target.uid()).into_iter().all(is_import)
+    let is_import =
+        |at| state.log.person_of(at).is_some_and(|name| name.starts_with(SYSTEM_PREFIX));
+    history::edits(state, target.uid()).into_iter().all(is_import)
 }
 
 /// Returns the edits that replace everything that other calendars wrote, except invitees' responses. `copy` is `None` if
 /// the organizer deleted it, which cancels the meeting.
 pub(super) fn replace_external(
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     current: &Object,
     copy: Option<&Object>,
 ) -> Result<FieldEdits, CommandError> {
     let fields = target.fields();
     let mut edits = match copy {
-        Some(copy) => edits_to_match(calendars, target, current, copy)?,
+        Some(copy) => edits_to_match(state, target, current, copy)?,
         None => FieldEdits::from([("status".into(), Some(Leaf::Text(Status::CANCELED.into())))]),
     };
 
@@ -106,7 +105,7 @@ pub(super) fn replace_external(
 
 /// The edits that give the meeting the content of the organizer's copy. They remove no remaining invitee's response.
 fn edits_to_match(
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     current: &Object,
     copy: &Object,
@@ -124,7 +123,7 @@ fn edits_to_match(
         wanted.insert(INVITE.into(), Some(Leaf::Bool(false)));
     }
     remove_participants(fields, &mut wanted);
-    keep_booked(calendars, target.uid(), &mut wanted);
+    keep_booked(state, target.uid(), &mut wanted);
     let mut edits = event::carried_over(fields, &wanted);
 
     // Unchanged values are written too.
@@ -140,14 +139,14 @@ fn edits_to_match(
 
 /// Completes the edits of a copy that gained its first attendees or lost some.
 pub(super) fn complete(
-    calendars: &CalendarState,
+    state: State<'_>,
     fields: &Flat,
     import: &ImportEdit,
     edits: &mut FieldEdits,
 ) {
     let is_organizers_copy = import.owner == CopyOwner::Organizer;
     if is_organizers_copy {
-        keep_booked(calendars, &import.uid, edits);
+        keep_booked(state, &import.uid, edits);
     }
 
     // Without attendees it is an ordinary event again, which no longer has an organizer's copy.
@@ -174,9 +173,9 @@ fn lost_all_participants(import: &ImportEdit) -> bool {
 }
 
 /// All offices see a booking, so a meeting with one can be private but not secret.
-fn keep_booked(calendars: &CalendarState, uid: &str, edits: &mut FieldEdits) {
+fn keep_booked(state: State<'_>, uid: &str, edits: &mut FieldEdits) {
     if edits.get(Privacy::FIELD) == Some(&Some(Privacy::Secret.leaf()))
-        && calendars.bookings().of_event(uid).next().is_some()
+        && state.calendars.bookings().of_event(uid).next().is_some()
     {
         edits.insert(Privacy::FIELD.into(), Some(Privacy::Private.leaf()));
     }

@@ -14,10 +14,9 @@ use fasti_events::privacy::Privacy;
 use fasti_events::responses::{Slot, is_response};
 use fasti_events::status::Status;
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 
 use crate::model::ImportEdit;
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::history;
 use crate::write::interpret::target::EditTarget;
@@ -57,13 +56,12 @@ pub(super) fn drop_resource_responses(shown: &Object, wanted: &mut FieldEdits) {
 ///
 /// `heads` are the latest edits from before the undone ones. If they are empty, nothing is dropped.
 pub(super) fn drop_late_write(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     heads: &[EntryHash],
     wanted: &mut FieldEdits,
 ) -> bool {
-    let graph = log.graph();
+    let graph = state.log.graph();
     let written: Vec<Index> = heads.iter().filter_map(|hash| graph.index(hash)).collect();
     let mut changes = wanted.clone();
     changes
@@ -72,7 +70,7 @@ pub(super) fn drop_late_write(
         return false;
     }
 
-    let unwritten = history::edits(log, calendars, target.uid())
+    let unwritten = history::edits(state, target.uid())
         .into_iter()
         .filter(|at| !graph.is_ancestor(*at, &written));
     for (path, leaf) in unwritten.filter_map(|at| edit_of(graph, at)).flat_map(|edit| edit.fields) {
@@ -87,12 +85,12 @@ pub(super) fn drop_late_write(
 /// Limits `wanted` to new fields, for a private event without a common version. Private details have no history, so they
 /// cannot hold two concurrent values. Fails if this office has the details and the copy has another title or description.
 pub(super) fn keep_private_details(
-    calendars: &CalendarState,
+    state: State<'_>,
     target: &EditTarget<'_>,
     wanted: &mut FieldEdits,
 ) -> Result<(), CommandError> {
     wanted.retain(|path, leaf| leaf.is_some() && path != Privacy::FIELD);
-    if !calendars.private().contains(target.uid()) {
+    if !state.calendars.private().contains(target.uid()) {
         return Ok(());
     }
 

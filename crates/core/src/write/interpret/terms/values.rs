@@ -14,7 +14,7 @@ use fasti_replication::replica::Replica;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::rules::{bookings, office_names};
 
 /// The limit on the name of a deadline.
@@ -22,8 +22,7 @@ const NAME_BYTES_MAX: usize = 100;
 
 /// Checks one value, and returns its stored form. `None` removes the field.
 pub(super) fn validate(
-    log: &Replica,
-    calendars: &CalendarState,
+    state: State<'_>,
     path: &str,
     leaf: Leaf,
 ) -> Result<Option<Leaf>, CommandError> {
@@ -65,13 +64,13 @@ pub(super) fn validate(
             return refuse("unexpected object");
         }
 
-        Kind::Offices => offices(log, path, &value)?,
+        Kind::Offices => offices(state.log, path, &value)?,
         Kind::Documents => documents::stored(path, &value)?,
-        Kind::Meeting => meeting(calendars, path, &value)?,
+        Kind::Meeting => meeting(state, path, &value)?,
         Kind::Day | Kind::LastDay => Some(day(path, &value)?),
         Kind::Deadlines => Some(deadline(path, &value)?),
         Kind::Moves => Some(moved_meeting(path, &value)?),
-        Kind::Stay if is_amended => Some(stay(log, path, &value)?),
+        Kind::Stay if is_amended => Some(stay(state.log, path, &value)?),
         Kind::Stay => return refuse("a stay is an amendment; publish fasti:suspended"),
         _ if value.is_string() => Some(leaf),
         _ => return refuse("expected a string"),
@@ -117,11 +116,7 @@ fn offices(log: &Replica, path: &str, list: &Value) -> Result<Option<Leaf>, Comm
 
 /// Returns the stored form of a policy's meeting, with its room's ID and name. The value is a list of one meeting, and an
 /// empty list gives `None`.
-fn meeting(
-    calendars: &CalendarState,
-    path: &str,
-    list: &Value,
-) -> Result<Option<Leaf>, CommandError> {
+fn meeting(state: State<'_>, path: &str, list: &Value) -> Result<Option<Leaf>, CommandError> {
     let mut meeting = match list.as_array().map(Vec::as_slice) {
         Some([]) => return Ok(None),
         Some([meeting @ Value::Object(_)]) => meeting.clone(),
@@ -131,9 +126,9 @@ fn meeting(
     if let Some(room) = meeting.get_mut("room").filter(|room| !room.is_null()) {
         let name = room.get("id").unwrap_or(room).as_str();
         let name = name.ok_or_else(|| invalid(path, "room must be a name or an ID"))?;
-        let id = bookings::find(calendars, name)
+        let id = bookings::find(state.calendars, name)
             .map_err(|error| invalid(&format!("{path}/room"), error.to_string()))?;
-        *room = json!({ "id": id, "name": bookings::register(calendars, &id)?.description().name });
+        *room = json!({ "id": id, "name": bookings::register(state.calendars, &id)?.description().name });
     }
     let meeting = Meeting::parse(&meeting, path)?;
     Ok(Some(Leaf::Json(event::canonical(&json!([meeting])))))

@@ -56,7 +56,7 @@ struct Write<'a> {
 impl<'a> EarlierEdits<'a> {
     /// `first_new` is the index of the request's first entry.
     pub(super) fn list(scope: Scope<'a>, uid: &'a str, actor: &'a Actor, first_new: Index) -> Self {
-        let all = history::edits(scope.log, scope.calendars, uid);
+        let all = history::edits(scope.state, uid);
         let earlier = all.into_iter().rev().filter(|at| *at < first_new);
         let newest_first = earlier.map(|at| EarlierEdit { at, fields: OnceCell::new() }).collect();
         Self { scope, uid, actor, newest_first }
@@ -87,8 +87,8 @@ impl<'a> EarlierEdits<'a> {
 /// Whether the actor wrote an entry at this office. Each token and the command line count as separate authors here, unlike
 /// in the four-eyes rule for approvals.
 pub(super) fn is_by_actor(scope: Scope<'_>, actor: &Actor, at: Index) -> bool {
-    scope.log.origin_of(at) == scope.log.origin()
-        && is_name_of(actor, scope.log.person_of(at).as_deref())
+    scope.state.log.origin_of(at) == scope.state.log.origin()
+        && is_name_of(actor, scope.state.log.person_of(at).as_deref())
 }
 
 /// Whether an edit has values that its author chose. False for the edits by which a rejection restores earlier values, or
@@ -182,7 +182,7 @@ impl Search<'_> {
     /// `None` if the edit leaves the field alone.
     fn write_in<'e>(&self, edit: &'e EarlierEdit) -> Option<Write<'e>> {
         let fields = edit.fields.get_or_init(|| {
-            let stored = edit_of(self.edits.scope.log.graph(), edit.at);
+            let stored = edit_of(self.edits.scope.state.log.graph(), edit.at);
             stored.into_iter().flat_map(|stored| stored.fields).collect()
         });
         if let Some(value) = fields.get(self.path) {

@@ -25,6 +25,7 @@ use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use super::{ALWAYS_CHECKED, Kind, Outdated, origin};
+use crate::state::State;
 use crate::state::calendars::documents::ranking::Authorship;
 use crate::state::rules::adoption::Scope;
 
@@ -65,7 +66,8 @@ fn may_have_conflicts(scope: Scope<'_>, uid: &str) -> bool {
 }
 
 /// The kind of conflict whose other value an edit stores in its annotation.
-fn stored_kind(Scope { log, calendars, .. }: Scope<'_>, edit: Index) -> Option<Kind> {
+fn stored_kind(scope: Scope<'_>, edit: Index) -> Option<Kind> {
+    let State { log, calendars } = scope.state;
     match calendars.documents().rules(log.graph()).authorship(edit) {
         Authorship { cause: Cause::Carried, has_rival: true, .. } => Some(Kind::Withdrawn),
         Authorship { cause: Cause::Restored, has_rival: true, .. } => Some(Kind::Erased),
@@ -148,7 +150,7 @@ impl<'a> Search<'a> {
 
     /// The conflict that the term's writer stored. Later edits that left it open have updated the other value.
     fn stored_conflict(&self, term: &Amended<'_>) -> Option<Outdated> {
-        let graph = self.scope.log.graph();
+        let graph = self.scope.state.log.graph();
         let other_value_in = |at| Annotation::read(graph, at).fields.remove(&term.path)?.rival;
 
         let kind = stored_kind(self.scope, term.writer)?;
@@ -184,12 +186,13 @@ impl<'a> Search<'a> {
         let unseen_in_any_period = self.unseen_changes(&term, periods, Date::MIN..term.day);
 
         let Amended { day, name, path, value, writer, .. } = term;
-        let rival =
-            unseen_in_any_period.into_iter().rfind(|at| scope.log.is_concurrent(*at, &[writer]))?;
+        let rival = unseen_in_any_period
+            .into_iter()
+            .rfind(|at| scope.state.log.is_concurrent(*at, &[writer]))?;
         let known_fields = scope.fields(uid, |at| scope.precedes(at, writer))?;
 
         // Below level 4, no value merges by parts, and only `ALWAYS_CHECKED` are checked.
-        let rules = scope.calendars.documents().rules(scope.log.graph());
+        let rules = scope.state.calendars.documents().rules(scope.state.log.graph());
         let level = rules.lowest_level(unseen.iter().copied().chain([writer]));
         let shape = if level >= PARTS_LEVEL { self.shapes.get(name).copied() } else { None };
         if shape.is_none() && !ALWAYS_CHECKED.contains(&name) {
@@ -265,6 +268,6 @@ impl<'a> Search<'a> {
     }
 
     fn writer_of(&self, path: &str) -> Option<Index> {
-        self.scope.log.graph().index_by_prefix(&self.values.get(path)?.by)
+        self.scope.state.log.graph().index_by_prefix(&self.values.get(path)?.by)
     }
 }

@@ -74,7 +74,7 @@ fn of_removal(comparison: &Comparison<'_>, day: Date) -> Vec<Loser> {
 
 /// A field's values before the edit, including the nulls and removals that no merge uses.
 fn sides_before(comparison: &Comparison<'_>, path: &str) -> Vec<Side> {
-    let parents = comparison.before.log.graph().node(comparison.edit).parents.to_vec();
+    let parents = comparison.before.state.log.graph().node(comparison.edit).parents.to_vec();
     let mut sides = sides::under(comparison.before, comparison.uid, path, &parents);
     let mut empty = comparison.latest_writes(path);
     empty.retain(|(_, leaf)| leaf.as_ref().is_none_or(|leaf| *leaf == amendments::null()));
@@ -83,5 +83,5 @@ fn sides_before(comparison: &Comparison<'_>, path: &str) -> Vec<Side> {
 }
 
 fn contested_paths(scope: Scope<'_>, uid: &str) -> BTreeSet<String> {
-    history::contested_at(scope.log, scope.calendars, uid, scope.includes)
+    history::contested_at(scope.state, uid, scope.includes)
 }

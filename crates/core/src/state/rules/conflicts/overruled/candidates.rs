@@ -12,6 +12,7 @@ use fasti_events::{overwrite, undecided};
 use fasti_replication::log::graph::Index;
 
 use super::is_users_value;
+use crate::state::State;
 use crate::state::calendars::documents::keeps_conflict;
 use crate::state::rules::adoption::Scope;
 
@@ -108,7 +109,7 @@ fn possibly_overruled<'a>(
         users.insert(&previous.user);
         for &other in ancestors {
             // A conflict that the previous edit left open can involve any earlier edit.
-            if previous.keeps_conflict || scope.log.is_concurrent(other.at, &[previous.at]) {
+            if previous.keeps_conflict || scope.state.log.is_concurrent(other.at, &[previous.at]) {
                 may_end_conflict = true;
                 users.insert(&other.user);
             }
@@ -128,7 +129,8 @@ fn replaced<'a>(edit: &Outline, ancestors: &[&'a Outline]) -> Vec<&'a Outline> {
     found
 }
 
-fn outlines(Scope { log, calendars, .. }: Scope<'_>, uid: &str, edits: &[Index]) -> Vec<Outline> {
+fn outlines(scope: Scope<'_>, uid: &str, edits: &[Index]) -> Vec<Outline> {
+    let State { log, calendars } = scope.state;
     let footprints = calendars.documents().footprints(log.graph(), uid);
     let outline = |&at: &Index| {
         let edit = footprints.of(at)?;

@@ -7,6 +7,7 @@ use fasti_replication::statement::annotation::Cause;
 use serde_json::Value;
 
 use super::{Loser, candidates, is_same_user};
+use crate::state::State;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::conflicts::nested;
@@ -55,7 +56,8 @@ impl Comparison<'_> {
 
     /// The writes of a field that no other ancestor of the edit replaced.
     pub(super) fn latest_writes(&self, path: &str) -> Vec<Side> {
-        let Scope { log, calendars, includes, .. } = self.before;
+        let includes = self.before.includes;
+        let State { log, calendars } = self.before.state;
         let edits = calendars.documents().edits(log.graph(), self.uid).only(includes);
         let mut sides = Vec::new();
         for write in edits.latest(|other| other == path).into_values().flatten() {
@@ -70,11 +72,14 @@ impl Comparison<'_> {
     }
 
     pub(super) fn fields_of(&self, at: Index) -> FieldEdits {
-        edit_of(self.before.log.graph(), at).into_iter().flat_map(|edit| edit.fields).collect()
+        edit_of(self.before.state.log.graph(), at)
+            .into_iter()
+            .flat_map(|edit| edit.fields)
+            .collect()
     }
 
     pub(super) fn cause(&self, at: Index) -> Cause {
-        let Scope { log, calendars, .. } = self.before;
+        let State { log, calendars } = self.before.state;
         calendars.documents().rules(log.graph()).authorship(at).cause
     }
 }

@@ -20,6 +20,7 @@ use fasti_replication::statement::annotation::{Annotation, Cause};
 use serde_json::Value;
 
 use super::{Loser, is_same_user, is_users_value, pending_change, read_unrevoked};
+use crate::state::State;
 use crate::state::calendars::documents::edit_of;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::history;
@@ -96,13 +97,13 @@ fn adopted_fields(record: &PolicyRecord<'_>) -> Flat {
 
 /// Whether an edit left a conflict in this field open, and so stores the other side.
 fn has_rival(scope: Scope<'_>, edit: Index, path: &str) -> bool {
-    let notes = Annotation::read(scope.log.graph(), edit).fields;
+    let notes = Annotation::read(scope.state.log.graph(), edit).fields;
     notes.get(path).is_some_and(|note| note.rival.is_some())
 }
 
 /// The edits of each text and list that users write.
 fn writers_by_path(record: &PolicyRecord<'_>, edits: &[Index]) -> BTreeMap<String, Vec<Index>> {
-    let Scope { log, calendars, .. } = record.scope;
+    let State { log, calendars } = record.scope.state;
     let footprints = calendars.documents().footprints(log.graph(), &record.uid);
 
     let mut writers = BTreeMap::<String, Vec<Index>>::new();
@@ -118,7 +119,7 @@ fn writers_by_path(record: &PolicyRecord<'_>, edits: &[Index]) -> BTreeMap<Strin
 impl Field<'_, '_> {
     /// The position of each user's last edit, latest first.
     fn last_by_user(&self) -> Vec<usize> {
-        let Scope { log, calendars, .. } = self.record.scope;
+        let State { log, calendars } = self.record.scope.state;
         let footprints = calendars.documents().footprints(log.graph(), &self.record.uid);
 
         let mut users = BTreeSet::new();
@@ -194,7 +195,7 @@ impl Field<'_, '_> {
         let mark = overwrite::mark(self.path);
         let keeps_replaced = |at: Index| {
             let mut fields =
-                edit_of(scope.log.graph(), at).into_iter().flat_map(|edit| edit.fields);
+                edit_of(scope.state.log.graph(), at).into_iter().flat_map(|edit| edit.fields);
             fields.any(|(path, _)| path == mark)
         };
 
@@ -231,7 +232,7 @@ impl Field<'_, '_> {
 
     /// Whether an edit began a conflict's side, or continued one.
     fn is_on_side(&self, edit: Index) -> bool {
-        let log = self.record.scope.log;
+        let log = self.record.scope.state.log;
         has_rival(self.record.scope, edit, self.path)
             || self.writers.iter().any(|other| log.is_concurrent(*other, &[edit]))
     }
@@ -240,8 +241,7 @@ impl Field<'_, '_> {
     fn ends_conflict(&self, edit: Index) -> bool {
         let scope = self.record.scope;
         let is_contested = |includes: &dyn Fn(Index) -> bool| {
-            let paths =
-                history::contested_at(scope.log, scope.calendars, &self.record.uid, includes);
+            let paths = history::contested_at(scope.state, &self.record.uid, includes);
             paths.contains(self.path)
         };
         is_contested(&|at| at != edit && scope.precedes(at, edit))
@@ -252,7 +252,7 @@ impl Field<'_, '_> {
     ///
     /// An edit that leaves a text's conflict open stores the other side as its *rival*, which approvers can still choose.
     fn value_with_any(&self, at: Index, parts: &BTreeSet<String>) -> Option<Value> {
-        let mut notes = Annotation::read(self.record.scope.log.graph(), at).fields;
+        let mut notes = Annotation::read(self.record.scope.state.log.graph(), at).fields;
         let rival = notes.remove(self.path).and_then(|note| note.rival);
 
         let mut values = [self.value(at)].into_iter().chain(rival.map(|leaf| leaf.to_json()));
@@ -261,7 +261,7 @@ impl Field<'_, '_> {
 
     /// The value that an edit wrote. Null for a removal.
     fn value(&self, at: Index) -> Value {
-        let edit = edit_of(self.record.scope.log.graph(), at);
+        let edit = edit_of(self.record.scope.state.log.graph(), at);
         let mut fields = edit.into_iter().flat_map(|edit| edit.fields);
         let leaf = fields.find(|(path, _)| path == self.path).and_then(|(_, leaf)| leaf);
         leaf.map_or(Value::Null, |leaf| leaf.to_json())
@@ -272,7 +272,7 @@ impl Field<'_, '_> {
     }
 
     fn cause(&self, at: Index) -> Cause {
-        let Scope { log, calendars, .. } = self.record.scope;
+        let State { log, calendars } = self.record.scope.state;
         calendars.documents().rules(log.graph()).authorship(at).cause
     }
 }

@@ -43,7 +43,7 @@ fn replaced_values(comparison: &Comparison<'_>, record: &PolicyRecord<'_>) -> Ve
 /// Whether the kept text or list has one of the sentences or items that the loser added to `base`, or lacks one that it
 /// only removed.
 fn keeps_some_change(comparison: &Comparison<'_>, loser: &Loser, base: &Value) -> bool {
-    let level = comparison.before.log.levels().active();
+    let level = comparison.before.state.log.levels().active();
     let parts = |value| BTreeSet::from_iter(merge::parts(level, &loser.path, value));
     let adopted = parts(base);
     let proposed = parts(&loser.value);

@@ -12,9 +12,8 @@ use fasti_events::place::{KNOWN_AS, NAME};
 use fasti_events::time_fields::{RELATIONS, RULES, is_split_link};
 use fasti_events::{overrides, responses};
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::documents::edit_of;
 use crate::state::calendars::documents::edits::Writes;
 
@@ -36,7 +35,9 @@ pub(super) struct Missed {
 }
 
 /// The splits that missed an edit.
-pub(super) fn find(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<Missed> {
+pub(super) fn find(state: State<'_>, uid: &str) -> Vec<Missed> {
+    let State { log, calendars } = state;
+
     // The accepted edits that wrote each link to a continuation.
     let mut linkers: BTreeMap<String, Vec<Index>> = BTreeMap::new();
     for (footprint, entries) in calendars.documents().footprints(log.graph(), uid).groups() {
@@ -52,7 +53,7 @@ pub(super) fn find(log: &Replica, calendars: &CalendarState, uid: &str) -> Vec<M
     let latest = edits.latest(|path| is_split_link(path) || is_content(path));
     let is_live = |link: &String| latest[link].iter().any(|write| write.leaf.is_some());
     let live = linkers.iter().filter(|(link, _)| is_live(link)).take(SPLITS_MAX);
-    live.filter_map(|(link, linkers)| missed_by(log, calendars, link, linkers, &latest)).collect()
+    live.filter_map(|(link, linkers)| missed_by(state, link, linkers, &latest)).collect()
 }
 
 /// Whether a field belongs to an occurrence after this recurrence ID.
@@ -61,18 +62,12 @@ pub(super) fn is_after(path: &str, until: Option<&str>) -> bool {
 }
 
 /// Those of the `latest` writes that are concurrent with one split, and that its continuation needs.
-fn missed_by(
-    log: &Replica,
-    calendars: &CalendarState,
-    link: &str,
-    linkers: &[Index],
-    latest: &Writes,
-) -> Option<Missed> {
-    let rules = calendars.documents().rules(log.graph());
+fn missed_by(state: State<'_>, link: &str, linkers: &[Index], latest: &Writes) -> Option<Missed> {
+    let rules = state.calendars.documents().rules(state.log.graph());
     let splitter = *rules.heads(linkers.iter().copied()).first()?;
 
     // A split also rewrites the recurrence rules, to end them. A link without that is no split.
-    let fields = edit_of(log.graph(), splitter)?.fields;
+    let fields = edit_of(state.log.graph(), splitter)?.fields;
     let (_, recurrence) = fields.into_iter().find(|(path, _)| path == RULES)?;
     let recurrence = recurrence?.to_json();
     let end_of = |rule| Rule::from_json(rule, "").ok()?.until();
@@ -82,7 +77,7 @@ fn missed_by(
     let is_missed = |at: &Index| {
         // Two edits from below feature level 2 have no conflict of this kind.
         let has_level_2 = || rules.is_level_2(*at) || rules.is_level_2(splitter);
-        log.is_concurrent(*at, linkers) && has_level_2()
+        state.log.is_concurrent(*at, linkers) && has_level_2()
     };
     let mut edits = FieldEdits::new();
     let mut editors = Vec::new();

@@ -43,14 +43,14 @@ pub(super) fn classify(scope: Scope<'_>, uid: &str, notable: &BTreeMap<Index, No
     let asks_for_review = |at: &Index| notable.get(at).is_some_and(|edit| *edit != Notable::Status);
 
     // Most events can have no edit that is held back, which spares reading their history.
-    let was_ever_required = scope.calendars.settings().requirements().next().is_some();
+    let was_ever_required = scope.state.calendars.settings().requirements().next().is_some();
     let may_hold_back = was_ever_required || notable.keys().any(asks_for_review);
     if policy::candidate_id(uid).is_none() || !may_hold_back {
         return Edits::default();
     }
 
     let edits = scope.edits(uid);
-    if !history::declares_policy(scope.log, uid, &edits) {
+    if !history::declares_policy(scope.state.log, uid, &edits) {
         return Edits::default();
     }
 
@@ -111,5 +111,5 @@ pub(super) fn published_fields(
 /// Whether the network required approval, as far as the entry's office knew when it wrote the entry.
 pub(super) fn requires_approval(scope: Scope<'_>, entry: Index) -> bool {
     let was_known = |setting| scope.precedes(setting, entry);
-    scope.calendars.settings().requires_approval(scope.log.graph(), &was_known)
+    scope.state.calendars.settings().requires_approval(scope.state.log.graph(), &was_known)
 }

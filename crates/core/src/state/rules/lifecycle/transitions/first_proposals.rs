@@ -35,7 +35,7 @@ fn is_first_proposal(entries: &Entries<'_>, proposal: Index) -> bool {
 
 /// Whether a proposal has the office and the user of the policy's first edit.
 fn is_by_creator(entries: &Entries<'_>, proposal: Index) -> bool {
-    let log = entries.scope.log;
+    let log = entries.scope.state.log;
     let Some(&first_edit) = entries.scope.edits(entries.uid).first() else { return false };
 
     let creator = log.person_of(first_edit).unwrap_or_default();
@@ -46,9 +46,9 @@ fn is_by_creator(entries: &Entries<'_>, proposal: Index) -> bool {
 /// Whether a sign-off, a proposed change or a revocation had already treated the policy as adopted.
 fn was_established_before(entries: &Entries<'_>, proposal: Index) -> bool {
     let scope = entries.scope;
-    let graph = scope.log.graph();
+    let graph = scope.state.log.graph();
 
-    let mut acts = history::entries(scope.calendars, entries.uid);
+    let mut acts = history::entries(scope.state.calendars, entries.uid);
     acts.retain(|at| is_sign_off(graph.node(*at).kind));
     acts.extend(entries.held_back);
 

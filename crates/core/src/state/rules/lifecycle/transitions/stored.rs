@@ -24,6 +24,6 @@ pub(super) fn is_retraction(scope: Scope<'_>, statements: &Policy, withdrawal: I
     let mut earlier = Vec::from_iter(proposals_in(statements));
     earlier.retain(|proposal| scope.precedes(*proposal, withdrawal));
 
-    let author = |at: Index| (scope.log.graph().author(at), scope.log.person_of(at));
+    let author = |at: Index| (scope.state.log.graph().author(at), scope.state.log.person_of(at));
     !earlier.is_empty() && earlier.iter().all(|proposal| author(*proposal) == author(withdrawal))
 }

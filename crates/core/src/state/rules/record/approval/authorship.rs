@@ -44,7 +44,7 @@ pub(crate) fn refused(record: &PolicyRecord<'_>, rejection: Index) -> Refused {
 
     let fields_of =
         |version: &Object| approvals::substance(version, scope.rules.ignoring).unwrap_or_default();
-    let rejected = content.object(scope.log.graph());
+    let rejected = content.object(scope.state.log.graph());
     let rejected_parts = selection::differences(&fields_of(adopted), &fields_of(&rejected));
 
     let mut edits = BTreeSet::new();
@@ -59,7 +59,7 @@ pub(crate) fn refused(record: &PolicyRecord<'_>, rejection: Index) -> Refused {
     }
 
     let entries = pending::first_proposals(&before, &edits).into_iter().chain(edits);
-    Refused { authors: authors(scope.log, entries), is_partial }
+    Refused { authors: authors(scope.state.log, entries), is_partial }
 }
 
 /// The edits that an approval adopted, given the records just before it and with it.
@@ -88,10 +88,10 @@ pub(crate) fn retraction(record: &PolicyRecord<'_>) -> Option<SignatureView> {
         return None;
     }
 
-    let by = signature(scope.log, retraction);
+    let by = signature(scope.state.log, retraction);
     let edits = pending_edits(record);
     let is_own_later_edit = |edit: &Index| {
-        let author = signature(scope.log, *edit);
+        let author = signature(scope.state.log, *edit);
         scope.precedes(retraction, *edit)
             && author.office == by.office
             && author.person == by.person
@@ -117,7 +117,7 @@ pub(crate) fn authors(log: &Replica, entries: impl Iterator<Item = Index>) -> Ve
 
 /// The authors of the edits that await a decision.
 pub(super) fn pending_authors(record: &PolicyRecord<'_>) -> Vec<SignatureView> {
-    authors(record.scope.log, pending_edits(record).into_iter())
+    authors(record.scope.state.log, pending_edits(record).into_iter())
 }
 
 /// The edits that await a decision: those after the last decisions, and those that were left over.
@@ -127,14 +127,14 @@ fn pending_edits(record: &PolicyRecord<'_>) -> Vec<Index> {
     let decisions = pending.last_decisions(record);
 
     let mut edits =
-        scope.late_edits(&record.uid, |at| !scope.log.graph().is_ancestor(at, &decisions));
+        scope.late_edits(&record.uid, |at| !scope.state.log.graph().is_ancestor(at, &decisions));
     edits.retain(|at| record.lifecycle.needs_approval(*at));
     edits.retain(|at| !scope.has_no_author(&record.uid, *at));
 
     // A report bundle of release 0.2 or earlier also lists the users whose edits were discarded or changed no term.
     if scope.rules.has_timelines {
         edits.retain(|at| !pending.discarded.contains(at));
-        edits.retain(|at| !history::only_sets_type(scope.log, *at));
+        edits.retain(|at| !history::only_sets_type(scope.state.log, *at));
     }
 
     edits.extend(&pending.left_over);

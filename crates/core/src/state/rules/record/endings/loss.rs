@@ -119,7 +119,7 @@ pub(super) fn open_proposals(record: &PolicyRecord<'_>) -> BTreeSet<Index> {
         return BTreeSet::new();
     }
 
-    let graph = record.scope.log.graph();
+    let graph = record.scope.state.log.graph();
     let signatures = record.view().proposed.iter().flat_map(|version| &version.by);
     signatures.filter_map(|signature| graph.index(&signature.entry)).collect()
 }

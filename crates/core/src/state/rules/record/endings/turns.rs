@@ -30,7 +30,7 @@ pub(super) struct Writer<'a> {
 
 impl<'a> Writer<'a> {
     pub(super) fn of(scope: Scope<'_>, footprints: &'a Footprints, at: Index) -> Self {
-        let office = scope.log.origin_of(at);
+        let office = scope.state.log.origin_of(at);
         let person = footprints.of(at).and_then(|entry| entry.person.as_deref());
         Self { office, person }
     }
@@ -67,7 +67,7 @@ pub(super) fn owners<'a>(
 ///
 /// For example, rejecting Dana's change also writes an edit that reverts it. That edit is not a discard.
 fn deciding_entries(record: &PolicyRecord<'_>, entries: &[Index]) -> BTreeSet<Index> {
-    let graph = record.scope.log.graph();
+    let graph = record.scope.state.log.graph();
     let by_time = BTreeSet::from_iter(entries.iter().map(|&at| (graph.node(at).time, at)));
     let decisions = matching(&record.statements, is_decision).filter(|at| entries.contains(at));
 

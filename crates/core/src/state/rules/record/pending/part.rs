@@ -131,7 +131,7 @@ impl Part<'_> {
         if !omits_choice {
             return true;
         }
-        let contested = history::contested_at(scope.log, scope.calendars, uid, is_kept);
+        let contested = history::contested_at(scope.state, uid, is_kept);
         self.paths.iter().all(|path| !contested.contains(path))
     }
 

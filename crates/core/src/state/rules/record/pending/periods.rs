@@ -26,7 +26,7 @@ use crate::state::rules::record::PolicyRecord;
 /// - The March edit only restates other users' work, as a choice in a conflict does. It makes nobody an author, so
 ///   [`Change::edits`] omits it. The order therefore uses all edits of the part.
 pub(super) fn find_order(changes: &mut [Change], record: &PolicyRecord<'_>, working: &Flat) {
-    let graph = record.scope.log.graph();
+    let graph = record.scope.state.log.graph();
     let present_keys =
         BTreeSet::from_iter(working.keys().filter_map(|path| selection::key_of(path)));
 
@@ -46,8 +46,8 @@ pub(super) fn find_order(changes: &mut [Change], record: &PolicyRecord<'_>, work
 
 /// Fills in [`Change::carried`], and adds those edits to [`Change::edits`].
 pub(super) fn add_carried_edits(changes: &mut [Change], record: &PolicyRecord<'_>, working: &Flat) {
-    let graph = record.scope.log.graph();
-    let rules = record.scope.calendars.documents().rules(graph);
+    let graph = record.scope.state.log.graph();
+    let rules = record.scope.state.calendars.documents().rules(graph);
 
     for field in repeatable_fields(working).iter().map(String::as_str) {
         // Below feature level 4, only the edits of the text and the documents are carried.

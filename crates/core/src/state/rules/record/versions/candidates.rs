@@ -53,7 +53,7 @@ pub(super) fn approved_content(record: &PolicyRecord<'_>, entry: Index) -> Optio
     let StatementKind::Approved(content) = &record.statements.accepted.get(&entry)?.kind else {
         return None;
     };
-    Some(Content::new(content.bytes(record.scope.log.graph()).into_owned(), record.scope))
+    Some(Content::new(content.bytes(record.scope.state.log.graph()).into_owned(), record.scope))
 }
 
 /// Whether two consecutive candidates count as one version.
@@ -81,5 +81,5 @@ fn endings_before(record: &PolicyRecord<'_>, source: &VersionSource) -> usize {
     let endings = matching(&record.statements, |kind| {
         matches!(kind, StatementKind::Revoked | StatementKind::Superseded(_))
     });
-    endings.filter(|at| record.scope.log.graph().is_ancestor(*at, source)).count()
+    endings.filter(|at| record.scope.state.log.graph().is_ancestor(*at, source)).count()
 }

@@ -20,7 +20,7 @@ pub(crate) struct VersionEntries {
 
 impl VersionEntries {
     pub(crate) fn of(record: &PolicyRecord<'_>) -> Self {
-        let log = record.scope.log;
+        let log = record.scope.state.log;
         let Some(view) = record.reviewed() else { return Self::default() };
 
         // A published or superseded policy has no current approval.

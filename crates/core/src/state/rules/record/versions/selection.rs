@@ -69,9 +69,9 @@ impl<'r, 'a> History<'r, 'a> {
         };
         edits.sort_unstable();
 
-        let newest = match last_approval(scope.log, &record.statements) {
+        let newest = match last_approval(scope.state.log, &record.statements) {
             Some((approval, _)) => vec![approval],
-            None => heads(scope.log.graph(), &edits),
+            None => heads(scope.state.log.graph(), &edits),
         };
         Self { record, edits, newest }
     }
@@ -89,7 +89,12 @@ impl<'r, 'a> History<'r, 'a> {
         let repeats = self.take_repeats(&mut version_edits);
         if !repeats.is_empty() {
             sources = self.sources(&version_edits);
-            insert_repeats(self.record.scope.log.graph(), &mut sources, &version_edits, &repeats);
+            insert_repeats(
+                self.record.scope.state.log.graph(),
+                &mut sources,
+                &version_edits,
+                &repeats,
+            );
         }
 
         let candidates = match listing {
@@ -102,7 +107,7 @@ impl<'r, 'a> History<'r, 'a> {
 
     /// Every approval, the recent edits, and older edits with a sign-off. Oldest first.
     fn sources(&self, version_edits: &[Index]) -> Vec<VersionSource> {
-        let graph = self.record.scope.log.graph();
+        let graph = self.record.scope.state.log.graph();
         let approvals = approvals_in(&self.record.statements);
 
         let mut sources = BTreeSet::from_iter(approvals.map(|at| vec![at]));
@@ -125,7 +130,7 @@ impl<'r, 'a> History<'r, 'a> {
                 signed_sources.insert(signed.source.clone());
             }
         }
-        last_sources(self.record.scope.log.graph(), signed_sources, UNAPPROVED_MAX)
+        last_sources(self.record.scope.state.log.graph(), signed_sources, UNAPPROVED_MAX)
     }
 
     /// The listing that the reader asked for, unless sign-offs or older data need more versions.
@@ -164,7 +169,7 @@ impl<'r, 'a> History<'r, 'a> {
         let may_repeat = scope
             .prefilter(&self.record.uid, |edit| edit.paths().all(|path| path == Policy::KIND_PATH));
         let is_repeat = |at: &mut Index| {
-            *at != self.edits[0] && may_repeat(*at) && history::only_sets_type(scope.log, *at)
+            *at != self.edits[0] && may_repeat(*at) && history::only_sets_type(scope.state.log, *at)
         };
         edits.extract_if(.., is_repeat).collect()
     }
@@ -183,7 +188,7 @@ impl<'r, 'a> History<'r, 'a> {
     ///
     /// No sign-off for an older source can then count for this run, so the older sources need not be read.
     fn isolated_run(&self, sources: &[VersionSource]) -> Option<Vec<Candidate>> {
-        let graph = self.record.scope.log.graph();
+        let graph = self.record.scope.state.log.graph();
         let run = self.latest_run(sources);
         let run_end = &run.last()?.source;
         if sources.last() != Some(run_end) {
@@ -247,9 +252,10 @@ impl<'r, 'a> History<'r, 'a> {
         }
 
         let includes = |at| {
-            self.edits.binary_search(&at).is_ok() && scope.log.graph().is_ancestor(at, &source)
+            self.edits.binary_search(&at).is_ok()
+                && scope.state.log.graph().is_ancestor(at, &source)
         };
-        let fields = history::fields_at(scope.log, scope.calendars, &self.record.uid, includes);
+        let fields = history::fields_at(scope.state, &self.record.uid, includes);
         let merged = event::unflatten(&fields.unwrap_or_default());
         let content = Content::new(approvals::content(&merged), scope);
         Candidate { source, content, is_approval: false }
@@ -271,7 +277,7 @@ fn is_new_version(
     match (approved_content(record, previous), approved_content(record, last)) {
         (Some(old), Some(new)) => old != new,
         // Both are edits.
-        (None, None) => writes_amendment(record.scope.log.graph(), last),
+        (None, None) => writes_amendment(record.scope.state.log.graph(), last),
         // Comparing an approval with an edit takes a merge.
         (Some(_), None) | (None, Some(_)) => false,
     }

@@ -169,7 +169,7 @@ impl PrivateScan {
             self.find_users(tx);
         }
         let mut uids = tx.calendars().private().uids_after(&self.after, PERSON_EVENTS_AT_ONCE);
-        let rules = holds::rules(tx.log(), tx.calendars());
+        let rules = holds::rules(tx.state());
         let request = history::signature(tx.log(), self.request);
 
         let mut findings = Findings::default();
@@ -295,7 +295,7 @@ impl PrivateScan {
 fn may_change(tx: &Transaction<'_>, uid: &str, rules: &Rules, requested_at: i64) -> bool {
     let details = tx.calendars().private().get(uid);
     details.is_some_and(|details| details.created() <= requested_at)
-        && holds::on_event(tx.log(), tx.calendars(), rules, uid).is_empty()
+        && holds::on_event(tx.state(), rules, uid).is_empty()
 }
 
 /// Recovers the name of a user without an account from their entries about an event.

@@ -26,17 +26,17 @@ pub(super) fn remove_forged_responses(
     client_uid: &str,
     event: &mut Object,
 ) -> Result<(), CommandError> {
-    let calendars = tx.calendars();
+    let state = tx.state();
     let meeting = Meeting::of(event);
     let Some(user) = meetings::user(tx.log(), tx.actor()) else { return Ok(()) };
 
     // Responses are keyed by the occurrence (`None` for the series) and the attendee's address.
     let mut unconfirmed = meeting.responses();
     unconfirmed.retain(|(_, address), response| {
-        *response != Response::NeedsAction && meetings::is_colleague(calendars, &user, address)
+        *response != Response::NeedsAction && meetings::is_colleague(state, &user, address)
     });
     // An outside organizer's system collects the responses to their invitation.
-    let is_external = meeting.organizer().is_some_and(|own| !meetings::is_user(calendars, own));
+    let is_external = meeting.organizer().is_some_and(|own| !meetings::is_user(state, own));
     if unconfirmed.is_empty() || is_external {
         return Ok(());
     }
@@ -80,7 +80,7 @@ fn matching_responses(
     event: &Object,
     organizer: Option<&str>,
 ) -> Option<Responses> {
-    meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), uid).ok()?;
+    meetings::check_visible(tx.state(), tx.actor(), uid).ok()?;
     let old = tx.event(uid).ok()?.event.into_object();
     let meeting = Meeting::of(&old);
     let has_same_time = timing::is_same_time(&old, event, None) || timing::resumes(&old, event);

@@ -48,7 +48,7 @@ pub(super) fn client_uid(event: &Object) -> &str {
 /// calendar has it.
 pub(super) fn unused_uid(tx: &Transaction<'_>, client_uid: &str, calendar: &str) -> String {
     let mut uid = client_uid.to_owned();
-    while has_place(tx, &uid) && !meetings::hides_draft(tx.calendars(), tx.actor(), &uid) {
+    while has_place(tx, &uid) && !meetings::hides_draft(tx.state(), tx.actor(), &uid) {
         uid = uid_beside(&uid, calendar);
     }
     uid
@@ -57,7 +57,7 @@ pub(super) fn unused_uid(tx: &Transaction<'_>, client_uid: &str, calendar: &str)
 /// Whether an event's latest edit, or the version that calendars show, is in a calendar.
 fn has_place(tx: &Transaction<'_>, uid: &str) -> bool {
     let working_copy = tx.event(uid).ok().map(|stored| stored.event);
-    let shown = effective::scheduled(tx.log(), tx.calendars(), uid);
+    let shown = effective::scheduled(tx.state(), uid);
     working_copy.into_iter().chain(shown).any(|event| Place::of(uid, event.object()).is_some())
 }
 
@@ -66,11 +66,11 @@ fn find_for(tx: &Transaction<'_>, place: &Place, actor: &Actor) -> Option<EventV
     let working_copy = tx.event(&uid).ok()?;
 
     // The version that calendars show can differ from the latest edit, and must have a place too.
-    let effective = effective::of(tx.log(), tx.calendars(), &working_copy).event;
+    let effective = effective::of(tx.state(), &working_copy).event;
     let shown = effective.as_ref().unwrap_or(&working_copy);
     Place::of(&working_copy.uid, shown.event.object())?;
 
-    let user = meetings::user_input(tx.log(), tx.calendars(), actor, &working_copy.uid);
-    let versions = effective::versions(tx.log(), tx.calendars(), working_copy).with_user(user);
+    let user = meetings::user_input(tx.state(), actor, &working_copy.uid);
+    let versions = effective::versions(tx.state(), working_copy).with_user(user);
     Some(present(versions, Outlet::CalendarApp)?.into_view())
 }

@@ -64,8 +64,8 @@ pub(super) fn uid_conflict(Place { calendar, name }: Place) -> CommandError {
 /// Apps see the booked room as the location. That is not an edit, so a tag from before the booking matches too.
 fn has_schedule_tag(tx: &Transaction<'_>, view: &EventView, expected: &str) -> bool {
     let mut with_room = view.event.clone();
-    if let Some(event) = effective::scheduled(tx.log(), tx.calendars(), &view.uid) {
-        room_status::notes(tx.log(), tx.calendars(), &view.uid, &event, None).apply(&mut with_room);
+    if let Some(event) = effective::scheduled(tx.state(), &view.uid) {
+        room_status::notes(tx.state(), &view.uid, &event, None).apply(&mut with_room);
     }
     [&with_room, &view.event].iter().any(|event| schedule_tag(event).as_deref() == Some(expected))
 }

@@ -239,7 +239,7 @@ impl Search<'_> {
         }
 
         self.source.other_owner(tx, uid).is_some()
-            || meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), uid).is_err()
+            || meetings::check_visible(tx.state(), tx.actor(), uid).is_err()
     }
 
     /// Whether another row of the file has the key with this fingerprint.

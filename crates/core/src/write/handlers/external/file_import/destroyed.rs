@@ -30,7 +30,7 @@ pub(super) fn event_refusal(
     // The date decides too, because another office, or a new UID, does not find the destroyed event.
     if is_new
         && !event.object().contains_key(Policy::FIELD)
-        && expiry::is_past_period(tx.log(), tx.calendars(), uid, &event, tx.time() / 1000)
+        && expiry::is_past_period(tx.state(), uid, &event, tx.time() / 1000)
     {
         return Some(PAST_PERIOD);
     }
@@ -63,15 +63,15 @@ pub(super) fn policy_refusal(
 
 /// The warning for a row that is imported although its item was erased.
 pub(super) fn warning(tx: &Transaction<'_>, uid: &str) -> Option<String> {
-    history::is_destroyed(tx.log(), tx.calendars(), uid).then(|| ERASED.into())
+    history::is_destroyed(tx.state(), uid).then(|| ERASED.into())
 }
 
 /// When an event expired, as a Unix time in milliseconds. A confidential event has no erasure that could tell it, so its time is now.
 fn expired_at(tx: &Transaction<'_>, uid: &str) -> Option<i64> {
     let log = tx.log();
-    if !history::has_expired(log, tx.calendars(), uid) {
+    if !history::has_expired(tx.state(), uid) {
         return None;
     }
-    let erasure = history::erasures(log, tx.calendars(), uid).pop();
+    let erasure = history::erasures(tx.state(), uid).pop();
     Some(erasure.map_or(tx.time(), |at| log.graph().node(at).time))
 }

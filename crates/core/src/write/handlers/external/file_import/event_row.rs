@@ -44,7 +44,7 @@ pub(super) fn import(
 
     // Give the file's event its stored UID. Its own UID is the row's key.
     let archive = booked_room::InputKind::Archive;
-    booked_room::remove(tx.log(), tx.calendars(), &uid, &mut incoming.event, archive);
+    booked_room::remove(tx.state(), &uid, &mut incoming.event, archive);
     let uid_in_file = incoming.event.insert("uid".into(), json!(uid)).unwrap_or_default();
     let key = uid_in_file.as_str().unwrap_or_default();
     if let Some(known_as) = known_as {

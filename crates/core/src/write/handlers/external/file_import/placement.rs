@@ -304,7 +304,7 @@ impl Placement<'_> {
         let projection = tx.calendars().projection();
         let owner = projection.resembling(&event, SIMULTANEOUS_MAX).iter().find_map(|uid| {
             let owner = self.source.other_owner(tx, uid)?;
-            meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), uid).ok()?;
+            meetings::check_visible(tx.state(), tx.actor(), uid).ok()?;
             let other = tx.working_copy(uid)?;
             (other.title() == event.title() && !other.is_canceled()).then_some(owner)
         })?;
@@ -321,6 +321,6 @@ impl Placement<'_> {
 
 /// Refuses another user's private event, because warnings quote the stored event.
 fn check_visible(tx: &Transaction<'_>, uid: &str) -> Result<(), CommandError> {
-    meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), uid)
+    meetings::check_visible(tx.state(), tx.actor(), uid)
         .map_err(|_| meetings::private_to_another_user(uid))
 }

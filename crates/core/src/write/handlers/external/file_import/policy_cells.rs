@@ -213,10 +213,10 @@ pub(super) fn baseline(cells: &Object, empty: &[String]) -> BTreeMap<Tag, Tag> {
 
 /// The period's fields in the policy's latest versions before the current one, and in its first version.
 pub(super) fn versions(tx: &Transaction<'_>, uid: &str, period: Period) -> Vec<Object> {
-    let edits = history::edits(tx.log(), tx.calendars(), uid);
+    let edits = history::edits(tx.state(), uid);
     let version = |last| {
         let includes = |at| at <= last && tx.log().is_accepted(at);
-        let fields = history::fields_at(tx.log(), tx.calendars(), uid, includes)?;
+        let fields = history::fields_at(tx.state(), uid, includes)?;
         period.fields(&event::unflatten(&fields))
     };
 

@@ -171,7 +171,7 @@ pub(super) fn amendment_key(policy_id: &str, day: &str) -> String {
 /// Names the office that created an event, unless it is this one.
 pub(super) fn other_office(tx: &Transaction<'_>, uid: &str) -> Option<String> {
     let log = tx.log();
-    let first_edit = history::edits(log, tx.calendars(), uid).first().copied()?;
+    let first_edit = history::edits(tx.state(), uid).first().copied()?;
     let creator = log.graph().author(first_edit);
 
     // An office keeps its origin when it rotates its key.
@@ -202,7 +202,7 @@ fn load_or_create_secret(tx: &mut Transaction<'_>) -> String {
 /// The row that an export has for a policy, or for its amendment from a day. `None` if the actor may not see the policy.
 fn exported_row(tx: &Transaction<'_>, id: &str, amendment: Option<String>) -> Option<KeyedRow> {
     let uid = policy::uid(id);
-    meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &uid).ok()?;
+    meetings::check_visible(tx.state(), tx.actor(), &uid).ok()?;
 
     let mut row = SourceRow { uid, amendment, ..SourceRow::default() };
     let key_fingerprint = match &row.amendment {

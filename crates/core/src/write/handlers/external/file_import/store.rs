@@ -24,7 +24,7 @@ use crate::write::transaction::Transaction;
 
 /// The event as the importing user sees it. An earlier import put the file's alarms into their personal data.
 pub(super) fn view(tx: &Transaction<'_>, uid: &str) -> Option<Object> {
-    Some(views::event(tx.log(), tx.calendars(), tx.actor(), uid).ok()?.event)
+    Some(views::event(tx.state(), tx.actor(), uid).ok()?.event)
 }
 
 /// A policy's original terms, as in a payload. `None` if there is no such policy.

@@ -129,7 +129,7 @@ pub(super) fn is_visible(tx: &Transaction<'_>, edit: &ImportEdit) -> bool {
 /// Whether importing `kept` in place of the item loses a visible change: one that neither `kept` nor the event has. Other
 /// differences may be the server's own, and restoring the item for those would repeat forever.
 fn is_lost(tx: &Transaction<'_>, kept: &Object, edit: &ImportEdit) -> bool {
-    let current = effective::scheduled(tx.log(), tx.calendars(), &edit.uid).map(Event::into_object);
+    let current = effective::scheduled(tx.state(), &edit.uid).map(Event::into_object);
     let is_canceled = current.as_ref().is_none_or(Status::has_cancellation);
     let Some(after) = &edit.event else { return !is_canceled };
 

@@ -116,7 +116,7 @@ fn of_event(tx: &Transaction<'_>, item: Item<'_>, originality: Originality) -> H
 
     // The organizer's item is the home if the event began as a meeting. Inviting guests to another calendar's event does not
     // transfer its ownership.
-    let first = history::edits(tx.log(), tx.calendars(), uid).first().copied();
+    let first = history::edits(tx.state(), uid).first().copied();
     if is_organizers && first.is_some_and(|at| writes_field(tx, at, ORGANIZER_ADDRESS)) {
         return Home::Here;
     }
@@ -317,13 +317,10 @@ pub(super) fn check_arrived(
 
 /// Whether the meeting came from the system that is being imported.
 pub(super) fn is_inviter(tx: &Transaction<'_>, uid: &str) -> bool {
-    let log = tx.log();
-    let calendars = tx.calendars();
-    let organizer_edit =
-        history::last_writer(log, calendars, uid, |path| path.starts_with("replyTo/"));
-    let attendee_edit =
-        || history::last_writer(log, calendars, uid, |path| path.ends_with("/sendTo/imip"));
-    let first_edit = || history::edits(log, calendars, uid).first().copied();
+    let state = tx.state();
+    let organizer_edit = history::last_writer(state, uid, |path| path.starts_with("replyTo/"));
+    let attendee_edit = || history::last_writer(state, uid, |path| path.ends_with("/sendTo/imip"));
+    let first_edit = || history::edits(state, uid).first().copied();
 
     let invitation = organizer_edit.or_else(attendee_edit).or_else(first_edit);
     invitation.is_some_and(|at| tx.is_author_of(at))
@@ -331,5 +328,5 @@ pub(super) fn is_inviter(tx: &Transaction<'_>, uid: &str) -> bool {
 
 /// Whether the event's first edit came from the system that is being imported.
 pub(super) fn began_here(tx: &Transaction<'_>, uid: &str) -> bool {
-    history::edits(tx.log(), tx.calendars(), uid).first().is_some_and(|at| tx.is_author_of(*at))
+    history::edits(tx.state(), uid).first().is_some_and(|at| tx.is_author_of(*at))
 }

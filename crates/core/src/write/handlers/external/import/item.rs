@@ -53,7 +53,7 @@ pub(crate) fn import(
         && copies::note(tx.calendars().people().pages(), tx.editor(), uid).is_some()
     {
         tx.resend(uid);
-        return Ok(history::heads(tx.log(), tx.calendars(), uid).into());
+        return Ok(history::heads(tx.state(), uid).into());
     }
     if let Some(outcome) = change_policy_meeting(tx, edit, home, cx)? {
         return Ok(Imported { heads: Vec::new(), outcome });
@@ -69,7 +69,7 @@ pub(crate) fn import(
         changes::permitted(tx, without_claim.as_ref().unwrap_or(edit), home, cx.role)?;
     let heads = match permitted {
         Some(permitted) if !parts::is_part(uid) => store::write(tx, &permitted, home, cx)?,
-        _ => history::heads(tx.log(), tx.calendars(), uid),
+        _ => history::heads(tx.state(), uid),
     };
 
     if let Some(reason) = dropped {
@@ -111,7 +111,7 @@ pub(crate) fn ignore(
     room: Option<ResourceId>,
     role: Role,
 ) -> Result<Imported, CommandError> {
-    let heads = history::heads(tx.log(), tx.calendars(), &edit.uid);
+    let heads = history::heads(tx.state(), &edit.uid);
     let is_removed = edit.event.as_ref().is_none_or(Status::has_cancellation);
     if is_removed && let Some(room) = room {
         tx.refresh_bookings();
@@ -132,7 +132,7 @@ pub(crate) fn restore(tx: &mut Transaction<'_>, uid: &str, reason: &str, role: R
         return tx.set_note(uid, None);
     }
 
-    let note = effective::scheduled(tx.log(), tx.calendars(), uid).map(|event| {
+    let note = effective::scheduled(tx.state(), uid).map(|event| {
         EditNote::new(uid, event.object(), format!("was undone: {reason}"), tx.time())
     });
     tx.set_note(uid, note.as_ref());

@@ -83,7 +83,7 @@ pub(super) fn mark_earlier_import(
     if edit.owner.invitee().is_none() || !home::began_here(tx, uid) {
         return Ok(());
     }
-    let edits = history::edits(tx.log(), tx.calendars(), uid);
+    let edits = history::edits(tx.state(), uid);
     let Ok(stored) = tx.event(uid) else { return Ok(()) };
     let event = stored.event.object();
 

@@ -28,7 +28,7 @@ pub(crate) fn keep_whole(
     }
 
     let mut fields = observed.partial.clone();
-    let whole = effective::scheduled(tx.log(), tx.calendars(), &edit.uid)?;
+    let whole = effective::scheduled(tx.state(), &edit.uid)?;
     // Fasti's own version of another office's private event has no more details than the item.
     if whole.privacy() != Privacy::Public && !tx.calendars().private().contains(&edit.uid) {
         fields.remove(&CopyField::Details);

@@ -23,20 +23,19 @@ pub(crate) fn keep_redactions(
     edit: &mut ImportEdit,
     is_feed: bool,
 ) -> Result<(), CommandError> {
-    let log = tx.log();
-    let calendars = tx.calendars();
+    let state = tx.state();
     let uid = &edit.uid;
     let Some((before, known_heads)) = &mut edit.before else { return Ok(()) };
 
-    let was_erased = history::was_erased(log, calendars, uid);
+    let was_erased = history::was_erased(state, uid);
     // Private details have no history that shows an erasure, and a feed can make them public afterward.
-    let is_private = edit.owner.invitee().is_none() && calendars.private().contains(uid);
+    let is_private = edit.owner.invitee().is_none() && state.calendars.private().contains(uid);
     let keeps_text = was_erased || is_private;
     let needs_check = keeps_text || is_feed;
-    if !needs_check || calendars.event(log, uid).is_none() {
+    if !needs_check || state.event(uid).is_none() {
         return Ok(());
     }
-    if let Some(first) = history::restart_after(log, calendars, uid, known_heads) {
+    if let Some(first) = history::restart_after(state, uid, known_heads) {
         *known_heads = vec![first];
     }
 
@@ -44,7 +43,7 @@ pub(crate) fn keep_redactions(
     let Some(after) = &mut edit.event else { return Ok(()) };
     let old = event::flatten(before)?;
     let mut new = event::flatten(after)?;
-    let stored = calendars.local_fields(log.graph(), uid);
+    let stored = state.calendars.local_fields(state.log.graph(), uid);
 
     let removed_guests = &guests(&old) - &guests(&stored);
     let has_lost_content = was_erased || !removed_guests.is_empty();

@@ -87,11 +87,8 @@ fn import_event(
     if !may_cancel {
         release_declined(tx, edit, room)?;
     }
-    let imported = if is_guest {
-        history::heads(tx.log(), tx.calendars(), uid).into()
-    } else {
-        item::import(tx, edit, cx)?
-    };
+    let imported =
+        if is_guest { history::heads(tx.state(), uid).into() } else { item::import(tx, edit, cx)? };
 
     // The event moved here from another room's calendar, whose deletion was imported first and canceled it.
     if is_ours && !was_requested && edit.before.is_none() && tx.event(uid)?.event.is_canceled() {

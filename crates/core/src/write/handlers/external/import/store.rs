@@ -110,7 +110,7 @@ fn apply(
         }
         sequential @ Interpretation::Edit(_) => {
             let revives_erased_event =
-                history::was_erased(tx.log(), tx.calendars(), uid) && tx.event(uid).is_err();
+                history::was_erased(tx.state(), uid) && tx.event(uid).is_err();
             let written = events::apply(tx, uid, sequential)?;
             if revives_erased_event {
                 tx.alarm(format!("event {uid:?} was erased, and a new or restored subscription has imported it again"));
@@ -118,5 +118,5 @@ fn apply(
             events::log_diagnostics(tx, &written);
         }
     }
-    Ok(history::heads(tx.log(), tx.calendars(), uid))
+    Ok(history::heads(tx.state(), uid))
 }

@@ -52,7 +52,7 @@ impl PolicyReference {
 
         // The note would reveal a draft to staff. One that an erasure left may have been in calendars before.
         let is_secret = projection.is_draft(&policy_uid)
-            && history::erasures(tx.log(), tx.calendars(), &policy_uid).is_empty();
+            && history::erasures(tx.state(), &policy_uid).is_empty();
         if is_secret || tx.working_copy(&policy_uid).is_none() {
             return None;
         }
@@ -64,7 +64,7 @@ impl PolicyReference {
         let is_original = |part: &&WorkingCopy| {
             !part.event.is_canceled()
                 && !tx.calendars().projection().is_hidden(&part.uid)
-                && pasted::is_plain_copy(copy, &as_in_calendars(tx.log(), tx.calendars(), part))
+                && pasted::is_plain_copy(copy, &as_in_calendars(tx.state(), part))
         };
 
         // Of several series, users look at the one that is running on the copy's day: the last to have begun by then.
@@ -83,9 +83,8 @@ impl PolicyReference {
 
     /// Removes the claim, and the room that was copied from an original as it is stored or as calendars show it.
     pub(super) fn detach(&self, tx: &Transaction<'_>, event: &mut Object) {
-        let versions = |part: &WorkingCopy| {
-            [part.event.object().clone(), as_in_calendars(tx.log(), tx.calendars(), part)]
-        };
+        let versions =
+            |part: &WorkingCopy| [part.event.object().clone(), as_in_calendars(tx.state(), part)];
         pasted::detach(event, &self.id, &Vec::from_iter(self.originals.iter().flat_map(versions)));
     }
 
@@ -102,7 +101,7 @@ impl PolicyReference {
 
     /// Tells the editor that their copy was stored without the claim. It may still be half of "this and following".
     pub(crate) fn leave_note(&self, tx: &mut Transaction<'_>, uid: &str, is_new: bool) {
-        let Some(event) = effective::scheduled(tx.log(), tx.calendars(), uid) else { return };
+        let Some(event) = effective::scheduled(tx.state(), uid) else { return };
         let text = format!(
             "was partly undone: this event is not part of policy {:?}, so it cannot claim the policy's authority or room",
             self.id

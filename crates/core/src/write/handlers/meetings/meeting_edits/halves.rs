@@ -94,7 +94,7 @@ pub(super) fn new_events(
         if is_near(graph.node(at).time)
             && tx.is_author_of(at)
             && let Some(edit) = edit_of(graph, at)
-            && history::first_edit(log, tx.calendars(), &edit.uid) == Some(at)
+            && history::first_edit(tx.state(), &edit.uid) == Some(at)
             && all.iter().all(|known| known.uid != edit.uid)
         {
             all.extend(stored_event(tx, &edit.uid));

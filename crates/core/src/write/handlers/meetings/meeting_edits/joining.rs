@@ -34,7 +34,7 @@ pub(super) fn remove_meetings(
     let uid = series.uid.as_str();
 
     // The other half may have come first. If not, this one is remembered for it.
-    let shown = as_in_calendars(tx.log(), tx.calendars(), &tx.event(uid)?);
+    let shown = as_in_calendars(tx.state(), &tx.event(uid)?);
     let created = halves::new_events(tx, uid, &shown, saved);
     let outcome = paste(tx, series, edit, &created)?;
     if let Some(cut) = outcome.edit.cut {
@@ -99,7 +99,7 @@ pub(crate) fn absorb(
     };
     let outcome = Outcome::new(tx, original, MeetingEdit::dropped(reason));
     // A user who cannot move the meeting has no second half to send.
-    if staff::check_target(tx.log(), tx.calendars(), tx.actor(), original).is_err() {
+    if staff::check_target(tx.state(), tx.actor(), original).is_err() {
         return Err(outcome.refusal());
     }
     halves::remember_copy(tx, original, uid, &new.event);
@@ -113,7 +113,7 @@ fn paste(
     mut edit: MeetingEdit,
     created: &[NewEvent],
 ) -> Result<Outcome, CommandError> {
-    let shown = as_in_calendars(tx.log(), tx.calendars(), &tx.event(&series.uid)?);
+    let shown = as_in_calendars(tx.state(), &tx.event(&series.uid)?);
     let copies = created.iter().filter(|new| pasted::is_plain_copy(&new.event, &shown));
     let mut moved = Vec::new();
     for new in copies {
@@ -141,7 +141,7 @@ fn continue_with(
 ) -> Result<Option<Outcome>, CommandError> {
     let Ok(copy) = tx.event(uid) else { return Ok(None) };
     let Ok(series) = load(tx, uid) else { return Ok(None) };
-    let before = as_in_calendars(tx.log(), tx.calendars(), &copy);
+    let before = as_in_calendars(tx.state(), &copy);
     let mut following = without_additions(&new.event);
 
     // Apps copy the old series, and only some of them link the two.

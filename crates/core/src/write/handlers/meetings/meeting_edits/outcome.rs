@@ -146,7 +146,7 @@ impl Outcome {
 
     pub(super) fn series(&self, tx: &Transaction<'_>) -> ResultingSeries {
         let Ok(policy) = tx.event(&self.policy) else { return ResultingSeries::default() };
-        let all = effective::of(tx.log(), tx.calendars(), &policy).parts;
+        let all = effective::of(tx.state(), &policy).parts;
 
         let edited = all.iter().find(|part| part.uid == self.uid).cloned();
         let amended = match &self.edit.amendment {
@@ -179,7 +179,7 @@ impl Outcome {
             Some(series) => (series.uid, series.etag),
             None => (self.uid.clone(), String::new()),
         };
-        let entry = history::last_entry(tx.log(), tx.calendars(), &self.policy);
+        let entry = history::last_entry(tx.state(), &self.policy);
         let mut written = Written::new(&uid, entry, events::own_etag(tx, &uid, etag), false);
 
         if let Some(why) = self.reasons() {

@@ -39,7 +39,7 @@ impl<'a> Choices<'a> {
         if kept.is_empty() {
             return choices;
         }
-        let now = adopted(Scope::now(tx.log(), tx.calendars()), uid);
+        let now = adopted(Scope::now(tx.state()), uid);
 
         for choice in kept {
             match refusal(tx, uid, now.as_ref(), choice) {
@@ -107,7 +107,7 @@ fn settle(
 
     let keep = match &conflict {
         Conflict::Field { path, .. } => {
-            let sides = sides::of(Scope::now(tx.log(), tx.calendars()), uid, path);
+            let sides = sides::of(Scope::now(tx.state()), uid, path);
             sides.first().and_then(|(_, leaf)| leaf.as_ref()).map(Leaf::to_json)
         }
         _ if leaves_day_open => return Ok(NotApplied.of(path, Some(BOTH_DAYS))),
@@ -129,7 +129,7 @@ fn settle(
 
 /// The open conflict between the values of a field. One about the whole schedule comes before that of a day.
 fn conflict_at(tx: &Transaction<'_>, uid: &str, path: &str) -> Option<Conflict> {
-    let open = conflicts::unsettled(tx.log(), tx.calendars(), uid);
+    let open = conflicts::unsettled(tx.state(), uid);
     let is_day = [START.name, END.name].contains(&path);
     let of_schedule = open
         .iter()
@@ -153,7 +153,7 @@ fn conflict_at(tx: &Transaction<'_>, uid: &str, path: &str) -> Option<Conflict> 
 /// The name of the offered schedule that has the working copy's days.
 fn shown_schedule(tx: &Transaction<'_>, uid: &str) -> Option<Value> {
     let working = tx.working_copy(uid)?;
-    let mut offered = schedules::choices(tx.log(), tx.calendars(), uid, "").into_iter();
+    let mut offered = schedules::choices(tx.state(), uid, "").into_iter();
     let shown = offered.find(|time| {
         [START, END].iter().all(|day| day.value(&time.schedule) == day.value(working.object()))
     })?;

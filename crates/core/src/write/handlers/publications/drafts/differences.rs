@@ -61,7 +61,7 @@ impl Differences {
             amendments: draft.amendments.clone(),
             is_canceled: draft.is_canceled,
         });
-        let withdrawn = entries.withdrawn(Scope::now(tx.log(), tx.calendars()));
+        let withdrawn = entries.withdrawn(Scope::now(tx.state()));
         let withdrawn = BTreeSet::from_iter(withdrawn.into_iter().map(|field| field.path));
 
         let mut paths = BTreeSet::from_iter(event::replace(&flatten(&cloned), &wanted).into_keys());
@@ -86,7 +86,7 @@ impl Differences {
         draft: &DraftEdit,
         outcomes: &mut Vec<FieldOutcome>,
     ) {
-        let entries = Entries::find(Scope::now(tx.log(), tx.calendars()), uid, &draft.search);
+        let entries = Entries::find(Scope::now(tx.state()), uid, &draft.search);
         let working = working_values(tx, uid);
         let mut added = Vec::new();
 
@@ -124,7 +124,7 @@ impl Differences {
         let Some(shape) = parts_shape(path, current) else { return false };
 
         // The merge of two versions of the draft keeps a passage that the later one has taken back.
-        let scope = Scope::now(tx.log(), tx.calendars());
+        let scope = Scope::now(tx.state());
         if entries.have_diverged(scope, path) {
             return false;
         }

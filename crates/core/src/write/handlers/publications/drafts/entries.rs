@@ -12,10 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_policy::paths;
 use fasti_policy::selection::{covers, key_of};
 use fasti_replication::log::graph::Index;
-use fasti_replication::replica::Replica;
 
 use crate::model::{DraftEntries, DraftSearch, WrittenField};
-use crate::state::CalendarState;
+use crate::state::State;
 use crate::state::calendars::documents::footprints::Footprint;
 use crate::state::rules::adoption::Scope;
 use crate::state::rules::record::PolicyRecord;
@@ -41,28 +40,24 @@ struct Entry {
 type PendingParts = BTreeMap<Index, BTreeMap<String, BTreeSet<Index>>>;
 
 /// The response to [`FindDraftEntries`](crate::model::FindDraftEntries).
-pub(crate) fn describe(
-    log: &Replica,
-    calendars: &CalendarState,
-    policy: &str,
-    search: &DraftSearch,
-) -> DraftEntries {
-    let scope = Scope::now(log, calendars);
+pub(crate) fn describe(state: State<'_>, policy: &str, search: &DraftSearch) -> DraftEntries {
+    let scope = Scope::now(state);
     let entries = Entries::find(scope, &fasti_policy::uid(policy), search);
-    let hashes = entries.all.iter().map(|entry| (entry.position, log.graph().node(entry.at).hash));
+    let hashes =
+        entries.all.iter().map(|entry| (entry.position, state.log.graph().node(entry.at).hash));
 
     DraftEntries {
         entries: hashes.collect(),
         withdrawn: entries.withdrawn(scope),
         overlooked: entries.overlooked(scope),
-        erasures: erasure_count(log, calendars),
-        has_other_offices: log.roster().members().len() > 1,
+        erasures: erasure_count(state),
+        has_other_offices: state.log.roster().members().len() > 1,
     }
 }
 
 impl Entries {
     pub(super) fn find(scope: Scope<'_>, uid: &str, search: &DraftSearch) -> Self {
-        let graph = scope.log.graph();
+        let graph = scope.state.log.graph();
         let positions: BTreeMap<&[u8; 16], usize> = search.salts.iter().zip(0..).collect();
 
         // An office writes a draft only once it has the draft's base, so older entries need not be read.
@@ -135,7 +130,7 @@ impl Entries {
         let mut fields = Vec::new();
         for (stored, writers) in self.writers(scope) {
             if let Some(writer) = writers.last()
-                && !scope.log.graph().is_ancestor(writer.at, &latest)
+                && !scope.state.log.graph().is_ancestor(writer.at, &latest)
                 && let Some(path) = paths::of_stored(&stored)
             {
                 fields.push(WrittenField { path, position: Some(writer.position) });
@@ -200,7 +195,7 @@ impl Entries {
 
     fn pending_parts(&self, scope: Scope<'_>, end: Index) -> BTreeMap<String, BTreeSet<Index>> {
         let earlier = Scope { includes: &|at| at < end, ..scope };
-        let record = PolicyRecord::at(earlier, &self.uid, scope.calendars.today());
+        let record = PolicyRecord::at(earlier, &self.uid, scope.state.calendars.today());
         let changes = record.pending().changes.iter();
         changes.map(|change| (change.key.clone(), change.edits.clone())).collect()
     }

@@ -69,7 +69,7 @@ impl<'a> PolicyRow<'a> {
         let Some(mut recorded) = find_policy(tx, source, &id, &cells, notes)? else {
             return Ok(None);
         };
-        meetings::check_visible(tx.log(), tx.calendars(), tx.actor(), &recorded.uid)?;
+        meetings::check_visible(tx.state(), tx.actor(), &recorded.uid)?;
 
         let today = tx.calendars().today();
         let standing_before = lifecycle::standing(tx, &recorded.uid);

@@ -41,7 +41,7 @@ pub(super) fn prepare(
 ) -> Result<Option<Update>, CommandError> {
     let context = row.source.context;
     // Cells name offices by their current names, so compare them with the policy as it is displayed.
-    let event = &*Scope::now(tx.log(), tx.calendars()).displayed(stored.object());
+    let event = &*Scope::now(tx.state()).displayed(stored.object());
     let mut clues = Clues::of(tx, row, event, stored.title(), original);
 
     // A later first day can mean a new version of the terms. For example, P-3 has applied since January 1, and its row now starts
