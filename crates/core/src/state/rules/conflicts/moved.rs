@@ -3,8 +3,15 @@
 //! For example, Boston books a room for a meeting, and Denver moves the meeting. Only Boston and the office that owns the room may
 //! release that booking. It stays until a user decides. If Denver created the meeting, Boston's node moves the booking by itself.
 //!
-//! - Any edit of the event's time counts as moving it, including a cancellation.
-//! - A `book` is one booking entry in a `register`. `office` is the office that booked.
+//! | Term | Meaning |
+//! |---|---|
+//! | Move | Any edit of the event's time, including a cancellation |
+//! | `register` | All bookings of one resource, such as the room |
+//! | `book` | One booking entry in a register |
+//! | `office` | The office that booked |
+//! | Owner | The office that owns the resource |
+//! | Follow | A booking follows a move if its office books the new time without a user's decision. |
+//! | First key | An office's identity, which stays when it replaces its key |
 
 use std::collections::BTreeSet;
 
@@ -30,6 +37,27 @@ use crate::state::rules::record::PolicyRecord;
 /// From this level on, every office runs a release that follows an event's creator.
 const FOLLOWING_LEVEL: Level = Level(5);
 
+/// The upgrade since which bookings follow the moves of an event's creator. Release 0.5 did not follow those, so an earlier one
+/// still waits for a user.
+#[derive(Clone, Copy)]
+enum Upgrade {
+    /// This node's upgrade, which only this node knows.
+    OfThisNode,
+    /// The activation of [`FOLLOWING_LEVEL`], on which all offices agree.
+    OfNetwork,
+}
+
+impl Upgrade {
+    fn precedes(self, state: State<'_>, entry: Index) -> bool {
+        match self {
+            Self::OfThisNode => entry >= state.calendars.projection().follows_creators_from(),
+            Self::OfNetwork => {
+                state.log.levels().at(state.log.graph(), &[entry]) >= FOLLOWING_LEVEL
+            }
+        }
+    }
+}
+
 /// The last move or cancellation since an office booked, if neither it nor the owner made it.
 pub(crate) fn by_third_party(
     state: State<'_>,
@@ -43,8 +71,8 @@ pub(crate) fn by_third_party(
 
 /// Whether this office's booking needs a user's decision to follow the event.
 pub(crate) fn awaits_user(state: State<'_>, register: ResourceBookings<'_>, uid: &str) -> bool {
-    let is_after_upgrade = |at| at >= state.calendars.projection().follows_creators_from();
-    has_unfollowed_move(state, register, uid, &state.log.origin().first_key(), is_after_upgrade)
+    let office = state.log.origin().first_key();
+    has_unfollowed_move(state, register, uid, &office, Upgrade::OfThisNode)
 }
 
 /// Like [`awaits_user`], for any office's booking. It goes by the feature level instead of this node's upgrade, so all offices agree.
@@ -54,8 +82,7 @@ pub(crate) fn may_await_user(
     uid: &str,
     office: &OfficeId,
 ) -> bool {
-    let is_after_upgrade = |at| state.log.levels().at(state.log.graph(), &[at]) >= FOLLOWING_LEVEL;
-    has_unfollowed_move(state, register, uid, office, is_after_upgrade)
+    has_unfollowed_move(state, register, uid, office, Upgrade::OfNetwork)
 }
 
 /// The path and the value of the field that moved or canceled the event.
@@ -69,7 +96,8 @@ pub(crate) fn moved_field(state: State<'_>, uid: &str) -> (&'static str, Value) 
 
 /// An event's [`ConflictHint::Moved`] hints with their new values.
 ///
-/// The hints ignore the resource's owner, which can change without any entry about the event.
+/// A hint is a stored row that tells readers that the event may have this conflict. It ignores the resource's owner, which
+/// can change without any entry about the event.
 pub(crate) fn detect(state: State<'_>, uid: &str) -> Vec<Update> {
     let bookings = state.calendars.bookings();
     let mut new = Vec::new();
@@ -93,22 +121,21 @@ pub(crate) fn detect(state: State<'_>, uid: &str) -> Vec<Update> {
 
 /// Whether the office's booking does not follow one of the last moves automatically.
 ///
-/// It follows a move by the resource's owner, and one by the event's creator. Release 0.5 did not follow creators, so such
-/// a move still waits for a user unless it passes `is_after_upgrade`.
+/// It follows a move by the resource's owner, and one by the event's creator after the `upgrade`.
 fn has_unfollowed_move(
     state: State<'_>,
     register: ResourceBookings<'_>,
     uid: &str,
     office: &OfficeId,
-    is_after_upgrade: impl Fn(Index) -> bool,
+    upgrade: Upgrade,
 ) -> bool {
     last_moves(state, register, uid, office).into_iter().any(|at| {
         let mover = state.log.origin_of(at).first_key();
         if mover == register.owner() {
             return false;
         }
-        let is_followed =
-            is_after_upgrade(at) && known_creator(state, register, uid, office) == Some(mover);
+        let is_followed = upgrade.precedes(state, at)
+            && known_creator(state, register, uid, office) == Some(mover);
         !is_followed
     })
 }

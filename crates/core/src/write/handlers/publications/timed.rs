@@ -4,8 +4,16 @@
 //! publication that was made at 9:00 and arrives later leaves that limit alone. A field's outcome tells the sender whether it was
 //! applied, awaits approval, or was dropped.
 //!
-//! From feature level 4, entries have their authors' times. A field that only repeats the adopted value writes no entry, so its
-//! time is recorded separately.
+//! | Term | Meaning |
+//! |---|---|
+//! | [`Sender`] | The publication's time and source, and the paths that newer changes have set |
+//! | Superseded | A field that a later publication of the same source has set. It is dropped. |
+//! | Overtaken | A field that has a newer value by any author. It is dropped too. |
+//! | Repeat | A field that has the adopted value. It writes no entry, so this node records its time, which can overtake others. |
+//! | `from` | The day in the payload's `fasti:from`. With it, the fields become an amendment from that day. |
+//! | `kind` | The publication's type. It sets the policy's status, which can be dropped like a field. |
+//!
+//! Entries have their authors' times only from feature level 4, so an edit below that level overtakes no field.
 
 use std::collections::BTreeSet;
 
@@ -83,7 +91,7 @@ pub(super) fn apply_newer(
         }
     }
 
-    // Write the others.
+    // Write the others, with the sender's time. A matching ETag counts as a base, because the sender saw the replaced values.
     let author_time = if has_seen_all { AuthorTime::WithBase } else { AuthorTime::WithoutBase };
     tx.set_author_time(sender.time.map_or(AuthorTime::Now, author_time));
     let has_dropped_fields = !outcomes.is_empty();
