@@ -30,6 +30,7 @@ mod loops;
 mod office_zones;
 mod opening;
 mod own_entries;
+mod polls;
 mod publishing;
 mod receipt_queue;
 mod recovery;
@@ -368,7 +369,7 @@ impl Core {
     /// Tells peers how much of the log this node has stored, and reports on their clocks.
     fn report_to_peers(&mut self, now: Now, appended: &[Appended]) {
         // Without a full mesh, offices report only at long intervals. That is too late for a change such as a new policy.
-        let is_routine = |change| announcer::is_routine(self.state(), change);
+        let is_routine = |change| polls::is_routine(self.state(), change);
         if !self.gossip.overlay.mesh && !appended.iter().all(is_routine) {
             self.gossip.report_now(&self.log, now);
         } else if !appended.is_empty() {

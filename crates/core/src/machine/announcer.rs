@@ -3,29 +3,24 @@
 //! - Peers get the delivery status of this office's external systems, in a gossip notice.
 //! - Operators get an alarm when a peer's clock or time zone database differs.
 //! - Readers, which have only the disk, get rows that say whether this office may write, and at which feature level.
-//!
-//! In a network that is too large for a mesh, offices send acknowledgments only in rare rounds, and a poll asks them sooner for
-//! one edit.
 
 use std::collections::BTreeSet;
 
 use fasti_base::disk::{Pages, Table};
 use fasti_base::error::{CommandError, clock_difference};
-use fasti_base::ids::{EntryHash, OfficeId};
+use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
 use fasti_base::time::{Instant, Now, SECOND};
 use fasti_replication::gossip::Gossip;
 use fasti_replication::gossip::clocks::ClockView;
 use fasti_replication::notice::{SignedNotice, Topic};
 use fasti_replication::replica::Replica;
-use fasti_replication::statement::{BOOKING_KINDS, EDIT, RECEIPT};
 use jiff::civil::Date;
 
-use crate::model::Appended;
 use crate::outbox::flags::flags;
 use crate::outbox::{Outbox, status};
+use crate::state::State;
 use crate::state::calendars::rows::{LEVEL, MAY_WRITE};
-use crate::state::{CalendarState, State};
 
 /// The minimum time between notices about subscriptions. Each costs a signature and a disk sync.
 const SYSTEMS_INTERVAL: u64 = SECOND;
@@ -178,55 +173,4 @@ impl Announcer {
     pub(super) fn next_due(&self) -> Option<(Instant, &'static str)> {
         self.has_systems_news.then_some((self.systems_due, "tell of external systems"))
     }
-}
-
-/// Returns this office's newest edit among these changes whose acknowledgments would otherwise wait for a round.
-pub(super) fn edit_to_poll(
-    state: State<'_>,
-    gossip: &Gossip,
-    changes: &[Appended],
-) -> Option<EntryHash> {
-    if gossip.overlay.mesh {
-        return None;
-    }
-
-    let is_own_edit = |change: &Appended| {
-        change.author == state.log.office() && entry_kind(state.log, change) == Some(EDIT)
-    };
-    // Offices report a policy's edit at once, so that needs no poll.
-    let edit = changes
-        .iter()
-        .rfind(|change| is_own_edit(change) && !needs_receipts(state.calendars, change))?;
-    Some(edit.hash)
-}
-
-/// Tells the authors of recent edits the delivery status of this office's subscriptions.
-pub(super) fn reply_to_polls(log: &Replica, gossip: &mut Gossip, outbox: &Outbox, now: Now) {
-    gossip.reply_to_polls(log, now, || {
-        let status = status::systems(outbox, log);
-        let pending = status.systems.iter().map(|system| system.pending).sum();
-        (status, pending)
-    });
-}
-
-/// Whether the acknowledgment of a change can wait for a round: a booking, a receipt, or an edit of an ordinary event.
-pub(super) fn is_routine(state: State<'_>, change: &Appended) -> bool {
-    match entry_kind(state.log, change) {
-        // Subscriptions that mail attendees wait to hear from an event's author.
-        Some(EDIT) => {
-            change.author != state.log.office() && !needs_receipts(state.calendars, change)
-        }
-        Some(kind) => kind == RECEIPT || BOOKING_KINDS.contains(&kind),
-        None => false,
-    }
-}
-
-fn entry_kind(log: &Replica, change: &Appended) -> Option<u16> {
-    let at = log.graph().index(&change.hash)?;
-    Some(log.graph().node(at).kind)
-}
-
-/// Whether a change affects a policy.
-fn needs_receipts(calendars: &CalendarState, change: &Appended) -> bool {
-    change.uids.iter().any(|uid| calendars.needs_receipts(uid))
 }

@@ -10,7 +10,7 @@ use fasti_replication::bodies::receipts::Claim;
 
 use super::receipt_queue::DueClaim;
 use super::step::Effect;
-use super::{Core, announcer};
+use super::{Core, polls};
 use crate::model::Appended;
 use crate::outbox::{StepContext, stored};
 use crate::state::State;
@@ -43,9 +43,9 @@ impl Core {
         let Self { log, calendars, gossip, outbox, .. } = self;
         let state = State::new(log, calendars);
         self.announcer.announce_systems(state, gossip, outbox, now);
-        let polled_edit = announcer::edit_to_poll(state, gossip, &appended);
+        let polled_edit = polls::edit_to_poll(state, gossip, &appended);
         gossip.poll(log, now, polled_edit, has_news);
-        announcer::reply_to_polls(log, gossip, outbox, now);
+        polls::reply_to_polls(log, gossip, outbox, now);
         effects.extend(gossip.take_effects().into_iter().map(Effect::send));
 
         if !appended.is_empty() {
