@@ -9,11 +9,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use fasti_base::error::Condition;
 use fasti_base::ids::{EntryHash, Incarnation, LogId, NetworkId, OfficeId, TicketId};
 use fasti_base::time::Now;
-use fasti_core::command::{Approve, Condition};
-use fasti_core::{Call, Config, Core, Effect, Input};
+use fasti_core::{Config, Core, Effect, Input};
 use fasti_events::event::{self, Leaf};
+use fasti_model::command::{Approve, Call};
 use fasti_policy::PolicyEvent;
 use fasti_replication::bodies::receipts::Receipt;
 use fasti_replication::gossip::message::Message;

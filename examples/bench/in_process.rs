@@ -8,9 +8,10 @@ use std::time::{Duration, Instant};
 use fasti_base::disk::{DiskError, Memory, Write};
 use fasti_base::ids::{NetworkId, OfficeId, TicketId};
 use fasti_base::time::Now;
-use fasti_core::query::Reader;
-use fasti_core::{Call, Config, Core, Input};
+use fasti_core::{Config, Core, Input};
+use fasti_model::command::Call;
 use fasti_policy::PolicyEvent;
+use fasti_query::Reader;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{Bundle, Signer};
 use fasti_replication::log::{self, Wanted};
@@ -83,7 +84,7 @@ impl Office {
 fn offices(reader: &Signer) -> anyhow::Result<(NetworkId, Office, Office)> {
     let signer = Signer::from_seed(&[1; 32]);
     let now = Now { wall: 1_700_000_000_000, ..Now::default() };
-    let (network, writes) = fasti_core::found(&signer, "Core", [3; 16], now.wall)?;
+    let (network, writes) = fasti_write::found(&signer, "Core", [3; 16], now.wall)?;
     let disk = Arc::new(Memory::default());
     disk.commit(&writes);
     let core = Core::open(Config::new(network, signer.clone(), [4; 32]), disk.clone(), now)?;

@@ -72,7 +72,7 @@ fn queries(node: &Node, as_of: &str) -> anyhow::Result<Value> {
         let bytes = node.api().bytes(&format!("{path}&format=receipts"))?;
         proof_ms = proof_ms.max(began.elapsed().as_secs_f64() * 1e3);
         proof_bytes = proof_bytes.max(bytes.len());
-        let proven = fasti_core::proof::ReceiptProof::decode(&bytes)?.verify()?;
+        let proven = fasti_model::receipt_proof::ReceiptProof::decode(&bytes)?.verify()?;
         anyhow::ensure!(proven.entries[0].claims.len() == usize::from(OFFICES), "{proven:?}");
     }
     Ok(

@@ -38,7 +38,7 @@ use axum::response::{IntoResponse, Response};
 use fasti_base::disk::DiskError;
 use fasti_base::error::{CommandError, Who};
 use fasti_base::person::PersonRole;
-use fasti_core::command::RemoteUsers;
+use fasti_model::command::RemoteUsers;
 
 use self::data::DataRequest;
 pub(crate) use self::free_busy::{FREE_BUSY, free_busy};

@@ -10,13 +10,15 @@ use std::ops::Deref;
 use std::sync::Arc;
 
 use fasti_base::disk::Disk;
-use fasti_base::error::CommandError;
-use fasti_core::command::{
-    Call, ConflictCursor, CountConflicts, IdempotencyKey, Object, Outcome, PlanPolicyCalendar,
-    PlanRead, PolicyOutline, PolicyRange, PolicyView, ReadPlan, ReadScope, Reply, Request,
-    StatusView, StatusWithoutConflicts, WriteOptions,
+use fasti_base::error::{CommandError, Object};
+use fasti_model::command::{
+    Call, ConflictCursor, CountConflicts, IdempotencyKey, Outcome, PlanPolicyCalendar, PlanRead,
+    PolicyOutline, PolicyRange, PolicyView, ReadPlan, ReadScope, Reply, Request, StatusView,
+    StatusWithoutConflicts, WriteOptions,
 };
-use fasti_core::query::{Batch, Keyed, List, Page, PageRange, Reader, Snapshot, Viewer};
+use fasti_model::lists::{Batch, Keyed, List, Page, PageRange};
+use fasti_query::{Reader, Snapshot, Viewer};
+use fasti_reports::{outline, planned, workbook};
 use tokio::task::JoinSet;
 
 #[cfg(feature = "add-ons")]
@@ -155,7 +157,7 @@ impl Client {
 
     /// A page of policies, read from a snapshot.
     pub async fn policies(&self, range: PolicyRange) -> Result<Page<PolicyView>, CommandError> {
-        let (items, next) = self.read_planned(ReadScope::Range(range), ReadPlan::policies).await?;
+        let (items, next) = self.read_planned(ReadScope::Range(range), planned::policies).await?;
         Ok(Page { items, next })
     }
 
@@ -166,7 +168,7 @@ impl Client {
     ) -> Result<Vec<(String, Option<PolicyOutline>)>, CommandError> {
         let plan = self.ask(PlanPolicyCalendar { ids }).await?;
         let storage = Arc::clone(&self.services().storage);
-        self.aside(move || plan.brief_outlines(&snapshot(&*storage)?)).await?
+        self.aside(move || outline::brief_outlines(&plan, &snapshot(&*storage)?)).await?
     }
 
     /// A policy's full outline, regardless of the viewer.
@@ -176,7 +178,7 @@ impl Client {
     ) -> Result<Option<PolicyOutline>, CommandError> {
         let plan = self.ask(PlanPolicyCalendar { ids: vec![id.to_owned()] }).await?;
         let storage = Arc::clone(&self.services().storage);
-        let outlines = self.aside(move || plan.outlines(&snapshot(&*storage)?)).await?;
+        let outlines = self.aside(move || outline::outlines(&plan, &snapshot(&*storage)?)).await?;
         Ok(outlines?.into_iter().find(|(found, _)| found == id).and_then(|(_, outline)| outline))
     }
 
@@ -187,7 +189,7 @@ impl Client {
     ) -> Result<Vec<Vec<Object>>, CommandError> {
         let plan = self.ask(PlanPolicyCalendar { ids: ids.clone() }).await?;
         let storage = Arc::clone(&self.services().storage);
-        self.aside(move || plan.workbook_rows(&snapshot(&*storage)?, &ids)).await?
+        self.aside(move || workbook::planned_rows(&plan, &snapshot(&*storage)?, &ids)).await?
     }
 
     /// The node's status. Its conflicts are counted last, so they reflect at least the entries of its frontier.

@@ -1,6 +1,7 @@
 //! The JSON form of a conflict, which every response uses.
 
-use fasti_core::command::{ConflictCard, ConflictView, Passage};
+use fasti_events::merge::Passage;
+use fasti_model::command::{ConflictCard, ConflictView};
 use schemars::JsonSchema;
 use serde::{Serialize, Serializer};
 

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 use fasti_base::ids::OfficeId;
 use fasti_calendar::Zone;
-use fasti_core::command::{AwaitedOffice, OfficeLinks, StatusView, SubscriptionView};
+use fasti_model::command::{AwaitedOffice, OfficeLinks, StatusView, SubscriptionView};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

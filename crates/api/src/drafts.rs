@@ -15,9 +15,9 @@ use std::collections::BTreeMap;
 
 use automerge::ChangeHash;
 use fasti_base::error::CommandError;
-use fasti_core::command::{DraftEntries, FindDraftEntries, Reason};
-use fasti_core::query::Viewer;
 use fasti_document::draft::{Draft, DraftError, Progress, Secret};
+use fasti_model::command::{DraftEntries, FindDraftEntries, Reason};
+use fasti_query::Viewer;
 
 use self::outcome::path_in_policy;
 pub use self::outcome::{DraftOutcome, DraftOutcomeKind, Submitted};

@@ -25,11 +25,12 @@ use std::sync::Arc;
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_base::person::PersonRole;
-use fasti_core::command::{
+use fasti_model::command::{
     Act, IsDeadlocked, MayApprove, Members, OwnKeys, POLICIES_AT_ONCE, PolicyRange, SignatureView,
     Subscriptions,
 };
-use fasti_core::query::{Page, Viewer};
+use fasti_model::lists::Page;
+use fasti_query::Viewer;
 use fasti_replication::statement::Role;
 use tokio::sync::{Mutex, MutexGuard};
 

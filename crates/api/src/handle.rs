@@ -9,10 +9,10 @@ use std::io;
 use std::sync::Arc;
 
 use fasti_base::error::CommandError;
-use fasti_core::command::{Call, ReportView, Request};
-use fasti_core::proof::Evidence;
-use fasti_core::query::{RecordsIndex, SearchIndex};
-use fasti_core::step::Appended;
+use fasti_model::Appended;
+use fasti_model::command::{Call, ReportView, Request};
+use fasti_model::evidence::Evidence;
+use fasti_query::{RecordsIndex, SearchIndex};
 use tokio::sync::{Mutex, OwnedMutexGuard, broadcast, mpsc};
 
 use self::queue::{Queue, QueuedCall};
@@ -175,8 +175,8 @@ impl Handle {
 #[cfg(test)]
 mod tests {
     use fasti_base::ids::OfficeId;
-    use fasti_core::command::Status;
-    use fasti_core::query::Viewer;
+    use fasti_model::command::Status;
+    use fasti_query::Viewer;
 
     use super::*;
     use crate::{Client, testing};

@@ -10,9 +10,9 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use fasti_base::ids::OfficeId;
-use fasti_core::backup;
-use fasti_core::query::{DocumentReference, Reader};
 use fasti_policy::documents::{DOCUMENT_BYTES_MAX, DocumentHash};
+use fasti_query::{DocumentReference, Reader};
+use fasti_state::backup;
 use serde::{Deserialize, Serialize};
 
 use crate::files::{DocumentFiles, UPLOAD, hash_in_name, is_partial, locked, remove};

@@ -4,10 +4,9 @@ use std::collections::VecDeque;
 
 use axum::body::Body;
 use fasti_base::disk::DiskError;
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Object};
 use fasti_calendar::ical;
-use fasti_core::command::Object;
-use fasti_core::query::{Item, ItemHead, Reader};
+use fasti_query::{Item, ItemHead, Reader};
 use serde_json::Value;
 
 use crate::client::{Client, Rest};

@@ -5,8 +5,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fasti_base::error::CommandError;
-use fasti_core::command::{AsOf, PolicyRange, PolicySettings, ReadScope, ReportDetail, StatusView};
+use fasti_model::command::{
+    AsOf, PolicyRange, PolicySettings, ReadScope, ReportDetail, StatusView,
+};
 use fasti_policy::DutyState;
+use fasti_reports::planned;
 use tokio::sync::Mutex;
 
 use crate::{Client, Metric};
@@ -91,7 +94,7 @@ async fn count(
     while let Some(after) = next {
         let range = PolicyRange { after, limit: usize::MAX, ..PolicyRange::default() };
         let reading = client.read_planned(ReadScope::Range(range), move |plan, disk| {
-            plan.dated_report(disk, AsOf::Now, heads.as_deref(), ReportDetail::Overview)
+            planned::dated_report(plan, disk, AsOf::Now, heads.as_deref(), ReportDetail::Overview)
         });
         let batch = reading.await?;
 

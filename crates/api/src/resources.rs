@@ -1,7 +1,7 @@
 //! The network's resources in the order of every list: this office's, and then each other office's.
 
 use fasti_base::error::CommandError;
-use fasti_core::command::{OwnKeys, ResourceView, Resources};
+use fasti_model::command::{OwnKeys, ResourceView, Resources};
 
 use crate::Client;
 

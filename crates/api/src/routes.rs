@@ -13,8 +13,8 @@ use axum::http::{StatusCode, Uri, header};
 use axum::middleware::{from_fn, from_fn_with_state};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get};
+use fasti_base::error::Object;
 use fasti_base::person::PersonRole;
-use fasti_core::command::Object;
 
 use crate::access::scopes;
 use crate::guard::{audit_log, auth, browser, private_access};
@@ -24,15 +24,15 @@ use crate::http::problem::Problem;
 use crate::http::{attachments, dry_run};
 use crate::openapi::Endpoint;
 use crate::state::ServerState;
-use crate::v1::automerge::urls as automerge_urls;
-use crate::v1::{attempts, automerge, documents, drafts, duties, people, policy_spans, tokens};
+use crate::v1::automerge::{self, urls as automerge_urls};
 use crate::v1::{
-    backup, bookings, calendars, change_password, changes, conflicts, deliveries, doctor, erasures,
-    events, faults, feeds, idempotency, level, login, me, members, offices, passwords,
-    peer_addresses, person_erasures, policies, privacy, probes, publish, records, report,
-    retention, rsvp, sign_off, sign_on, split, stream, subscriptions, timeline, undo, users,
+    attempts, backup, bookings, calendars, change_password, changes, compare, conflicts,
+    credentials, deliveries, doctor, documents, drafts, duties, erasures, events, faults, feeds,
+    hand_over, idempotency, level, login, me, members, merge, offices, passwords, peer_addresses,
+    people, person_erasures, plans, policies, policy_spans, privacy, probes, publish, records,
+    report, retention, rsvp, sign_off, sign_on, split, stream, subscriptions, tickets, timeline,
+    tokens, undo, users,
 };
-use crate::v1::{compare, credentials, hand_over, merge, plans, tickets};
 #[cfg(feature = "add-ons")]
 use crate::{caldav, v1::export, v1::import};
 use crate::{demo, openapi, page};

@@ -15,8 +15,8 @@ use std::sync::Arc;
 
 use fasti_base::disk::Disk;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::ReportView;
-use fasti_core::proof::Evidence;
+use fasti_model::command::ReportView;
+use fasti_model::evidence::Evidence;
 use tokio::sync::mpsc;
 
 pub use audit::{AuditFailures, AuditSink, Record};

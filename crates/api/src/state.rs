@@ -14,7 +14,7 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use fasti_base::person::{Person, PersonRole};
 use fasti_calendar::Zone;
-use fasti_core::query::Viewer;
+use fasti_query::Viewer;
 use tokio::sync::{Mutex, watch};
 use tokio_rustls::rustls::ServerConfig;
 

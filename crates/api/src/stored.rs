@@ -9,8 +9,8 @@ use std::ops::Range;
 use fasti_base::error::CommandError;
 use fasti_calendar::Zone;
 use fasti_calendar::ical::NO_UID;
-use fasti_core::query::Reader;
 use fasti_import::Item;
+use fasti_query::Reader;
 use jiff::{Timestamp, ToSpan as _};
 
 use crate::state::AppState;

@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
-use fasti_core::internal::{Basis, CachedText, TextCache};
+use fasti_model::read_cache::{Basis, CachedText, TextCache};
 use lz4_flex::block;
 
 /// Enough for about 15,000 policies of 2 kB.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::command::PLANNED_POLICIES_MAX;
+use fasti_model::command::PLANNED_POLICIES_MAX;
 use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 

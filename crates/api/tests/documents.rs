@@ -126,7 +126,7 @@ fn lists_of_large_policies_are_complete() {
     assert_eq!(listed("/v1/policies?approved=true"), "ADE");
     assert_eq!(listed("/v1/report/overview"), "ABCDE");
     let released =
-        fasti_core::command::Policies { after: String::new(), proposed: false, approved: true };
+        fasti_model::command::Policies { after: String::new(), proposed: false, approved: true };
     assert_eq!(node.ask(released).unwrap().len(), 3);
 }
 

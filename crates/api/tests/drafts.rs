@@ -6,7 +6,7 @@ use automerge::transaction::{CommitOptions, Transactable as _};
 use automerge::{ActorId, AutoCommit, ChangeHash, ObjId, ObjType, ROOT, ReadDoc as _, ScalarValue};
 use fasti_base::error::CommandError;
 use fasti_base::level::Level;
-use fasti_core::command::EditTerms;
+use fasti_model::command::EditTerms;
 use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 use ureq::http::Request;

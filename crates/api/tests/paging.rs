@@ -339,15 +339,15 @@ fn long_lists_are_complete_and_barely_occupy_the_core() {
     let node = TestNode::start();
     publish(&node, 140, "Budget");
     for number in 0..140 {
-        let (policy, condition) = (format!("P{number:03}"), fasti_core::command::Condition::Always);
-        node.ask(fasti_core::command::Approve { policy, supersedes: Vec::new(), condition })
+        let (policy, condition) = (format!("P{number:03}"), fasti_base::error::Condition::Always);
+        node.ask(fasti_model::command::Approve { policy, supersedes: Vec::new(), condition })
             .unwrap();
     }
     publish(&node, 140, "Budget, revised");
     // The first commands after a write finish its work.
     get(&node, "/v1/status");
     node.take_most_rows_read();
-    node.ask(fasti_core::command::Policy { policy: "P001".into() }).unwrap();
+    node.ask(fasti_model::command::Policy { policy: "P001".into() }).unwrap();
     let of_one = node.take_most_rows_read();
 
     for (path, field, count) in [

@@ -1,6 +1,7 @@
 //! The complete plans of retention changes and erasures, and the people that they find.
 
-use fasti_core::command::{Condition, Put};
+use fasti_base::error::Condition;
+use fasti_model::command::Put;
 use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 

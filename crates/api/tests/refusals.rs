@@ -1,6 +1,6 @@
 //! A request that takes several writes makes none of them if a later one is refused.
 
-use fasti_core::command::Status;
+use fasti_model::command::Status;
 use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 

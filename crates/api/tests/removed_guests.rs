@@ -1,6 +1,7 @@
 //! Whoever removes a guest from a meeting learns whether the guest is told.
 
-use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
+use fasti_model::systems::{NewSubscription, Secret, Start, Target};
+use fasti_replication::notice::systems::Filter;
 use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 

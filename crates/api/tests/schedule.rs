@@ -1,6 +1,6 @@
 //! A schedule that is longer than one batch of policies.
 
-use fasti_core::command::PLANNED_POLICIES_MAX;
+use fasti_model::command::PLANNED_POLICIES_MAX;
 use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 

@@ -3,18 +3,18 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that can't go on has failed")]
 
-use crate::common;
-
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use common::{Got, ask, json, send};
 use data_encoding::BASE64;
 use fasti_api::{Answered, Departure, Guard, Identity, Provider};
-use fasti_core::command::PersonRole;
+use fasti_base::person::PersonRole;
 use fasti_test_node::TestNode;
 use serde_json::json;
 use ureq::http::Request;
+
+use crate::common;
 
 const JSON: (&str, &str) = ("content-type", "application/json");
 const OWN: (&str, &str) = ("sec-fetch-site", "same-origin");

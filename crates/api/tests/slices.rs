@@ -1,12 +1,12 @@
 //! The status, conflicts and bookings are complete, although the core computes them in slices.
 
 use data_encoding::BASE64;
-use fasti_core::Call;
-use fasti_core::command::{
-    Approve, BookingsQuery, Condition, ConflictCursor, ConflictsQuery, CountConflicts, Person,
-    PersonRole, Status,
+use fasti_base::error::Condition;
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::{
+    Approve, BookingsQuery, Call, ConflictCursor, ConflictsQuery, CountConflicts, Status,
 };
-use fasti_core::query::{Batch, ListConflicts};
+use fasti_model::lists::{Batch, ListConflicts};
 use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 

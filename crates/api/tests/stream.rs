@@ -2,18 +2,18 @@
 
 #![allow(clippy::unwrap_used, reason = "a test that can't go on has failed")]
 
-use crate::common;
-
 use std::io::{BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 use common::{agent, json as send_json, send};
-use fasti_core::command::Put;
+use fasti_model::command::Put;
 use fasti_policy::PolicyEvent;
 use fasti_test_node::TestNode;
 use serde_json::{Value, json};
+
+use crate::common;
 
 /// A client of the stream.
 struct Client {

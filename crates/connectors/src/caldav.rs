@@ -15,9 +15,9 @@ mod schedule_agent;
 use std::sync::OnceLock;
 
 use fasti_calendar::ical;
-use fasti_core::command::{CopyOwner, Scheduling};
 use fasti_events::address;
 use fasti_events::status::Status;
+use fasti_model::command::{CopyOwner, Scheduling};
 use fasti_outbound::digest::hashed;
 use fasti_outbound::error::{CalendarError, DeliveryError, ResponseSummary};
 use fasti_outbound::http::{self, Answer};

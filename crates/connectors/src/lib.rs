@@ -27,7 +27,7 @@ use std::sync::Arc;
 
 use fasti_base::disk::Disk;
 use fasti_calendar::Zone;
-use fasti_core::outbox::{Target, TargetKind};
+use fasti_model::systems::{Target, TargetKind};
 use fasti_outbound::oauth::RefreshTokens;
 use fasti_outbound::reach::Reach;
 use fasti_outbound::target::TargetError;

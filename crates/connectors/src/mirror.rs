@@ -32,9 +32,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use fasti_base::disk::Disk;
 use fasti_calendar::{Object, ical};
-use fasti_core::command::Provenance;
-use fasti_core::outbox::{self, Attempt, Delivery, Direction, SubscriptionId};
 use fasti_events::scheduling::LocalFields;
+use fasti_model::command::Provenance;
+use fasti_model::systems::{Attempt, Delivery, Direction, SubscriptionId};
 use fasti_outbound::envelope;
 use fasti_outbound::error::{CalendarError, DeliveryError};
 use fasti_outbound::import::ImportProblem;
@@ -178,7 +178,7 @@ impl Mirror {
     async fn open(&self, id: SubscriptionId) -> Result<(), DeliveryError> {
         let find = || async {
             let mut first: Option<SyncRecord> = None;
-            outbox::all_agreed(&*self.disk, id, |_, agreed| {
+            fasti_outbox::all_agreed(&*self.disk, id, |_, agreed| {
                 if first.is_none() {
                     first = SyncRecord::decode(&agreed.receipt);
                 }
@@ -199,7 +199,7 @@ impl Mirror {
 
     /// `None` if the event was never synced with this calendar.
     fn last_sync(&self, id: SubscriptionId, uid: &str) -> Result<Option<LastSync>, DeliveryError> {
-        let Some(agreed) = outbox::agreed(&*self.disk, id, uid)? else { return Ok(None) };
+        let Some(agreed) = fasti_outbox::agreed(&*self.disk, id, uid)? else { return Ok(None) };
         let Some(mut record) = self.decode_record(&agreed.receipt) else { return Ok(None) };
         // The owner's address may have been configured since.
         record.owner = self.remote.owner_in(&record.text).unwrap_or(record.owner);

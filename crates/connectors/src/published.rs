@@ -16,21 +16,20 @@ use fasti_base::ids::EntryHash;
 use fasti_calendar::ical::{self, NO_UID, ReadOptions};
 use fasti_calendar::reader::{self, Summary};
 use fasti_calendar::{Object, Series, Zone, encoding};
-use fasti_core::command::ImportEdit;
-use fasti_core::outbox::{
-    Agreed, ERASED, IDENTITY, SplitReceipt, Subscription, Target, TargetKind, all_agreed,
-    feed_identity,
-};
-use fasti_core::query::Reader;
 use fasti_events::collection::uid_beside;
 use fasti_events::status::Status;
+use fasti_model::command::ImportEdit;
+use fasti_model::systems::receipt::{ERASED, IDENTITY, SplitReceipt, feed_identity};
+use fasti_model::systems::{Agreed, Subscription, Target, TargetKind};
 use fasti_outbound::error::{DeliveryError, FeedError, ImportError};
 use fasti_outbound::http::{self, Answer, Http};
 use fasti_outbound::import::{ImportProblem, Refusal, import};
 use fasti_outbound::reach::Reach;
 use fasti_outbound::report::Report;
 use fasti_outbound::target::{TargetError, Timeout, parse_options};
+use fasti_outbox::all_agreed;
 use fasti_proxy::Proxy;
+use fasti_query::Reader;
 use http_body_util::Full;
 use hyper::header::{
     ACCEPT, AUTHORIZATION, CONTENT_TYPE, ETAG, HeaderName, HeaderValue, IF_MODIFIED_SINCE,

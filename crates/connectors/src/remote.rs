@@ -14,8 +14,8 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use fasti_calendar::{Object, Zone, ical};
-use fasti_core::command::{CopyOwner, Scheduling};
-use fasti_core::outbox::{Direction, Target};
+use fasti_model::command::{CopyOwner, Scheduling};
+use fasti_model::systems::{Direction, Target};
 use fasti_outbound::digest::hashed;
 use fasti_outbound::error::{CalendarError, DeliveryError, EventError, OAuthError};
 use fasti_outbound::http::{self, Answer, Http};

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
-use fasti_core::outbox::Attempt;
+use fasti_model::systems::Attempt;
 use jiff::Timestamp;
 
 /// Further events get no warning.

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use data_encoding::HEXLOWER;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::CopyField;
+use fasti_model::command::CopyField;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
 

@@ -9,9 +9,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fasti_base::disk::{DiskError, Memory};
+use fasti_base::error::Condition;
 use fasti_base::time::Now;
-use fasti_core::command::{Approve, AsOf, Condition, Patch, Put, ReportQuery, Reported};
-use fasti_core::{Answer, Call, Command, Config, Core, Effect, Input};
+use fasti_core::{Config, Core, Effect, Input};
+use fasti_model::command::{
+    Answer, Approve, AsOf, Call, Command, Patch, Put, ReportQuery, Reported,
+};
 use fasti_policy::PolicyEvent;
 use fasti_replication::log::entry::Signer;
 use serde_json::{Value, json};
@@ -35,7 +38,7 @@ struct Node {
 impl Node {
     fn found() -> Self {
         let signer = Signer::from_seed(&[1; 32]);
-        let (network, writes) = fasti_core::found(&signer, "Core", [7; 16], START).unwrap();
+        let (network, writes) = fasti_write::found(&signer, "Core", [7; 16], START).unwrap();
         let disk = Arc::new(Memory::default());
         disk.commit(&writes);
         let now = Now { monotonic: fasti_base::time::Instant(0), wall: START };

@@ -7,9 +7,10 @@ use std::time::Instant;
 
 use fasti_base::disk::Disk;
 use fasti_calendar::Zone;
-use fasti_core::command::SyncPreview;
-use fasti_core::outbox::{
-    Attempt, AttemptRecord, Delivery, Outcome, Subscription, SubscriptionId, Target, Tried,
+use fasti_model::command::SyncPreview;
+use fasti_model::systems::attempt::AttemptRecord;
+use fasti_model::systems::{
+    Attempt, Delivery, Outcome, Subscription, SubscriptionId, Target, Tried,
 };
 use fasti_outbound::attempt_log::AttemptLog;
 use fasti_outbound::error::{CalendarError, DeliveryError};

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use data_encoding::HEXLOWER;
 use fasti_calendar::ical;
-use fasti_core::outbox::{Attempt, Delivery, Target};
+use fasti_model::systems::{Attempt, Delivery, Target};
 use fasti_outbound::envelope;
 use fasti_outbound::error::{DeliveryError, FolderError};
 use fasti_outbound::file_access::FileAccess;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use fasti_base::disk::{Disk, Memory};
 use fasti_calendar::Zone;
-use fasti_core::outbox::{Attempt, Delivery, Subscription, Target, TargetKind as Kind};
+use fasti_model::systems::{Attempt, Delivery, Subscription, Target, TargetKind as Kind};
 use fasti_outbound::address::check_password;
 use fasti_outbound::envelope;
 use fasti_outbound::error::DeliveryError;

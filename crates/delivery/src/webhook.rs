@@ -8,7 +8,7 @@ mod document;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use fasti_core::outbox::{Attempt, Format, Secret, Subscription, Target};
+use fasti_model::systems::{Attempt, Format, Secret, Subscription, Target};
 use fasti_outbound::envelope;
 use fasti_outbound::error::DeliveryError;
 use fasti_outbound::http::{self, Answer, Http};

@@ -2,8 +2,8 @@
 #![cfg(not(feature = "brokers"))]
 #![allow(clippy::unwrap_used)]
 
-use fasti_core::outbox::Target;
 use fasti_delivery::{Reach, check};
+use fasti_model::systems::Target;
 
 #[test]
 fn who_wants_a_broker_hears_which_build_has_it() {

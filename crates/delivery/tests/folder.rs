@@ -2,16 +2,16 @@
 
 #![allow(clippy::unwrap_used)]
 
-use crate::common;
-
 use std::fs;
 use std::path::Path;
 
 use common::{Subscriber, delivery, refused};
 use fasti_base::ids::OfficeId;
-use fasti_core::outbox::{DeliveryState, Outcome};
 use fasti_delivery::Reach;
+use fasti_model::systems::{DeliveryState, Outcome};
 use serde_json::json;
+
+use crate::common;
 
 fn subscriber(path: &Path) -> Subscriber {
     Subscriber::new(&format!("file://{}", path.display()), &json!({}))

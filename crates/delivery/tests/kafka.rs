@@ -2,8 +2,6 @@
 #![cfg(feature = "brokers")]
 #![allow(clippy::unwrap_used)]
 
-use crate::common;
-
 use std::fs;
 use std::path::PathBuf;
 use std::process::Command;
@@ -13,12 +11,14 @@ use common::{
     Certificate, Process, Subscriber, arrived, delivery, free_port, large_delivery, peer, python,
     refused, wait_for,
 };
-use fasti_core::outbox::Target;
 use fasti_delivery::Reach;
+use fasti_model::systems::Target;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
+
+use crate::common;
 
 /// A broker that keeps what it has in memory, and says that it is found at the switch.
 struct Kafka {

@@ -2,8 +2,6 @@
 #![cfg(feature = "brokers")]
 #![allow(clippy::unwrap_used)]
 
-use crate::common;
-
 use std::net::{TcpListener, TcpStream};
 use std::process::Command;
 use std::sync::Arc;
@@ -12,10 +10,12 @@ use common::{
     Certificate, Process, Subscriber, arrived, delivery, free_port, large_delivery, peer, program,
     refused, wait_for,
 };
-use fasti_core::outbox::{SubscriptionId, Target};
 use fasti_delivery::Reach;
+use fasti_model::systems::{SubscriptionId, Target};
 use serde_json::{Value, json};
 use tempfile::TempDir;
+
+use crate::common;
 
 const TOKEN: &str = "s3cret";
 

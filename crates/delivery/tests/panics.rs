@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fasti_base::disk::{Disk, DiskError, Each, Table};
-use fasti_core::outbox::{Attempt, Outcome};
 use fasti_delivery::{Deliverer, Reach, Report};
+use fasti_model::systems::{Attempt, Outcome};
 use serde_json::json;
 
 use crate::common::{delivery, subscription};

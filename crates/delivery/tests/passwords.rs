@@ -1,7 +1,7 @@
 //! URLs with unencoded passwords. Checking a target contacts nothing.
 
-use fasti_core::outbox::Target;
 use fasti_delivery::Reach;
+use fasti_model::systems::Target;
 use serde_json::json;
 
 use crate::common::refused;

@@ -2,8 +2,6 @@
 #![cfg(feature = "brokers")]
 #![allow(clippy::unwrap_used)]
 
-use crate::common;
-
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
@@ -14,10 +12,12 @@ use common::{
     Certificate, Process, Subscriber, arrived, delivery, free_port, large_delivery, peer, program,
     refused, wait_for,
 };
-use fasti_core::outbox::{Outcome, Target};
 use fasti_delivery::Reach;
+use fasti_model::systems::{Outcome, Target};
 use serde_json::json;
 use tempfile::TempDir;
+
+use crate::common;
 
 /// A broker with a folder of its own, and the port mapper that Erlang wants.
 struct RabbitMq {

@@ -8,7 +8,7 @@
 //! values that its ancestors wrote, so a field's live values follow from the entries alone. Compaction can drop
 //! replaced values at any time, because the others keep their operation IDs.
 //!
-//! This module does not decide which of several live values users see. `fasti-core` ranks them by their entries' times,
+//! This module does not decide which of several live values users see. `fasti-state` ranks them by their entries' times,
 //! and uses Automerge's order only for ties and for edits below feature level 3.
 
 use std::collections::{BTreeMap, BTreeSet};

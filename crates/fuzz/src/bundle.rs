@@ -3,8 +3,8 @@
 use std::sync::LazyLock;
 
 use fasti_base::disk::DiskError;
-use fasti_core::command::{AsOf, EvidenceQuery};
-use fasti_core::proof::{Check, Record};
+use fasti_model::command::{AsOf, EvidenceQuery};
+use fasti_reports::proof::{self, Check, Record};
 use fasti_store::check_bundle;
 
 use crate::network::{Network, signer};
@@ -47,7 +47,7 @@ fn sound() -> &'static [Record] {
         let query = EvidenceQuery { policy: None, as_of: AsOf::Now };
         let evidence = node.ask(query).expect("answers");
         let mut records = vec![Record::Question(evidence.question.clone(), evidence.signature)];
-        let entries = evidence.entries(&network.disk, |record| {
+        let entries = proof::entries(&evidence, &network.disk, |record| {
             records.push(record);
             Ok::<_, DiskError>(())
         });

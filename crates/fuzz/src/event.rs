@@ -2,7 +2,7 @@
 //!
 //! The core stores an event *flat*: as a map from paths such as `locations/1/name` to values.
 
-use fasti_core::command::Object;
+use fasti_base::error::Object;
 use fasti_events::event::{
     FieldEdits, Flat, etag, flatten, local_span, merge_patch, replace, unflatten, validate,
 };

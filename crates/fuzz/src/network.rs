@@ -5,11 +5,11 @@ use std::sync::LazyLock;
 
 use fasti_base::disk::Memory;
 use fasti_base::ids::{NetworkId, OfficeId, TicketId};
-use fasti_core::backup::begin_anew;
 use fasti_policy::PolicyEvent;
 use fasti_replication::log::entry::Signer;
 use fasti_replication::log::row::Row;
 use fasti_replication::statement::{Admit, Invite, Role};
+use fasti_state::backup::begin_anew;
 use serde_json::json;
 
 use crate::node::{Node, START};
@@ -45,7 +45,7 @@ impl Network {
     }
 
     fn found() -> Self {
-        let (id, writes) = fasti_core::found(signer(1), "Core", [7; 16], START).expect("a name");
+        let (id, writes) = fasti_write::found(signer(1), "Core", [7; 16], START).expect("a name");
         let disk = Memory::default();
         disk.commit(&writes);
         let mut founder = Node::open(id, signer(1).clone(), disk, None).expect("opens");

@@ -7,8 +7,10 @@ use fasti_base::disk::{DiskError, Memory};
 use fasti_base::error::CommandError;
 use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_base::time::{Instant, Now};
-use fasti_core::command::{ConflictsQuery, EventsQuery, FormerMembers, Request, Status};
-use fasti_core::{Call, Config, Core, Effect, Input, OpenError, Reply};
+use fasti_core::{Config, Core, Effect, Input, OpenError};
+use fasti_model::command::{
+    Call, ConflictsQuery, EventsQuery, FormerMembers, Reply, Request, Status,
+};
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{Bundle, Signer};
 use fasti_replication::log::row::Row;

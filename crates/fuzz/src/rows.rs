@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use fasti_base::disk::{Disk as _, Memory, Table, Write};
-use fasti_core::command::Status;
+use fasti_model::command::Status;
 
 use crate::network::{Network, office, signer};
 use crate::node::Node;

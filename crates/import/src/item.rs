@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use fasti_calendar::Object;
 use fasti_calendar::ical::{NO_UID, fingerprint};
-use fasti_core::command::RowStatus;
+use fasti_model::command::RowStatus;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_calendar::Object;
 use fasti_calendar::ical::fingerprint;
 use fasti_calendar::reader::Finding;
-use fasti_core::command::RowStatus;
+use fasti_model::command::RowStatus;
 use fasti_policy::TERMS;
 use serde_json::{Value, json};
 

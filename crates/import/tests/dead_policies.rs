@@ -1,7 +1,7 @@
 //! A file does not put a policy in force that has ended or was never adopted.
 
-use fasti_core::command::RowStatus::{self, Current, Draft, Ended};
 use fasti_import::{Options, Subject};
+use fasti_model::command::RowStatus::{self, Current, Draft, Ended};
 
 use crate::read;
 

@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use fasti_calendar::ical::{self, Component, Line};
 use fasti_calendar::{ADDED, Object, Series, Zone};
-use fasti_core::command::PolicyStage;
-use fasti_core::outbox::DeliveryState;
 use fasti_events::schedule::Schedule;
 use fasti_events::status::Status;
+use fasti_model::command::PolicyStage;
+use fasti_model::systems::DeliveryState;
 use fasti_outbound::envelope;
 use fasti_outbound::error::DeliveryError;
 use jiff::Timestamp;

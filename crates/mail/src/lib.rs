@@ -31,7 +31,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fasti_base::disk::Disk;
-use fasti_core::outbox::{self, Attempt, Delivery, Mailing, SubscriptionId, Target};
+use fasti_model::systems::{Agreed, Attempt, Delivery, SubscriptionId, Target};
 use fasti_outbound::address::Address;
 use fasti_outbound::error::DeliveryError;
 use fasti_outbound::http::Http;
@@ -42,6 +42,7 @@ use fasti_outbound::reach::Reach;
 use fasti_outbound::report::Report;
 use fasti_outbound::target::example::MAIL as EXAMPLE;
 use fasti_outbound::target::{TargetError, parse_options};
+use fasti_outbox::Mailing;
 use fasti_proxy::Proxy;
 use jiff::Timestamp;
 use lettre::message::Mailbox;
@@ -264,7 +265,7 @@ impl Mail {
         receipt: &mut SentMail,
         reports: &mpsc::UnboundedSender<Report>,
     ) -> Result<bool, DeliveryError> {
-        plan.receipts_since = outbox::receipts_since(&*self.disk, attempt.subscription.id)?;
+        plan.receipts_since = fasti_outbox::receipts_since(&*self.disk, attempt.subscription.id)?;
         self.unmailed.note_cancellation(attempt, &plan, receipt, !self.to.is_empty());
         if let Some(version) = replay
             && version <= attempt.delivery.version
@@ -379,8 +380,8 @@ impl Mail {
         &self,
         id: SubscriptionId,
         uid: &str,
-    ) -> Result<(SentMail, Option<outbox::Agreed>), DeliveryError> {
-        let agreed = outbox::agreed(&*self.disk, id, uid)?;
+    ) -> Result<(SentMail, Option<Agreed>), DeliveryError> {
+        let agreed = fasti_outbox::agreed(&*self.disk, id, uid)?;
         let receipt = agreed.as_ref().map(|agreed| SentMail::decode(&agreed.receipt));
         Ok((receipt.unwrap_or_default(), agreed))
     }

@@ -13,12 +13,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::{Kind, Object};
-use fasti_core::internal::mailed;
-use fasti_core::outbox::{Delivery, DeliveryState};
 use fasti_events::origin::is_invited_elsewhere;
 use fasti_events::policy_terms::Policy;
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
+use fasti_model::systems::{Delivery, DeliveryState, mailed};
 use jiff::Timestamp;
 use lettre::message::Mailbox;
 use serde_json::Value;

@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::command::SaveMailReceipt;
-use fasti_core::outbox::{Attempt, SplitReceipt, TargetKind};
+use fasti_model::command::SaveMailReceipt;
+use fasti_model::systems::receipt::SplitReceipt;
+use fasti_model::systems::{Attempt, TargetKind};
 use fasti_outbound::error::{DeliveryError, ImportError};
 use fasti_outbound::report::Report;
 use jiff::Timestamp;

@@ -14,10 +14,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fasti_calendar::Object;
-use fasti_core::command::ImportEdit;
-use fasti_core::outbox::{self, Subscription, Target};
-use fasti_core::query::Reader;
 use fasti_events::policy_terms::Policy;
+use fasti_model::command::ImportEdit;
+use fasti_model::systems::{Subscription, Target};
 use fasti_outbound::address::Address;
 use fasti_outbound::error::{DeliveryError, MailError};
 use fasti_outbound::file_access::FileAccess;
@@ -26,12 +25,12 @@ use fasti_outbound::oauth::Tokens;
 use fasti_outbound::reach::Reach;
 use fasti_outbound::report::Report;
 use fasti_outbound::target::TargetError;
+use fasti_query::Reader;
 use tokio::sync::mpsc;
 
-use super::Mail;
 use super::login::Login;
 use super::rsvp::{Context, Reply, ReplyMethod};
-use super::{maildir, proposal};
+use super::{Mail, maildir, proposal};
 
 const EXAMPLE: &str = "imaps://name:password@mail.example.org or maildir:///var/mail/calendar";
 const PORT: u16 = 143;
@@ -176,7 +175,7 @@ impl Replies {
 
         // A delivery that is still being sent or retried has not stored its receipt yet. A message that does not match the
         // receipt may therefore match it later.
-        let pending = outbox::owed(&*self.mail.disk, subscription, uid)?;
+        let pending = fasti_outbox::owed(&*self.mail.disk, subscription, uid)?;
         let is_sending = pending.is_some_and(|delivery| delivery.dead.is_none());
         let unmatched = |outcome| if is_sending { Outcome::Later } else { outcome };
 

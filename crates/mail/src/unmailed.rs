@@ -9,8 +9,8 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use fasti_calendar::Object;
-use fasti_core::outbox::{Attempt, DeliveryState};
 use fasti_events::scheduling::UNMAILED;
+use fasti_model::systems::{Attempt, DeliveryState};
 use jiff::Timestamp;
 
 use super::plan::{MailPlan, is_over};

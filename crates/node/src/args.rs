@@ -27,8 +27,8 @@ use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand};
 use clap_complete::Shell;
+use fasti_base::error::Object;
 use fasti_base::level::Level;
-use fasti_core::command::Object;
 use fasti_policy::PolicyKind;
 use fasti_replication::statement::Role;
 use jiff::civil::Date;

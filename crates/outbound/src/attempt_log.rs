@@ -7,9 +7,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use fasti_core::outbox::{
-    Attempt, AttemptRecord, AttemptStatus, Outcome, Subscription, SubscriptionId,
-};
+use fasti_model::systems::attempt::{AttemptRecord, AttemptStatus};
+use fasti_model::systems::{Attempt, Outcome, Subscription, SubscriptionId};
 
 use crate::error::{BrokerError, Cause, DeliveryError, MailError, OAuthError};
 use crate::outcome::Confirmation;

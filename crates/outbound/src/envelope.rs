@@ -4,8 +4,8 @@
 //! get the event itself, from [`for_calendars`].
 
 use fasti_base::ids::OfficeId;
-use fasti_core::outbox::{Delivery, DeliveryState, Format};
 use fasti_events::status::Status;
+use fasti_model::systems::{Delivery, DeliveryState, Format};
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
 

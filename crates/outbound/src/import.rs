@@ -6,8 +6,7 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use fasti_base::error::CommandError;
-use fasti_core::Reply;
-use fasti_core::command::{ImportEdit, Request};
+use fasti_model::command::{ImportEdit, Reply, Request};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::error::{DeliveryError, ImportError};

@@ -1,6 +1,6 @@
 //! The result of an attempt, and its only conversion into the core's [`Outcome`].
 
-use fasti_core::outbox::{Outcome, TargetKind};
+use fasti_model::systems::{Outcome, TargetKind};
 use futures::future::BoxFuture;
 
 use crate::error::{DeliveryError, Retry};

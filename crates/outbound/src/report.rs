@@ -1,10 +1,9 @@
 //! Messages to the core: outcomes of attempts, and edits that were made in external systems.
 
-use fasti_core::Reply;
-use fasti_core::command::{
-    ImportCopy, ImportEdit, SaveMailReceipt, SaveRefreshToken, SaveSyncToken,
+use fasti_model::command::{
+    ImportCopy, ImportEdit, Reply, SaveMailReceipt, SaveRefreshToken, SaveSyncToken,
 };
-use fasti_core::outbox::Tried;
+use fasti_model::systems::Tried;
 use tokio::sync::oneshot;
 
 /// A message from a `Deliverer` to the core.
@@ -14,7 +13,7 @@ use tokio::sync::oneshot;
 pub enum Report {
     /// The outcome of an attempt.
     Tried(Tried),
-    /// An external system's version of an event, for [`Command::ImportEdit`](fasti_core::Command::ImportEdit).
+    /// An external system's version of an event, for [`Command::ImportEdit`](fasti_model::command::Command::ImportEdit).
     Read(ImportEdit, oneshot::Sender<Reply>),
     /// A change in a synced calendar.
     Observed(Box<ImportCopy>, oneshot::Sender<Reply>),

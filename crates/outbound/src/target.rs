@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fasti_core::outbox::{Options, Target};
+use fasti_model::systems::{Options, Target};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};

@@ -42,9 +42,10 @@ pub(crate) mod setup;
 pub use fasti_api::{
     DraftOutcome, DraftOutcomeKind, SavedDocument, SignOn, SubmitError, Submitted,
 };
+pub use fasti_base::error::{CommandError, Written};
 pub use fasti_base::ids::{EntryHash, NetworkId, OfficeId};
 pub use fasti_base::level::Level;
-pub use fasti_core::command::{self, CommandError, EventView, Written};
+pub use fasti_model::command::{self, EventView};
 pub use fasti_net::Multiaddr;
 pub use fasti_policy::PolicyEvent;
 pub use fasti_proxy::{Bypass, Proxy};

@@ -23,7 +23,8 @@ mod roles;
 pub(crate) mod setup;
 pub(crate) mod steps;
 
-use fasti_core::{Answer, Reply, RequestId};
+use fasti_core::RequestId;
+use fasti_model::command::{Answer, Reply};
 
 use crate::life::bookers::Bookers;
 use crate::life::clients::Clients;

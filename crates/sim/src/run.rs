@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-use fasti_core::Command;
-use fasti_core::command::Reach;
+use fasti_model::command::{Command, Reach};
 
 use crate::life::Life;
 use crate::life::requests::Purpose;

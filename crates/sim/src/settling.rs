@@ -1,8 +1,8 @@
 //! Measures how soon a lone edit is settled and confirmed at every office, and the bytes that this takes.
 
-use fasti_core::Command;
-use fasti_core::command::{Condition, Put, Reach};
-use fasti_core::outbox::DeliveryState;
+use fasti_base::error::Condition;
+use fasti_model::command::{Command, Put, Reach};
+use fasti_model::systems::DeliveryState;
 use serde::Serialize;
 use serde_json::json;
 

@@ -18,7 +18,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use fasti_base::ids::{NetworkId, OfficeId};
-use fasti_core::outbox::Tried;
+use fasti_model::systems::Tried;
 use serde::Serialize;
 
 use crate::measure::Meter;

@@ -11,10 +11,11 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 use fasti_base::disk::Disk;
+use fasti_base::error::Condition;
 use fasti_base::time::Now;
-use fasti_core::command::{Condition, Put};
-use fasti_core::query::Reader;
-use fasti_core::{Call, Command, Config, Core, Input};
+use fasti_core::{Config, Core, Input};
+use fasti_model::command::{Call, Command, Put};
+use fasti_query::Reader;
 use fasti_replication::log::entry::Signer;
 use fasti_store::{CACHE_BYTES, CommitError, Meta, Store};
 use serde_json::json;
@@ -34,7 +35,7 @@ fn main() -> Result<(), Failed> {
 
     let folder = tempfile::tempdir_in(&parent)?;
     let signer = Signer::from_seed(&[1; 32]);
-    let (network, first) = fasti_core::found(&signer, "Denver", [1; 16], NOW.wall)?;
+    let (network, first) = fasti_write::found(&signer, "Denver", [1; 16], NOW.wall)?;
     let meta = Meta { network, office: signer.office(), name: "Denver".into() };
     let store = Arc::new(Store::create(folder.path(), &meta, &[], &first)?);
     let config = || Config::new(network, signer.clone(), [1; 32]);

@@ -7,7 +7,7 @@
 //!
 //! The checksums detect damage but not forgery, since anyone who can back up an office already has its key.
 //!
-//! [`fasti_core::backup`] selects the rows and prepares them for the restored node. Merged events and their views are
+//! [`fasti_state::backup`] selects the rows and prepares them for the restored node. Merged events and their views are
 //! included although they derive from the log, so a restored node works immediately.
 
 mod attachment;

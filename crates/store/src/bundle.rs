@@ -1,4 +1,4 @@
-//! The bundle format: one file with the evidence that lets nonmembers verify a report. [`fasti_core::proof`] defines
+//! The bundle format: one file with the evidence that lets nonmembers verify a report. [`fasti_reports::proof`] defines
 //! its records and their verification.
 //!
 //! A bundle is a block file (see `blocks`) with the header `"fasti report" | BUNDLE_FORMAT u32 | 0 u32`. Integers are
@@ -9,7 +9,8 @@ use std::io::{Read, Write};
 use std::sync::Arc;
 
 use fasti_base::disk::{Disk, DiskError};
-use fasti_core::proof::{Check, Evidence, ProofError, Record, Verified, VerifiedLog};
+use fasti_model::evidence::Evidence;
+use fasti_reports::proof::{self, Check, ProofError, Record, Verified, VerifiedLog};
 
 use crate::blocks::{
     BLOCK_BYTES_MAX, BlockError, BlockReader, BlockWriter, OPENING_BYTES, Opening, unpack,
@@ -134,7 +135,7 @@ fn each_record(
     mut take: impl FnMut(Record) -> Result<(), BundleError>,
 ) -> Result<(), BundleError> {
     take(Record::Question(evidence.question.clone(), evidence.signature))?;
-    evidence.entries(disk, &mut take)?;
+    proof::entries(evidence, disk, &mut take)?;
     evidence.notices.iter().cloned().map(Record::Notice).try_for_each(take)
 }
 

@@ -209,7 +209,7 @@ impl Store {
             |txn| {
                 tables::put_meta(txn, &meta)?;
                 put_settings(txn, settings)?;
-                apply(txn, &fasti_core::backup::begin_anew())
+                apply(txn, &fasti_state::backup::begin_anew())
             },
             || None,
         )?;

@@ -1,8 +1,6 @@
 //! Backups: all of a store is in one, and nothing that was damaged or cut short passes for one.
 #![allow(clippy::unwrap_used)]
 
-use crate::common;
-
 use std::io::{self, Read, Write as _};
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
@@ -11,9 +9,12 @@ use common::model::{Act, Model};
 use common::{event, events, meta, row};
 use fasti_base::disk::{Table, Write};
 use fasti_base::ids::OfficeId;
-use fasti_core::outbox::{Backlog, Filter, Secret, Subscription, SubscriptionId, Target};
+use fasti_model::systems::{Backlog, Secret, Subscription, SubscriptionId, Target};
 use fasti_replication::log::entry::Signer;
+use fasti_replication::notice::systems::Filter;
 use fasti_store::{BackupError, CACHE_BYTES, Contents, Meta, RestoreError, Store, check, seal};
+
+use crate::common;
 
 const KEY: [u8; 32] = [3; 32];
 

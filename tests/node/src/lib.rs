@@ -22,14 +22,14 @@ use fasti_api::services::{
 use fasti_api::testing::services;
 use fasti_api::{Backups, DocumentInventory, Guard, Handle, Metric, MetricKind, Record, SignOn};
 use fasti_base::disk::{Disk, DiskError, Each, Memory, Table, Write};
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::ids::{NetworkId, OfficeId, TicketId};
 use fasti_base::level::Level;
 use fasti_base::time::Now;
-use fasti_core::command::{self, Condition, Object, Patch, Request as _};
-use fasti_core::query::Reader;
-use fasti_core::step::Appended;
-use fasti_core::{Call, Config, Core, Effect, Input, Reply};
+use fasti_core::{Config, Core, Effect, Input};
+use fasti_model::Appended;
+use fasti_model::command::{self, Call, Patch, Reply, Request as _};
+use fasti_query::Reader;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::Signer;
 use fasti_replication::statement::{Admit, Invite, Role};
@@ -143,7 +143,6 @@ impl TestNode {
         Self::launch(Level::NEWEST, change)
     }
 
-    #[expect(clippy::unwrap_used, reason = "a test that can't begin has failed")]
     fn launch(level: Level, change: impl FnOnce(&mut Guard)) -> Self {
         let mut guard = Guard {
             token: Self::TOKEN.into(),
@@ -292,7 +291,6 @@ impl Boston<'_> {
     ///
     /// # Panics
     /// If the core refuses it.
-    #[expect(clippy::unwrap_used, reason = "a test that can't go on has failed")]
     pub fn patch(&mut self, uid: &str, patch: &Value) {
         let patch = patch.as_object().cloned().unwrap_or_else(Object::new);
         let patch = Patch { uid: uid.into(), patch, condition: Condition::Always };
@@ -314,12 +312,10 @@ impl Boston<'_> {
     }
 }
 
-#[expect(clippy::unwrap_used, reason = "a test that can't begin has failed")]
 fn open(network: NetworkId, office: u8, disk: Arc<dyn Disk>) -> Core {
     Core::open(Config::new(network, signer(office), [office; 32]), disk, now()).unwrap()
 }
 
-#[expect(clippy::unwrap_used, reason = "a test that can't go on has failed")]
 fn step(core: &mut Core, disk: &Memory) -> Vec<Effect> {
     let commit = |writes: &[Write]| {
         disk.commit(writes);
@@ -329,11 +325,10 @@ fn step(core: &mut Core, disk: &Memory) -> Vec<Effect> {
 }
 
 impl State {
-    #[expect(clippy::unwrap_used, reason = "a test that can't begin has failed")]
     fn found_network(level: Level) -> Self {
         let disk = Arc::new(Memory::default());
         let (network, rows) =
-            fasti_core::found_at_level(&signer(DENVER), "Denver", [DENVER; 16], now().wall, level)
+            fasti_write::found_at_level(&signer(DENVER), "Denver", [DENVER; 16], now().wall, level)
                 .unwrap();
         disk.commit(&rows);
         let counted = Arc::new(CountingDisk { disk: Arc::clone(&disk), rows: AtomicU64::new(0) });

@@ -7,6 +7,8 @@ mod cycles;
 mod imports;
 mod web;
 
+use std::collections::BTreeSet;
+
 use imports::Crate;
 
 /// Crates and folders, with their modules from lowest to highest. Modules in one string do not use each other.
@@ -90,10 +92,9 @@ const LAYERS: &[(&str, &[&str])] = &[
             "contact",
         ],
     ),
-    ("core", &["model", "state", "query", "write", "outbox", "machine"]),
     ("replication", &["log", "bodies notice", "statement", "membership", "replica", "gossip"]),
     (
-        "core/state",
+        "state",
         &[
             "approvals caching retention settings",
             "present",
@@ -103,7 +104,7 @@ const LAYERS: &[(&str, &[&str])] = &[
         ],
     ),
     (
-        "core/write",
+        "write",
         &["authorship interpret", "open_conflicts reason", "watch", "transaction", "handlers"],
     ),
     (
@@ -199,18 +200,6 @@ fn modules_use_only_lower_layers() {
     assert!(errors.is_empty(), "{errors:#?}");
 }
 
-/// The root re-exports items of every layer, so a path through it would hide the dependency.
-#[test]
-fn the_core_does_not_use_its_root_exports() {
-    let core = Crate::open("core");
-    for (name, module) in &core.0 {
-        // `super::Item` in a top-level module reaches the root too.
-        for path in module.paths.iter().filter(|_| !name.is_empty()) {
-            assert!(!core.named(name, path).is_empty(), "{name:?} uses {}", path.join("::"));
-        }
-    }
-}
-
 /// That module is undocumented, so any release of Automerge may change it.
 #[test]
 fn only_one_module_of_a_crate_imports_automerges_legacy_types() {
@@ -290,15 +279,60 @@ fn the_lower_crates_depend_only_on_what_their_design_allows() {
         ("policy", &["base", "calendar", "events"], false),
         ("document", &["events"], true),
     ] {
-        let manifest = fasti_tests::tests_dir().join(format!("../crates/{name}/Cargo.toml"));
-        let manifest = std::fs::read_to_string(manifest).unwrap();
-        let section = manifest.split("\n[").find(|section| section.starts_with("dependencies]"));
-        let names = Vec::from_iter(
-            section.unwrap().lines().filter_map(|line| line.split(['.', ' ']).next()),
-        );
+        let names = dependencies(name);
         let found = Vec::from_iter(names.iter().filter_map(|name| name.strip_prefix("fasti-")));
-        assert_eq!((&found[..], names.contains(&"automerge")), (ours, uses_automerge), "{name}");
+        let has_automerge = names.iter().any(|name| name == "automerge");
+        assert_eq!((&found[..], has_automerge), (ours, uses_automerge), "{name}");
     }
+}
+
+/// Cargo refuses only a cycle, so it would let one of `outbox`, `reports` and `write` use another.
+#[test]
+fn the_cores_crates_depend_only_on_lower_layers() {
+    const FOUNDATIONS: &[&str] =
+        &["base", "booking", "calendar", "events", "policy", "replication"];
+    const CORE_LAYERS: [&[&str]; 5] =
+        [&["model"], &["state"], &["query"], &["outbox", "reports", "write"], &["core"]];
+
+    let mut allowed = FOUNDATIONS.to_vec();
+    for layer in CORE_LAYERS {
+        for name in layer {
+            for used in reachable_crates(name) {
+                assert!(allowed.contains(&used.as_str()), "{name} depends on {used}");
+            }
+        }
+        allowed.extend(layer);
+    }
+}
+
+/// The API sends requests to the engine. It must be unable to name a handler, whatever its features.
+#[test]
+fn the_api_depends_on_neither_the_machine_nor_the_handlers() {
+    let used = reachable_crates("api");
+    assert!(used.contains("model"), "{used:?}");
+    assert!(!used.contains("core") && !used.contains("write"), "{used:?}");
+}
+
+/// The names in a crate's `[dependencies]`, including the optional ones.
+fn dependencies(name: &str) -> Vec<String> {
+    let manifest = fasti_tests::tests_dir().join(format!("../crates/{name}/Cargo.toml"));
+    let manifest = std::fs::read_to_string(manifest).unwrap();
+    let section = manifest.split("\n[").find(|section| section.starts_with("dependencies]"));
+
+    let lines = section.unwrap_or_default().lines();
+    lines.filter_map(|line| line.split(['.', ' ']).next()).map(str::to_owned).collect()
+}
+
+/// Fasti's crates that a crate depends on, directly or through others.
+fn reachable_crates(name: &str) -> BTreeSet<String> {
+    let mut reached = BTreeSet::new();
+    for dependency in dependencies(name) {
+        if let Some(ours) = dependency.strip_prefix("fasti-") {
+            reached.insert(ours.to_owned());
+            reached.extend(reachable_crates(ours));
+        }
+    }
+    reached
 }
 
 /// The names of the folders in `crates`.

@@ -23,10 +23,11 @@ use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use fasti_base::account::Account;
 use fasti_base::error::CommandError;
 use fasti_base::person::PersonRole;
-use fasti_core::command::{Account, SetAccounts, UnusedTickets};
-use fasti_core::query::{Reader, Viewer};
+use fasti_model::command::{SetAccounts, UnusedTickets};
+use fasti_query::{Reader, Viewer};
 use tokio::sync::watch;
 use zeroize::Zeroizing;
 

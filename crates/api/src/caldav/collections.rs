@@ -8,16 +8,15 @@ use std::collections::BTreeMap;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::response::{IntoResponse, Response};
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::person::PersonRole;
 use fasti_calendar::Kind;
-use fasti_core::command::{
-    Call, CheckCalendarHold, Command, Condition, Discard, EditCalendar, Object, Reply, Task,
-    WriteOptions,
-};
-use fasti_core::query::{ItemHead, Reader};
 use fasti_events::collection::{COMPONENTS, DEFAULT_CALENDAR, is_name};
+use fasti_model::command::{
+    Call, CheckCalendarHold, Command, Discard, EditCalendar, Reply, Task, WriteOptions,
+};
 use fasti_policy::POLICIES;
+use fasti_query::{ItemHead, Reader};
 use serde_json::{Value, json};
 
 use super::multistatus::{Found, Multistatus, PREFERENCE_APPLIED};

@@ -3,11 +3,12 @@
 use std::cell::OnceCell;
 use std::sync::Arc;
 
+use fasti_base::error::Object;
 use fasti_calendar::{Kind, Series};
-use fasti_core::command::{Object, Rsvp};
-use fasti_core::query::Item;
 use fasti_events::collection::Place;
 use fasti_events::scheduling;
+use fasti_model::command::Rsvp;
+use fasti_query::Item;
 
 use super::path::DavPath;
 use super::rsvp;

@@ -6,10 +6,10 @@ use std::collections::BTreeSet;
 
 use fasti_base::disk::DiskError;
 use fasti_calendar::ical::{Component, Line, components_of};
-use fasti_core::query::Reader;
 use fasti_events::address;
 use fasti_events::scheduling::{COMMENT, STATUS, attendees, is_left_to_server, organizer};
 use fasti_events::status::Status;
+use fasti_query::Reader;
 use jiff::Timestamp;
 use sha2::{Digest as _, Sha256};
 

@@ -5,15 +5,12 @@
 use axum::body::Bytes;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use fasti_base::error::CommandError;
+use fasti_base::error::{CollectionError, CommandError, Condition, Written};
 use fasti_calendar::Zone;
 use fasti_calendar::ical::components_of;
-use fasti_core::command::{
-    CollectionError, Condition, DeleteObject, MoveObject, PutObject, SchedulingContext,
-    WriteOptions, Written,
-};
-use fasti_core::query::{Item, Reader};
 use fasti_events::collection::{CalendarObject, ObjectError, Place, is_name};
+use fasti_model::command::{DeleteObject, MoveObject, PutObject, SchedulingContext, WriteOptions};
+use fasti_query::{Item, Reader};
 
 use super::event::Event;
 use super::multistatus::{PREFERENCE_APPLIED, error, forbidden_change};

@@ -11,14 +11,15 @@ use std::collections::BTreeMap;
 use axum::http::StatusCode;
 use axum::response::Response;
 use fasti_base::error::CommandError;
+use fasti_base::person::{Person, PersonRole};
 use fasti_calendar::ical::{self, Component};
 use fasti_calendar::{Object, Series, Zone};
-use fasti_core::command::{
-    Free, FreeView, MeetingTime, OfficeSchedule, OfficeSchedules, Person, PersonRole, UserAddresses,
-};
-use fasti_core::query::{Commitments, Snapshot, Viewer};
 use fasti_events::address;
 use fasti_events::participant::{self, Participant};
+use fasti_model::command::{
+    Free, FreeView, MeetingTime, OfficeSchedule, OfficeSchedules, UserAddresses,
+};
+use fasti_query::{Commitments, Snapshot, Viewer};
 use fasti_replication::bodies::resource::SPAN_MAX;
 use jiff::Timestamp;
 

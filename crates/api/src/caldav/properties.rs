@@ -175,7 +175,7 @@ impl View<'_> {
             "displayname" => match target {
                 DavPath::Principal(name) => xml.write_text(name),
                 DavPath::Calendar(id) => {
-                    xml.write_text(fasti_core::names::calendar_title(id, of.calendar()?));
+                    xml.write_text(fasti_state::rules::names::calendar_title(id, of.calendar()?));
                 }
                 DavPath::Bookable(_) => xml.write_text(&name_with_office(of.bookable()?)),
                 DavPath::Home => xml.write_text("Calendars"),

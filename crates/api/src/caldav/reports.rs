@@ -7,7 +7,7 @@ use axum::response::Response;
 use fasti_base::disk::DiskError;
 use fasti_calendar::Zone;
 use fasti_calendar::ical::{self, components_of};
-use fasti_core::query::{ItemHead, Reader};
+use fasti_query::{ItemHead, Reader};
 
 use super::event::Event;
 use super::filter::{BadFilter, CompFilter, with_edges};

@@ -9,7 +9,7 @@ use fasti_base::disk::DiskError;
 use fasti_base::error::CommandError;
 use fasti_base::person::PersonRole;
 use fasti_calendar::Zone;
-use fasti_core::command::ResourceView;
+use fasti_model::command::ResourceView;
 
 use super::data::DataRequest;
 use super::multistatus;

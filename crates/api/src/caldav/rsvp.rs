@@ -3,9 +3,9 @@
 
 use fasti_calendar::Object;
 use fasti_calendar::ical::{self, Line};
-use fasti_core::command::{Attendance, Rsvp};
 use fasti_events::address;
 use fasti_events::scheduling::{RESOURCE_PARAMS, attendees};
+use fasti_model::command::{Attendance, Rsvp};
 use fasti_replication::bodies::resource::ResourceKind;
 
 /// Writes an event in iCalendar, with the responses of its invited resources.

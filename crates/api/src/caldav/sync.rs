@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 use axum::http::StatusCode;
 use axum::response::Response;
 use fasti_base::disk::DiskError;
-use fasti_core::query::News;
+use fasti_query::News;
 
 use super::multistatus::Multistatus;
 use super::path::DavPath;

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use fasti_base::disk::DiskError;
-use fasti_core::query::Reader;
+use fasti_query::Reader;
 
 /// A client's position in the node's numbered changes. Its text is `data:,NUMBERING-NUMBER`, optionally with `-AFTER`.
 #[derive(Clone, Debug, PartialEq, Eq)]

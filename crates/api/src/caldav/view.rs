@@ -10,14 +10,13 @@ use std::time::Instant;
 
 use axum::response::Response;
 use fasti_base::disk::DiskError;
+use fasti_base::error::Object;
 use fasti_base::person::PersonRole;
 use fasti_calendar::Kind;
-use fasti_core::command::{Object, ResourceView};
-use fasti_core::query::{ItemHead, Reader};
 use fasti_events::address;
+use fasti_model::command::ResourceView;
 use fasti_policy::POLICIES;
-
-use crate::client::{PIECE_BYTES, PIECE_TIME, Rest};
+use fasti_query::{ItemHead, Reader};
 
 use super::event::Event;
 use super::inbox::{self, Message};
@@ -25,6 +24,7 @@ use super::multistatus::{self, Multistatus};
 use super::path::DavPath;
 use super::request::{Context, Refusal};
 use super::xml::{DAV, Name};
+use crate::client::{PIECE_BYTES, PIECE_TIME, Rest};
 
 /// A database snapshot as one request's caller sees it.
 pub(crate) struct View<'a> {

@@ -12,8 +12,9 @@ use std::time::{Duration, Instant};
 use axum::body::Body;
 use fasti_base::disk::{Disk, DiskError};
 use fasti_base::error::CommandError;
-use fasti_core::command::{ReadPlan, ReadScope};
-use fasti_core::query::{Page, Reader};
+use fasti_model::command::{ReadPlan, ReadScope};
+use fasti_model::lists::Page;
+use fasti_query::Reader;
 use futures::stream::{self, StreamExt as _};
 use serde::Serialize;
 

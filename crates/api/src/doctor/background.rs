@@ -1,7 +1,7 @@
 //! The checks of `fasti doctor` for work that no request waits for, so that its failure would otherwise go unnoticed: integrity
 //! checks, compaction, the journal, logging, repairs and erasures.
 
-use fasti_core::command::AwaitedOffice;
+use fasti_model::command::AwaitedOffice;
 
 use super::host::date;
 use super::{Check, list};

@@ -2,8 +2,8 @@
 //!
 //! Each turns facts that the caller has gathered into a [`Check`], with a remedy if it fails. Times are Unix milliseconds.
 
-use fasti_core::command::SubscriptionView;
-use fasti_core::outbox::SystemState;
+use fasti_model::command::SubscriptionView;
+use fasti_replication::notice::systems::SystemState;
 use jiff::Timestamp;
 
 use super::{Check, list};

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{OfficeLinks, StatusView};
+use fasti_model::command::{OfficeLinks, StatusView};
 
 use super::{Check, list};
 

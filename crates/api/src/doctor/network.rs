@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::level::Level;
-use fasti_core::command::{DisputeView, MemberView, StatusView};
+use fasti_model::command::{DisputeView, MemberView, StatusView};
 use fasti_replication::statement::Role;
 
 use super::{Check, Facts, list};

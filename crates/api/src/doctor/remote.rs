@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::command::{StatusView, SystemView};
-use fasti_core::outbox::SystemState;
+use fasti_model::command::{StatusView, SystemView};
+use fasti_replication::notice::systems::SystemState;
 use fasti_replication::statement::Role;
 
 use super::{Check, list};

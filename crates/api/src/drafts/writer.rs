@@ -1,12 +1,12 @@
 //! Sends one policy's edit from a draft to the core, and collects its outcomes.
 
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Written};
 use fasti_base::ids::EntryHash;
-use fasti_core::command::{
-    DraftEdit, DraftEntries, DraftSearch, DraftVersion, EditTerms, FindDraftEntries, KeptValue,
-    Outcome, Reason, Written,
-};
 use fasti_document::draft::{CheckedDraft, PolicyEdit, Secret, Status};
+use fasti_model::command::{
+    DraftEdit, DraftEntries, DraftSearch, DraftVersion, EditTerms, FindDraftEntries, KeptValue,
+    Outcome, Reason,
+};
 use fasti_policy::documents::Document;
 use serde_json::Value;
 

@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 use fasti_base::ids::OfficeId;
 use fasti_base::person::PersonRole;
-use fasti_core::command::{OverruledValue, Overruling, SignatureView};
-use fasti_core::query::Viewer;
+use fasti_model::command::{OverruledValue, Overruling, SignatureView};
+use fasti_query::Viewer;
 
 /// The user or office whose duties are listed.
 #[derive(Clone, Debug, PartialEq, Eq)]

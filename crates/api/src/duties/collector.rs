@@ -3,7 +3,7 @@
 //! A duty's paging cursor is its section's digit, followed by a text that sorts it within the section. For example,
 //! `4policy-YSP` is the proposal of the policy YSP. Cursors sort as text, and a page has the duties after a given one.
 
-use fasti_core::query::Page;
+use fasti_model::lists::Page;
 
 use super::Duty;
 

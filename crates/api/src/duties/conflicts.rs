@@ -9,11 +9,13 @@ use std::collections::BTreeSet;
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_base::person::{Person, PersonRole};
-use fasti_core::command::{
+use fasti_model::command::{
     CONFLICTS_AT_ONCE, ConflictCard, ConflictCards, ConflictKind, ConflictView, ConflictsQuery,
     IsDeadlocked, ReadScope, RetractedBy,
 };
-use fasti_core::query::{ListConflicts, Viewer};
+use fasti_model::lists::ListConflicts;
+use fasti_query::Viewer;
+use fasti_reports::planned;
 
 use super::collector::{CONFLICTS, Collector};
 use super::item::POLICY_PREFIX;
@@ -126,7 +128,7 @@ async fn is_assigned(
     // For a moved event, this office's first editor of it answers too.
     if conflict.kind == ConflictKind::Moved && !assignee.answers_for(&authors, PersonRole::Staff) {
         let history = client.read_planned(ReadScope::One(conflict.uid.clone()), |plan, disk| {
-            plan.history_page(disk, None, usize::MAX)
+            planned::history_page(plan, disk, None, usize::MAX)
         });
         let creation =
             history.await?.items.into_iter().find(|edit| own_keys.contains(&edit.by.office));

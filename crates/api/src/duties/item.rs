@@ -2,11 +2,11 @@
 //!
 //! There is a constructor for each cause of a duty. The parent module decides who gets it.
 
-use fasti_core::command::{
+use fasti_model::command::{
     ConflictKind, ConflictView, DutyView, EndedWork, OverruledValue, Overruling, PendingChange,
     PolicyView, SignatureView, SubscriptionView,
 };
-use fasti_core::outbox::SystemState;
+use fasti_replication::notice::systems::SystemState;
 use jiff::civil::Date;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -11,11 +11,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fasti_base::error::CommandError;
-use fasti_core::command::{
+use fasti_model::command::{
     Decision, DutyView, EndedWork, Overruling, PLANNED_POLICIES_MAX, PolicyOutline, PolicySettings,
     ReadScope, SeparateRejection, SignatureView, WrittenView,
 };
 use fasti_policy::DutyState;
+use fasti_reports::planned;
 use tokio::sync::OnceCell;
 
 use super::item::{Duty, POLICY_PREFIX};
@@ -161,7 +162,7 @@ async fn recent_rejections(
 
     let history = client
         .read_planned(ReadScope::One(format!("{POLICY_PREFIX}{id}")), |plan, disk| {
-            plan.history_page(disk, None, usize::MAX)
+            planned::history_page(plan, disk, None, usize::MAX)
         });
     let history = history.await?.items;
 

@@ -16,8 +16,7 @@ use axum::http::header::AUTHORIZATION;
 use axum::http::{HeaderValue, StatusCode, Uri};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
-use fasti_base::person::PersonRole;
-use fasti_core::command::Person;
+use fasti_base::person::{Person, PersonRole};
 use jiff::Timestamp;
 use tracing::Instrument as _;
 

@@ -7,8 +7,8 @@ use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
 use fasti_base::error::CommandError;
-use fasti_core::command::ErasurePlan;
-use fasti_core::query::Reader;
+use fasti_model::command::ErasurePlan;
+use fasti_query::Reader;
 
 use crate::guard::audit;
 use crate::http::dry_run;

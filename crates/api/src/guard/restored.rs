@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use axum::http::Method;
 use fasti_base::error::CommandError;
-use fasti_core::command::CheckAccess;
+use fasti_model::command::CheckAccess;
 use tokio::time::{Instant, sleep};
 
 use crate::state::{AppState, ServerState};

@@ -1,7 +1,7 @@
 //! The queue on which calls reach the core's thread.
 
 use fasti_base::error::CommandError;
-use fasti_core::{Call, Reply};
+use fasti_model::command::{Call, Reply};
 use tokio::sync::{mpsc, oneshot};
 
 /// A call on its way to the engine.

@@ -8,8 +8,8 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, header};
 use axum::middleware::Next;
 use axum::response::Response;
-use fasti_core::command::EventText;
 use fasti_events::policy_terms::Policy;
+use fasti_model::command::EventText;
 use futures::TryStreamExt as _;
 use serde_json::{Value, json};
 

@@ -3,7 +3,7 @@
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
-use fasti_core::command::Condition;
+use fasti_base::error::Condition;
 use schemars::json_schema;
 
 use crate::http::operation::{Input, Operation};

@@ -1,7 +1,7 @@
 //! The API's part of the log lines that follow an entry from its request to its deliveries.
 
 use axum::extract::Request;
-use fasti_core::command::Written;
+use fasti_base::error::Written;
 use tracing::Span;
 
 /// The `tracing` target of the spans and events that trace a log entry from its request to its deliveries. All have the

@@ -3,7 +3,7 @@
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use data_encoding::BASE64URL_NOPAD;
-use fasti_core::query::PageRange;
+use fasti_model::lists::PageRange;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -5,7 +5,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use fasti_base::disk::DiskError;
 use fasti_base::error::{CommandError, Who};
-use fasti_core::command::PersonRole;
+use fasti_base::person::PersonRole;
 use schemars::JsonSchema;
 use serde::Serialize;
 

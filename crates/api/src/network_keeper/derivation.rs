@@ -15,10 +15,11 @@ use std::sync::Arc;
 
 use fasti_base::disk::Disk;
 use fasti_base::error::CommandError;
-use fasti_core::command::{JoinEntries, NetworkPlan, PlanNetworkDocument};
-use fasti_core::query::Reader;
 use fasti_document::Error;
 use fasti_document::network::{FORMAT, MissingMerges, Position, Release, RowBatch};
+use fasti_model::command::{JoinEntries, NetworkPlan, PlanNetworkDocument};
+use fasti_query::Reader;
+use fasti_reports::network;
 
 use super::log::{SnapshotLog, StoredRows};
 use super::round::{DerivationProgress, Next, Outcome, Round};
@@ -132,7 +133,7 @@ impl Derivation {
 
         let disk = self.snapshot()?;
         let numbering = Reader::office(&*disk).numbering().map_err(CommandError::from)?;
-        let result = plan.read(&disk, |log| {
+        let result = network::read(&plan, &disk, |log| {
             let round =
                 Round { log: SnapshotLog(log), plan: &plan, planned: &planned, numbering, target };
             round.run(self.checkpoint.as_ref(), &mut self.rows)

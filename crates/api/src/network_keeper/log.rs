@@ -3,11 +3,11 @@
 //! That crate does not depend on the core or on a database, so it declares them as the traits [`Log`] and [`RowSource`], and
 //! documents each method there. These wrappers only convert types. A [`Position`] is an entry's index in this node's log.
 
-use fasti_core::internal::NetworkLog;
 use fasti_document::Error;
 use fasti_document::network::{
     Adopted, Authorship, Clock, Entry, Log, Place, Position, Rival, RowSource, Subject,
 };
+use fasti_reports::network::NetworkLog;
 
 use crate::network_document::NetworkStore;
 

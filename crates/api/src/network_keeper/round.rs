@@ -14,10 +14,10 @@
 use std::collections::BTreeSet;
 
 use fasti_base::ids::EntryHash;
-use fasti_core::command::{NetworkPlan, PLANNED_POLICIES_MAX};
-use fasti_core::internal::Generation;
 use fasti_document::Error;
 use fasti_document::network::{Deriver, FORMAT, MissingMerges, Position, Progress, RowBatch};
+use fasti_model::command::{NetworkPlan, PLANNED_POLICIES_MAX};
+use fasti_reports::network::Generation;
 use serde::{Deserialize, Serialize};
 
 use super::log::{SnapshotLog, StoredRows};

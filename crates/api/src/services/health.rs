@@ -31,7 +31,7 @@ pub trait Health: Send + Sync + 'static {
         BTreeMap::new()
     }
 
-    /// The value of [`fasti_core::destroyed`] at the last compaction, or `None` for a store that needs none. Blocks.
+    /// The value of [`fasti_state::calendars::cleanup::destroyed`] at the last compaction, or `None` for a store that needs none. Blocks.
     fn compacted(&self) -> Option<u64> {
         None
     }

@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use fasti_core::command::SyncPreview;
-use fasti_core::outbox::{AttemptRecord, Delivery, Subscription, SubscriptionId, Target};
+use fasti_model::command::SyncPreview;
+use fasti_model::systems::attempt::AttemptRecord;
+use fasti_model::systems::{Delivery, Subscription, SubscriptionId, Target};
 use serde_json::Value;
 use tokio::sync::mpsc;
 

@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use fasti_base::disk::{Disk, Memory};
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{PlannedAction, ReportView, SyncPreview};
-use fasti_core::outbox::{Delivery, Subscription, SubscriptionId, Target};
-use fasti_core::proof::Evidence;
-use fasti_core::query::Reader;
+use fasti_model::command::{PlannedAction, ReportView, SyncPreview};
+use fasti_model::evidence::Evidence;
+use fasti_model::systems::{Delivery, Subscription, SubscriptionId, Target};
+use fasti_query::Reader;
 use serde_json::Value;
 use tokio::sync::mpsc;
 

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use axum::Json;
-use fasti_core::outbox::AttemptRecord;
-use fasti_core::query::Reader;
+use fasti_model::systems::attempt::AttemptRecord;
+use fasti_query::Reader;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -2,8 +2,8 @@
 
 use axum::Json;
 use axum::http::StatusCode;
-use fasti_base::error::CommandError;
-use fasti_core::command::{ClaimKey, IdempotencyKey, Outcome, Request, Written};
+use fasti_base::error::{CommandError, Written};
+use fasti_model::command::{ClaimKey, IdempotencyKey, Outcome, Request};
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -4,13 +4,15 @@
 //! reserves it for an event. These routes parse requests and page the answers; the rules are in the core.
 
 use axum::Json;
+use fasti_base::error::Object;
 use fasti_base::ids::{OfficeId, ResourceId};
-use fasti_core::command::{
-    BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking, EditResource, EventText,
-    Free, FreeView, NewResource, Object, Outcome, OwnKeys, ResourceEdit, ResourceView,
-    ResourceZones, WriteOptions,
+use fasti_booking::BookingState;
+use fasti_model::command::{
+    BookRequest, BookingView, BookingsQuery, CancelBooking, EditResource, EventText, Free,
+    FreeView, NewResource, Outcome, OwnKeys, ResourceEdit, ResourceView, ResourceZones,
+    WriteOptions,
 };
-use fasti_core::query::{ListBookings, Page};
+use fasti_model::lists::{ListBookings, Page};
 use fasti_replication::bodies::resource::{
     BUFFER_MAX, CAPACITY_MAX, Description, ResourceKind, Terms,
 };

@@ -2,8 +2,8 @@
 
 use axum::Json;
 use fasti_base::ids::{EntryHash, OfficeId};
-use fasti_core::query::Reader;
-use fasti_core::step::Appended;
+use fasti_model::Appended;
+use fasti_query::Reader;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -2,9 +2,9 @@
 
 use axum::Json;
 use axum::http::StatusCode;
-use fasti_core::command::{ChangeName, InvalidVersionName, ReadScope};
-use fasti_core::internal::VersionState;
+use fasti_model::command::{ChangeName, InvalidVersionName, ReadScope};
 use fasti_policy::Effects;
+use fasti_reports::effects::{self, VersionState};
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -89,9 +89,9 @@ async fn effects_of_change(
     name: ChangeName,
 ) -> Result<Effects, Problem> {
     let detail = format!("policy {policy:?} has no such change");
-    let reading = app
-        .handle
-        .read_planned(ReadScope::One(policy), move |plan, disk| plan.change_effects(disk, &name));
+    let reading = app.handle.read_planned(ReadScope::One(policy), move |plan, disk| {
+        effects::change_effects(plan, disk, &name)
+    });
     reading.await?.ok_or_else(|| Problem::new(StatusCode::NOT_FOUND, "unknown-policy", detail))
 }
 
@@ -100,8 +100,8 @@ async fn read(app: &AppState, policy: String, version: &str) -> Result<VersionSt
         .parse()
         .map_err(|error: InvalidVersionName| Problem::malformed(error.to_string()))?;
     let detail = format!("policy {policy:?} has no version {version:?}");
-    let reading = app
-        .handle
-        .read_planned(ReadScope::One(policy), move |plan, disk| plan.version_state(disk, name));
+    let reading = app.handle.read_planned(ReadScope::One(policy), move |plan, disk| {
+        effects::version_state(plan, disk, name)
+    });
     reading.await?.ok_or_else(|| Problem::new(StatusCode::NOT_FOUND, "unknown-policy", detail))
 }

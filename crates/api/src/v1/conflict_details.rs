@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use fasti_base::error::CommandError;
-use fasti_core::command::{AuthorTimes, ConflictCard, ConflictCards, ConflictKind, ConflictView};
+use fasti_model::command::{AuthorTimes, ConflictCard, ConflictCards, ConflictKind, ConflictView};
 use serde_json::{Value, json};
 
 use crate::Client;

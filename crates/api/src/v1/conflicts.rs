@@ -5,11 +5,11 @@
 
 use axum::extract::{FromRequest, Request};
 use axum::{Extension, Json};
-use fasti_core::command::{
-    ApproveSide, ApprovedSide, CONFLICTS_AT_ONCE, Condition, ConflictsQuery, Outcome,
-    ReasonOutcome, Resolve,
+use fasti_base::error::Condition;
+use fasti_model::command::{
+    ApproveSide, ApprovedSide, CONFLICTS_AT_ONCE, ConflictsQuery, Outcome, ReasonOutcome, Resolve,
 };
-use fasti_core::query::{ListConflicts, Page};
+use fasti_model::lists::{ListConflicts, Page};
 use fasti_policy::Effects;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -9,7 +9,8 @@ use std::time::Instant;
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use fasti_core::command::{Account, UnusedTicket, UnusedTickets};
+use fasti_base::account::Account;
+use fasti_model::command::{UnusedTicket, UnusedTickets};
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::Serialize;

@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use fasti_base::error::CommandError;
-use fasti_core::command::{
+use fasti_model::command::{
     self, DeliveriesQuery, DeliveryStatus, DeliveryView, Subscriptions, Unconfirmed,
     UnconfirmedView,
 };
-use fasti_core::outbox::{SubscriptionId, confirmed_deliveries};
-use fasti_core::query::{ListDeliveries, Page, Reader};
+use fasti_model::lists::{ListDeliveries, Page};
+use fasti_model::systems::SubscriptionId;
+use fasti_outbox::confirmed_deliveries;
+use fasti_query::Reader;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

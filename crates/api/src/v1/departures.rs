@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use fasti_core::command::{PrivateHandOver, Subscriptions};
-use fasti_core::outbox::Target;
 use fasti_events::address;
+use fasti_model::command::{PrivateHandOver, Subscriptions};
+use fasti_model::systems::Target;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::json;

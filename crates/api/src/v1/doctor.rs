@@ -8,12 +8,13 @@ use std::time::{Duration, Instant};
 use axum::Json;
 use fasti_base::error::CommandError;
 use fasti_calendar::Zone;
-use fasti_core::command::{
+use fasti_model::command::{
     ErasureBacklog, KeptView, Links, OwnKeys, Policy, PolicySettings, Resources, ShiftedBookings,
     StatusWithoutConflicts, SubscriptionView, Subscriptions, SyncLoops,
 };
-use fasti_core::outbox::{AttemptStatus, Target};
-use fasti_core::query::Viewer;
+use fasti_model::systems::Target;
+use fasti_model::systems::attempt::AttemptStatus;
+use fasti_query::Viewer;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::Serialize;

@@ -15,9 +15,10 @@ use axum::body::{Body, BodyDataStream};
 use axum::extract::{FromRequest, Request};
 use axum::http::{HeaderValue, StatusCode};
 use fasti_base::person::PersonRole;
-use fasti_core::command::{ReadPlan, ReadScope};
-use fasti_core::query::Reader;
+use fasti_model::command::ReadScope;
 use fasti_policy::documents::{DOCUMENT_BYTES_MAX, Document, DocumentHash};
+use fasti_query::Reader;
+use fasti_reports::planned;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -240,8 +241,7 @@ pub(crate) async fn list(
     Id(policy): Id,
     paging: Paging,
 ) -> Result<Json<DocumentList>, Problem> {
-    let (mut found, _) =
-        app.handle.read_planned(ReadScope::One(policy), ReadPlan::policies).await?;
+    let (mut found, _) = app.handle.read_planned(ReadScope::One(policy), planned::policies).await?;
     let uid = found.pop().ok_or_else(Problem::unexpected)?.uid;
     let inventory = app.handle.inventory()?;
 

@@ -12,8 +12,8 @@ use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_base::error::{CommandError, Who};
 use fasti_base::person::PersonRole;
-use fasti_core::query::Viewer;
 use fasti_document::MESSAGE_BYTES_MAX;
+use fasti_query::Viewer;
 use schemars::{JsonSchema, json_schema};
 use serde::Deserialize;
 

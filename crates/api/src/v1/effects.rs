@@ -3,22 +3,19 @@
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::{Extension, Json};
-use fasti_base::error::CommandError;
-use fasti_core::command::{
-    Answer, Call, Outcome, Reason, Reply, Request, Task, WriteOptions, Written,
-};
+use fasti_base::error::{CommandError, Written};
+use fasti_model::command::{Answer, Call, Outcome, Reason, Reply, Request, Task, WriteOptions};
 use fasti_policy::{Effects, FieldOutcome};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::guard::audit::{self, Did};
 use crate::http::conditions::typed_etag;
-use crate::http::dry_run;
-use crate::http::entry_log;
 use crate::http::extract::Query;
 use crate::http::operation::{Input, Operation};
 use crate::http::problem::Problem;
 use crate::http::response::ETag;
+use crate::http::{dry_run, entry_log};
 use crate::state::AppState;
 
 /// The most requests that see each other's results in a dry run. Other requests wait for all of them.

@@ -7,13 +7,13 @@ use std::collections::BTreeSet;
 
 use axum::{Extension, Json};
 use fasti_base::ids::EntryHash;
-use fasti_core::command::{
+use fasti_model::command::{
     DescribeErasures, Erase, ErasurePlan, ErasureView, HistoryErasureWarnings, Outcome,
     PersonErasureView, PersonErasures, PlanErasure, StatusWithoutConflicts, Subscriptions,
     WriteOptions,
 };
-use fasti_core::outbox::{Target, TargetKind};
-use fasti_core::query::ListErasures;
+use fasti_model::lists::ListErasures;
+use fasti_model::systems::{Target, TargetKind};
 use fasti_policy::Effects;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -7,13 +7,15 @@ mod bodies;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::{Extension, Json};
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition};
 use fasti_base::person::PersonRole;
-use fasti_core::command::{
-    AgendaQuery, AgendaView, Cancel, Collision, Condition, EventText, EventView, EventsQuery,
-    HistoryEntry, Patch, Put, ReadScope, Restore, Version, WriteOptions,
+use fasti_model::command::{
+    AgendaQuery, AgendaView, Cancel, Collision, EventText, EventView, EventsQuery, HistoryEntry,
+    Patch, Put, ReadScope, Restore, Version, WriteOptions,
 };
-use fasti_core::query::{self, Page, Reader};
+use fasti_model::lists::Page;
+use fasti_query::Reader;
+use fasti_reports::earlier;
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime, Time};
 use schemars::JsonSchema;
@@ -23,8 +25,6 @@ use serde_json::Value;
 use self::bodies::{Event, EventPatch, Events};
 use crate::guard::audit::{self, Did};
 use crate::guard::private_access;
-use crate::http::attachments;
-use crate::http::body;
 use crate::http::conditions::{IfNoneMatch, Precondition, typed_etag};
 use crate::http::extract::{Id, Query, path_segment};
 use crate::http::json::JsonBody;
@@ -35,6 +35,7 @@ use crate::http::response::{
     Accepted, Created, ETag, EffectList, Location, NotModified, Pending, Rendered, Warning,
     header_text, responses,
 };
+use crate::http::{attachments, body};
 use crate::state::AppState;
 use crate::v1::batch::{self, BatchResponse};
 use crate::v1::effects::{self, Explained, Mode, Write, WriteResult};
@@ -297,7 +298,7 @@ pub(crate) async fn search(
     let mut index = app.handle.search_index().await;
     let read = move |reader: Reader<'_>| {
         let version = version.unwrap_or_default();
-        let query = query::SearchQuery { words: &words, now: &now, skip, limit, version };
+        let query = fasti_query::SearchQuery { words: &words, now: &now, skip, limit, version };
         let page = reader.search(&mut index, query)?;
         let action = private_read(&reader, &page.items, is_audited)?;
         Ok::<_, Problem>((action, page))
@@ -393,7 +394,9 @@ pub(crate) async fn read(
         (Some(as_of), Version::Working) => {
             let scope = ReadScope::One(uid);
             let as_of = report::as_of(&as_of)?;
-            app.handle.read_planned(scope, move |plan, disk| plan.event_as_of(disk, &as_of)).await?
+            app.handle
+                .read_planned(scope, move |plan, disk| earlier::event_as_of(plan, disk, &as_of))
+                .await?
         }
         (Some(_), Version::Effective) => {
             return Err(Problem::malformed(
@@ -441,9 +444,9 @@ pub(crate) async fn history(
     let before = paging.position()?;
 
     let scope = ReadScope::One(uid);
-    let reading = app
-        .handle
-        .read_planned(scope, move |plan, disk| plan.history_with_effects(disk, before, limit));
+    let reading = app.handle.read_planned(scope, move |plan, disk| {
+        fasti_reports::effects::history_with_effects(plan, disk, before, limit)
+    });
     let Page { items: edits, next } = reading.await?;
     Ok(Json(EventHistory { edits, more: next.is_some(), next: Next::at(next) }))
 }

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use axum::Extension;
 use axum::http::StatusCode;
-use fasti_base::error::CommandError;
-use fasti_core::command::{Object, Offices, PLANNED_POLICIES_MAX};
-use fasti_core::query::Reader;
+use fasti_base::error::{CommandError, Object};
+use fasti_model::command::{Offices, PLANNED_POLICIES_MAX};
+use fasti_query::Reader;
+use fasti_reports::workbook;
 
 use crate::guard::audit::{self, Did};
 use crate::http::operation::Doc;
@@ -37,7 +38,7 @@ async fn payloads(app: &AppState) -> Result<Vec<Object>, Problem> {
         let mut sheet = Sheet::default();
         let mut remaining = Vec::new();
         for id in reader.policy_ids().map_err(CommandError::from)? {
-            match reader.workbook_rows(&id, &offices).map_err(CommandError::from)? {
+            match workbook::stored_rows(&reader, &id, &offices).map_err(CommandError::from)? {
                 Some(rows) => sheet.add(id, rows)?,
                 None => remaining.push(id),
             }

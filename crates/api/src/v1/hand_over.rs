@@ -4,12 +4,13 @@
 //! result can reveal private events to the operator, so the audit log names those.
 
 use axum::{Extension, Json};
+use fasti_base::account::Account;
 use fasti_base::person::PersonRole;
-use fasti_core::command::{
-    Account, HandOver, HandOverOutcome, HandedEvent, PrivateHandOver, Subscriptions, UserAddresses,
-};
-use fasti_core::outbox::TargetKind;
 use fasti_events::address;
+use fasti_model::command::{
+    HandOver, HandOverOutcome, HandedEvent, PrivateHandOver, Subscriptions, UserAddresses,
+};
+use fasti_model::systems::TargetKind;
 use jiff::Timestamp;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

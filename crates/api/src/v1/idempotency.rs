@@ -6,7 +6,7 @@ use axum::http::request::Parts;
 use axum::middleware::Next;
 use axum::response::Response;
 use fasti_base::error::CommandError;
-use fasti_core::command::{ClaimKey, IdempotencyKey, ReleaseKey};
+use fasti_model::command::{ClaimKey, IdempotencyKey, ReleaseKey};
 use schemars::{JsonSchema, json_schema};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};

@@ -19,10 +19,10 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use fasti_base::error::CommandError;
-use fasti_core::command::{
+use fasti_import::{Item, Mapping, Message, Report, Subject};
+use fasti_model::command::{
     ItemImport, ItemImported, Outcome, Predictions, ReasonOutcome, SourceItem, SourceOutcome,
 };
-use fasti_import::{Item, Mapping, Message, Report, Subject};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -2,7 +2,7 @@
 
 use axum::Extension;
 use fasti_base::level::Level;
-use fasti_core::command::ActivateLevel;
+use fasti_model::command::ActivateLevel;
 use schemars::JsonSchema;
 use serde::Deserialize;
 

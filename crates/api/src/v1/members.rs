@@ -7,7 +7,7 @@ use axum::{Extension, Json};
 use fasti_base::error::CommandError;
 use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_base::person::PersonRole;
-use fasti_core::command::{
+use fasti_model::command::{
     EditMember, FormerMemberView, FormerMembers, MemberView, Members, Offices, StatusView,
 };
 use fasti_replication::log::entry::Signature;

@@ -2,7 +2,7 @@
 
 use axum::Json;
 use axum::extract::{FromRequest, Request};
-use fasti_core::command::MergedValues;
+use fasti_model::command::MergedValues;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;

@@ -5,12 +5,13 @@
 
 use axum::{Extension, Json};
 use fasti_base::error::CommandError;
-use fasti_core::command::{
+use fasti_model::command::{
     AsOf, Compliance, Members, OfficeView, Offices, PolicyRange, PolicyView, ReadScope, ReplaceKey,
     ReportDetail, Resources, Subscriptions,
 };
 use fasti_policy::{Standing, lists_office};
 use fasti_replication::statement::KeyRequest;
+use fasti_reports::planned;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -203,7 +204,7 @@ async fn each_policy(
     while let Some(after) = next {
         let range = PolicyRange { after, limit: usize::MAX, ..PolicyRange::default() };
         let reading = app.handle.read_planned(ReadScope::Range(range), move |plan, disk| {
-            plan.dated_report(disk, AsOf::Now, heads.as_deref(), ReportDetail::Overview)
+            planned::dated_report(plan, disk, AsOf::Now, heads.as_deref(), ReportDetail::Overview)
         });
         let batch = reading.await?;
 

@@ -3,7 +3,7 @@
 use axum::{Extension, Json};
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::Members;
+use fasti_model::command::Members;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use axum::Json;
-use fasti_core::command::{AddressNames, Members, RemoteUsers};
 use fasti_events::address;
+use fasti_model::command::{AddressNames, Members, RemoteUsers};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -18,13 +18,15 @@ use std::collections::BTreeSet;
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};
+use fasti_base::account::Account;
 use fasti_base::ids::EntryHash;
-use fasti_core::command::{
-    Account, ClaimKey, ErasePerson, EraseUser, ErasureView, IdempotencyKey, KeepReason,
+use fasti_model::command::{
+    ClaimKey, ErasePerson, EraseUser, ErasureView, IdempotencyKey, KeepReason,
     PERSON_EVENTS_AT_ONCE, PersonErasureView, RequestPersonErasure, UserErasurePlan, WriteOptions,
 };
-use fasti_core::query::{ListErasures, PageRange, PersonMatches};
+use fasti_model::lists::{ListErasures, PageRange};
 use fasti_policy::Effects;
+use fasti_query::PersonMatches;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;

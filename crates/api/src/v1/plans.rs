@@ -8,11 +8,11 @@ use std::ops::Bound::{Excluded, Unbounded};
 
 use axum::{Extension, Json};
 use fasti_base::error::CommandError;
-use fasti_core::command::{
+use fasti_model::command::{
     ErasePerson, EraseUser, ErasureAction, ListErasurePlan, ListRetentionPlan,
     PERSON_EVENTS_AT_ONCE, PlanErasure, PlannedEvent, PreviewRetention,
 };
-use fasti_core::query::Page;
+use fasti_model::lists::Page;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;

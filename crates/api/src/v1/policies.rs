@@ -14,14 +14,16 @@
 mod in_range;
 
 use axum::{Extension, Json};
-use fasti_core::command::{
-    Approve, ApproveChanges, DatedPolicy, FourEyes, Outcome, PendingCollisions, PolicyRange,
-    PolicyState, PolicyView, Propose, ReadPlan, ReadScope, Reason, ReasonOutcome, Reinstate,
-    Reject, RejectChanges, Request, RetractProposal, Revoke,
+use fasti_model::command::{
+    Approve, ApproveChanges, DatedPolicy, Outcome, PendingCollisions, PolicyRange, PolicyState,
+    PolicyView, Propose, ReadScope, Reason, ReasonOutcome, Reinstate, Reject, RejectChanges,
+    Request, RetractProposal, Revoke,
 };
-use fasti_core::internal::{ListedPolicy, Rendering};
-use fasti_core::query::Page;
+use fasti_model::lists::Page;
 use fasti_policy::Effects;
+use fasti_replication::bodies::approval::FourEyes;
+use fasti_reports::cached::{self, ListedPolicy, Rendering};
+use fasti_reports::planned;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -111,7 +113,7 @@ pub(crate) async fn list(
     let body = app.handle.stream_policies(&app.node.long_reads, scope, move |plan, disk| {
         let render = |policy: &DatedPolicy| serde_json::to_string(policy).unwrap_or_default();
         let rendering = Rendering { render, new_cache: text_cache::for_list };
-        let Page { items, next } = plan.listed_policies(disk, &viewpoint, rendering)?;
+        let Page { items, next } = cached::listed_policies(plan, disk, &viewpoint, rendering)?;
         let items = items.into_iter().map(with_actions).collect();
         Ok((Page { items, next }, json!({ "policies": [] })))
     });
@@ -131,7 +133,7 @@ fn with_actions(ListedPolicy { mut text, may }: ListedPolicy) -> String {
 /// A policy with its terms today.
 async fn dated(app: &AppState, id: String) -> Result<DatedPolicy, Problem> {
     let (mut found, _) =
-        app.handle.read_planned(ReadScope::One(id), ReadPlan::dated_policies).await?;
+        app.handle.read_planned(ReadScope::One(id), planned::dated_policies).await?;
     found.pop().ok_or_else(Problem::unexpected)
 }
 

@@ -4,7 +4,7 @@
 use std::ops::RangeInclusive;
 
 use axum::Json;
-use fasti_core::command::{DutyView, Members};
+use fasti_model::command::{DutyView, Members};
 use fasti_policy::DutyState;
 use fasti_replication::statement::Role;
 use jiff::civil::Date;

@@ -1,7 +1,7 @@
 //! Who sees private events at this office. The current setting is part of the status.
 
 use axum::Extension;
-use fasti_core::command::{PrivateVisibility, SetPrivateVisibility};
+use fasti_model::command::{PrivateVisibility, SetPrivateVisibility};
 use schemars::JsonSchema;
 use serde::Deserialize;
 

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use fasti_core::command::{
+use fasti_model::command::{
     ErasureBacklog, MemberView, OfficeView, Offices, StatusView, StatusWithoutConflicts,
     SubscriptionView, Subscriptions,
 };
-use fasti_core::outbox::SystemState;
+use fasti_replication::notice::systems::SystemState;
 use jiff::Timestamp;
 
 use super::doctor::{checks, unless_stalled};

@@ -1,7 +1,7 @@
 //! A policy's *reach*: the offices and external systems that have its current version, and the systems that lack it.
 
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{
+use fasti_model::command::{
     AwaitsApproval, DeadSystems, MissingSystem, MissingSystems, Reach, ReachView, SkippedSystem,
     SkippedSystems, StatusView, SystemStatus,
 };

@@ -2,8 +2,9 @@
 
 use axum::{Extension, Json};
 use fasti_base::error::CommandError;
-use fasti_core::command::{Members, RecordView};
-use fasti_core::query::{Page, RECORDS_MAX};
+use fasti_model::command::{Members, RecordView};
+use fasti_model::lists::Page;
+use fasti_query::RECORDS_MAX;
 use fasti_replication::statement::Role;
 use jiff::ToSpan as _;
 use jiff::civil::Date;

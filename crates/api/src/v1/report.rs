@@ -35,7 +35,7 @@ use axum::http::header;
 use axum::{Extension, Json};
 use fasti_base::ids::EntryHash;
 use fasti_calendar::Zone;
-use fasti_core::command::{
+use fasti_model::command::{
     AsOf, DatedReport, EvidenceQuery, PolicySettings, ReceiptProofQuery, ReportQuery, ReportView,
     Viewpoint,
 };

@@ -4,7 +4,7 @@
 //! edit's `months` and `hold` are `None` to leave them, and `Some(None)` to remove the period or release the holds.
 
 use axum::{Extension, Json};
-use fasti_core::command::{KeepEdit, PreviewRetention, ReleaseHold, RetentionPreview};
+use fasti_model::command::{KeepEdit, PreviewRetention, ReleaseHold, RetentionPreview};
 use fasti_replication::bodies::retention::Kept;
 use schemars::JsonSchema;
 use serde::Deserialize;

@@ -11,8 +11,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use fasti_core::command::{AccessId, CheckAccess, SetAccess, Suspension};
-use fasti_core::step::Appended;
+use fasti_model::Appended;
+use fasti_model::command::{CheckAccess, SetAccess, Suspension};
+use fasti_replication::bodies::revocations::AccessId;
 use tokio::sync::broadcast::{Receiver, error::RecvError};
 
 use super::credentials;

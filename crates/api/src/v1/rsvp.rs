@@ -1,7 +1,7 @@
 //! Responding to an invitation.
 
-use fasti_core::command::{Respond, WriteOptions};
 use fasti_events::participant::Response;
+use fasti_model::command::{Respond, WriteOptions};
 use schemars::JsonSchema;
 use serde::Deserialize;
 

@@ -4,7 +4,7 @@
 
 use axum::{Extension, Json};
 use fasti_base::ids::EntryHash;
-use fasti_core::command::{
+use fasti_model::command::{
     AnswerRequests, AnsweredRequests, Outcome, RetractSignOff, SignOff, SignOffView, WriteOptions,
 };
 use schemars::JsonSchema;

@@ -1,8 +1,8 @@
 //! Changing an occurrence of a series and all that follow it.
 
 use axum::Json;
-use fasti_base::error::CommandError;
-use fasti_core::command::{EventView, Object, Outcome, Split, WriteOptions};
+use fasti_base::error::{CommandError, Object};
+use fasti_model::command::{EventView, Outcome, Split, WriteOptions};
 use fasti_policy::Effects;
 use jiff::civil::DateTime;
 use schemars::JsonSchema;

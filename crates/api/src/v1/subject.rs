@@ -8,9 +8,11 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::command::{Account, AddressNames, OwnKeys, Person, UserAddresses};
-use fasti_core::query::Subject;
+use fasti_base::account::Account;
+use fasti_base::person::Person;
 use fasti_events::address;
+use fasti_model::command::{AddressNames, OwnKeys, UserAddresses};
+use fasti_query::Subject;
 
 use crate::access::people::User;
 use crate::http::problem::Problem;

@@ -24,12 +24,12 @@ use std::time::Duration;
 use axum::{Extension, Json};
 use fasti_base::error::CommandError;
 use fasti_base::ids::{OfficeId, ResourceId};
-use fasti_core::command::{self, EditSubscription, SubscriptionView, Subscriptions, Unsubscribe};
-use fasti_core::outbox::{
-    self, Direction, Filter, Format, NewSubscription, Secret, Start, SubscriptionEdit, SystemState,
-    Target,
+use fasti_model::command::{self, EditSubscription, SubscriptionView, Subscriptions, Unsubscribe};
+use fasti_model::systems::{
+    Direction, Format, NewSubscription, Secret, Start, SubscriptionEdit, Target,
 };
-use fasti_core::query::Reader;
+use fasti_query::Reader;
+use fasti_replication::notice::systems::{Filter, SystemState};
 use fasti_webhook::Secret as Key;
 use jiff::Timestamp;
 use jiff::civil::{Date, Time};
@@ -161,8 +161,9 @@ pub(super) async fn find(app: &AppState, system: String) -> Result<SubscriptionV
 /// Adds the details of a subscription's target, which the core does not interpret, and redacts those that the caller may not see.
 async fn shown(app: &AppState, mut view: SubscriptionView) -> Result<Subscription, Problem> {
     let id = view.id;
-    let read =
-        move |reader: Reader<'_>| Ok::<_, Problem>(outbox::has_failed_test(reader.disk(), id)?);
+    let read = move |reader: Reader<'_>| {
+        Ok::<_, Problem>(fasti_outbox::has_failed_test(reader.disk(), id)?)
+    };
     let test_failed = view.state != SystemState::Active && app.handle.read(read).await?;
 
     let target = Target { url: view.url.clone(), options: view.options.clone() };

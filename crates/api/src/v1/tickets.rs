@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use fasti_core::command::{SignatureView, UnusedTicket, UnusedTickets};
+use fasti_model::command::{SignatureView, UnusedTicket, UnusedTickets};
 use fasti_replication::statement::Role;
 use schemars::JsonSchema;
 use serde::Serialize;

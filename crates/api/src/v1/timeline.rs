@@ -2,10 +2,11 @@
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use fasti_core::command::{
+use fasti_model::command::{
     EditPolicySettings, NumberedVersion, PendingCollisions, PolicyReview, PolicySettings,
-    PolicySettingsView, ReadPlan, ReadScope, TermsView, Viewpoint,
+    PolicySettingsView, ReadScope, TermsView, Viewpoint,
 };
+use fasti_reports::planned;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -44,7 +45,7 @@ pub(crate) async fn terms(
     let Viewpoint { on, office } = viewpoint(on, office)?;
     let as_of = report::policies_as_of(&app, as_of.as_deref()).await?;
     let reading = app.handle.read_planned(ReadScope::One(policy), move |plan, disk| {
-        plan.terms(disk, on, office.as_deref(), as_of)
+        planned::terms(plan, disk, on, office.as_deref(), as_of)
     });
     Ok(Json(reading.await?))
 }
@@ -61,9 +62,9 @@ pub(crate) async fn version(
     let detail = format!("policy {policy:?} lists no version {number:?}");
     let unknown = || Problem::new(StatusCode::NOT_FOUND, "unknown-policy", detail.clone());
     let number: u64 = number.parse().map_err(|_| unknown())?;
-    let reading = app
-        .handle
-        .read_planned(ReadScope::One(policy), move |plan, disk| plan.version(disk, number));
+    let reading = app.handle.read_planned(ReadScope::One(policy), move |plan, disk| {
+        fasti_reports::review::version(plan, disk, number)
+    });
     reading.await?.map(Json).ok_or_else(unknown)
 }
 
@@ -74,7 +75,7 @@ pub(crate) const REVIEW: Doc =
 
 pub(crate) async fn review(app: AppState, Id(policy): Id) -> Result<Json<PolicyReview>, Problem> {
     let scope = ReadScope::One(policy.clone());
-    let mut review = app.handle.read_planned(scope, ReadPlan::review).await?;
+    let mut review = app.handle.read_planned(scope, fasti_reports::review::review).await?;
     review.collisions = app.handle.ask(PendingCollisions { policy }).await?;
     Ok(Json(review))
 }

@@ -6,10 +6,11 @@
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_base::error::CommandError;
-use fasti_core::command::{
-    CheckAdmission, EditSubscription, Person, StatusWithoutConflicts, Subscriptions,
+use fasti_base::person::Person;
+use fasti_model::command::{
+    CheckAdmission, EditSubscription, StatusWithoutConflicts, Subscriptions,
 };
-use fasti_core::outbox::SubscriptionEdit;
+use fasti_model::systems::SubscriptionEdit;
 use fasti_replication::statement::Role;
 use jiff::Timestamp;
 use schemars::JsonSchema;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{Links, OfficeLinks};
+use fasti_model::command::{Links, OfficeLinks};
 use schemars::JsonSchema;
 use serde::Serialize;
 

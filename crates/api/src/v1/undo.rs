@@ -4,7 +4,7 @@
 //! `person` is the name in a user's edits, and is empty for edits that were made without a user.
 
 use axum::{Extension, Json};
-use fasti_core::command::{
+use fasti_model::command::{
     OtherEditingOffices, Reason, ReasonOutcome, Undo, UndoOutcome, UndoWithEffects,
 };
 use fasti_policy::Effects;

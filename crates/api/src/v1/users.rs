@@ -5,8 +5,8 @@
 
 use axum::{Extension, Json};
 use fasti_base::person::PersonRole;
-use fasti_core::command::Members;
 use fasti_events::address;
+use fasti_model::command::Members;
 use fasti_replication::statement::Role;
 use jiff::Timestamp;
 use schemars::JsonSchema;

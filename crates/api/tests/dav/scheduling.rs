@@ -1,7 +1,8 @@
 //! RFC 6638: rooms and people that are invited.
 
-use fasti_core::command::Status;
-use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
+use fasti_model::command::Status;
+use fasti_model::systems::{NewSubscription, Secret, Start, Target};
+use fasti_replication::notice::systems::Filter;
 
 use super::{Dav, DavAnswer, Office, common, event, of, put, query, sync, token, told};
 

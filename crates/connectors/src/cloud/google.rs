@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use fasti_calendar::{Object, Zone, ical};
-use fasti_core::outbox::Direction;
+use fasti_model::systems::Direction;
 use fasti_outbound::error::{CalendarError, DeliveryError, EventError};
 use fasti_outbound::http::escaped;
 use fasti_outbound::reach::Reach;

@@ -6,8 +6,8 @@
 use std::collections::BTreeMap;
 
 use fasti_calendar::{Object, ical};
-use fasti_core::command::CopyOwner;
 use fasti_events::address::is_of_resource;
+use fasti_model::command::CopyOwner;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::command::CopyOwner;
+use fasti_model::command::CopyOwner;
 use fasti_outbound::digest::hashed;
 use jiff::civil::DateTime;
 

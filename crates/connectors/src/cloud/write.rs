@@ -13,7 +13,7 @@
 use std::collections::VecDeque;
 
 use fasti_calendar::Object;
-use fasti_core::command::CopyOwner;
+use fasti_model::command::CopyOwner;
 use fasti_outbound::error::{CalendarError, DeliveryError, EventError};
 use hyper::{Method, StatusCode};
 use jiff::civil::DateTime;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fasti_calendar::{Series, Zone, ical};
-use fasti_core::outbox::Direction;
+use fasti_model::systems::Direction;
 use fasti_outbound::error::{CalendarError, CheckError, DeliveryError, EventError};
 use jiff::civil::Date;
 use jiff::{Timestamp, ToSpan as _};

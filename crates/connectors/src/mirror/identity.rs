@@ -4,9 +4,9 @@
 //! which names the request that created an item, tells these apart, because a user's copy inherits it. Of Fasti's own
 //! duplicates every office keeps the oldest, so that they never delete all of them.
 
-use fasti_core::command::CopyOwner;
-use fasti_core::query::Reader;
+use fasti_model::command::CopyOwner;
 use fasti_outbound::error::DeliveryError;
+use fasti_query::Reader;
 
 use super::Mirror;
 use crate::remote::{Identity, Resource};

@@ -25,14 +25,15 @@ use std::time::Duration;
 
 use fasti_base::ids::EntryHash;
 use fasti_calendar::Object;
-use fasti_core::command::CopyOutcome;
-use fasti_core::outbox::{Subscription, all_agreed};
-use fasti_core::query::Reader;
 use fasti_events::scheduling::{remove_edit_notes, remove_room_labels};
 use fasti_events::status::Status;
+use fasti_model::command::CopyOutcome;
+use fasti_model::systems::Subscription;
 use fasti_outbound::error::{DeliveryError, Retry};
 use fasti_outbound::import::Refusal;
 use fasti_outbound::report::Report;
+use fasti_outbox::all_agreed;
+use fasti_query::Reader;
 use tokio::sync::mpsc;
 
 use self::added_rooms::AddedRooms;

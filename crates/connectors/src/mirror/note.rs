@@ -3,9 +3,9 @@
 //! A policy's deletion in a synced calendar is held for an operator. If the operator keeps Fasti's version, the policy is
 //! written again, with a note in its text. The hold is noted in the copy's [`SyncRecord`].
 
-use fasti_core::outbox::{Delivery, DeliveryState};
 use fasti_events::attachments::restore_copy;
 use fasti_events::scheduling::set_edit_note;
+use fasti_model::systems::{Delivery, DeliveryState};
 
 use super::partial::Outgoing;
 use super::{Mirror, SyncRecord};

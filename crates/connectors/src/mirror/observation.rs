@@ -3,8 +3,8 @@
 //! The core gets them as an [`Observation`] with each import, and decides what the item may change. For example, deleting an
 //! original cancels its event, and deleting a copy may not. A delivery uses the same facts to ask whether it may write.
 
-use fasti_core::command::{Invitees, Observation, Provenance};
-use fasti_core::outbox::{self, SubscriptionId};
+use fasti_model::command::{Invitees, Observation, Provenance};
+use fasti_model::systems::SubscriptionId;
 use fasti_outbound::digest::hashed;
 use fasti_outbound::error::DeliveryError;
 
@@ -39,11 +39,11 @@ impl Mirror {
 
     /// Whether another subscription's calendar has an item with this UID that is not Fasti's copy.
     pub(super) fn has_rival(&self, id: SubscriptionId, uid: &str) -> Result<bool, DeliveryError> {
-        for other in outbox::subscriptions(&*self.disk)? {
+        for other in fasti_outbox::subscriptions(&*self.disk)? {
             if other.id == id {
                 continue;
             }
-            let Some(agreed) = outbox::agreed(&*self.disk, other.id, uid)? else { continue };
+            let Some(agreed) = fasti_outbox::agreed(&*self.disk, other.id, uid)? else { continue };
             let Some(record) = SyncRecord::decode(&agreed.receipt) else { continue };
 
             // A held deletion has not been accepted, so its item still counts.

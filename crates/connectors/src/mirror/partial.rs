@@ -13,11 +13,11 @@
 use std::collections::BTreeSet;
 
 use fasti_calendar::{Object, ical};
-use fasti_core::command::{CopyField, Observation, Provenance, Version};
-use fasti_core::outbox::Delivery;
-use fasti_core::query::Reader;
 use fasti_events::privacy::Privacy;
 use fasti_events::scheduling::is_redacted;
+use fasti_model::command::{CopyField, Observation, Provenance, Version};
+use fasti_model::systems::Delivery;
+use fasti_query::Reader;
 
 use super::shorten::{content, cut_at_limit, cut_fields, shorten};
 use super::{Mirror, SyncRecord, for_calendars};

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 
 use fasti_calendar::Object;
-use fasti_core::command::{CopyOwner, PlannedAction, PlannedChange, SyncPreview};
-use fasti_core::outbox::{Delivery, DeliveryState, Direction};
 use fasti_events::status::Status;
+use fasti_model::command::{CopyOwner, PlannedAction, PlannedChange, SyncPreview};
+use fasti_model::systems::{Delivery, DeliveryState, Direction};
 use fasti_outbound::error::{DeliveryError, ImportError};
 use serde_json::Value;
 use tokio::sync::mpsc;

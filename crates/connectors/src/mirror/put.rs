@@ -24,8 +24,8 @@
 use std::collections::BTreeSet;
 
 use fasti_calendar::Object;
-use fasti_core::outbox::{Attempt, Delivery, DeliveryState, Direction};
 use fasti_events::attachments::restore_copy;
+use fasti_model::systems::{Attempt, Delivery, DeliveryState, Direction};
 use fasti_outbound::error::DeliveryError;
 use fasti_outbound::outcome::Confirmation;
 

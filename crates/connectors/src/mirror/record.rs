@@ -16,10 +16,11 @@
 
 use fasti_base::ids::EntryHash;
 use fasti_calendar::ical;
-use fasti_core::command::{CopyOwner, Provenance};
-use fasti_core::outbox::{SplitReceipt, TargetKind};
 use fasti_events::scheduling::LocalFields;
 use fasti_events::status::Status;
+use fasti_model::command::{CopyOwner, Provenance};
+use fasti_model::systems::TargetKind;
+use fasti_model::systems::receipt::SplitReceipt;
 use fasti_outbound::digest::hashed;
 use serde::{Deserialize, Serialize};
 

@@ -1,8 +1,8 @@
 //! Lets a replay repair a write that was confirmed but not stored. The event's sync record then shows nothing to write, so the
 //! remote item needs a closer look.
 
-use fasti_core::command::{CopyOwner, Provenance};
-use fasti_core::outbox::{self, Attempt};
+use fasti_model::command::{CopyOwner, Provenance};
+use fasti_model::systems::Attempt;
 use fasti_outbound::error::DeliveryError;
 
 use super::record::cancelled;
@@ -18,7 +18,7 @@ impl Mirror {
         text: &str,
     ) -> Result<Option<SyncRecord>, DeliveryError> {
         let Attempt { subscription, delivery, .. } = attempt;
-        let confirmed = outbox::confirmed(&*self.disk, subscription.id, &delivery.uid)?;
+        let confirmed = fasti_outbox::confirmed(&*self.disk, subscription.id, &delivery.uid)?;
         if confirmed.is_none_or(|confirmed| confirmed.state != delivery.state) {
             return Ok(None);
         }

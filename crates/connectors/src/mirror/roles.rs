@@ -9,16 +9,16 @@
 use std::collections::BTreeSet;
 
 use fasti_calendar::{Object, ical};
-use fasti_core::command::{CopyOwner, Provenance};
-use fasti_core::outbox::{Delivery, DeliveryState};
-use fasti_core::query::Reader;
 use fasti_events::address;
 use fasti_events::origin::{is_external_meeting, is_invited_elsewhere};
 use fasti_events::participant::Participant;
 use fasti_events::privacy::Privacy;
 use fasti_events::scheduling::{awaits_occurrence_response, keep_personal};
 use fasti_events::status::Status;
+use fasti_model::command::{CopyOwner, Provenance};
+use fasti_model::systems::{Delivery, DeliveryState};
 use fasti_outbound::error::DeliveryError;
+use fasti_query::Reader;
 use serde_json::Value;
 
 use super::partial::Outgoing;

@@ -2,11 +2,11 @@
 //! free time.
 
 use fasti_calendar::{Object, Zone};
-use fasti_core::outbox::RoomTaken;
 use fasti_events::collection::ZONE;
 use fasti_events::privacy::Privacy;
 use fasti_events::schedule::Schedule;
 use fasti_events::scheduling::remove_room_labels;
+use fasti_model::systems::RoomTaken;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

@@ -24,7 +24,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
-use fasti_core::command::{CopyField, Observation, Scheduling};
+use fasti_model::command::{CopyField, Observation, Scheduling};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};

@@ -7,8 +7,8 @@
 use std::collections::BTreeSet;
 
 use data_encoding::HEXLOWER;
-use fasti_core::command::{Observation, Scheduling};
-use fasti_core::outbox::{Attempt, SubscriptionId};
+use fasti_model::command::{Observation, Scheduling};
+use fasti_model::systems::{Attempt, SubscriptionId};
 use serde_json::json;
 
 use super::record::SyncRecord;

@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::Object;
-use fasti_core::command::CopyField;
 use fasti_events::schedule::Schedule;
+use fasti_model::command::CopyField;
 use jiff::civil::DateTime;
 use jiff::{SignedDuration, ToSpan as _};
 use serde_json::{Value, json};

@@ -4,8 +4,8 @@
 //! whose values are shortened or hidden. The watermark's seal keeps every office from importing the written values as a user's
 //! edit.
 
-use fasti_core::command::{CopyOwner, Provenance};
-use fasti_core::outbox::Attempt;
+use fasti_model::command::{CopyOwner, Provenance};
+use fasti_model::systems::Attempt;
 use fasti_outbound::digest::hashed;
 use fasti_outbound::error::DeliveryError;
 use fasti_outbound::outcome::Confirmation;

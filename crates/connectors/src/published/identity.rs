@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::Object;
 use fasti_calendar::ical::NO_UID;
-use fasti_core::outbox::feed_identity;
 use fasti_events::status::Status;
+use fasti_model::systems::receipt::feed_identity;
 use serde_json::{Value, json};
 
 use super::{KNOWN_AS, Known};
@@ -111,7 +111,7 @@ fn text<'a>(event: &'a Object, name: &str) -> &'a str {
 
 #[cfg(test)]
 mod tests {
-    use fasti_core::outbox::ERASED;
+    use fasti_model::systems::receipt::ERASED;
 
     use super::*;
 

@@ -5,15 +5,16 @@ mod partitions;
 
 use std::collections::BTreeMap;
 
+use fasti_base::error::{Condition, Object};
 use fasti_base::ids::OfficeId;
+use fasti_base::person::{Person, PersonRole};
 use fasti_calendar::ical;
-use fasti_core::Command;
-use fasti_core::command::{
-    Call, Condition, CopyOwner, FirstDeliveries, ImportEdit, Object, Patch, Person, PersonRole, Put,
-};
-use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, SubscriptionId, Target, agreed};
 use fasti_events::origin::is_external_meeting;
 use fasti_events::participant::{Participant, Response};
+use fasti_model::command::{Call, Command, CopyOwner, FirstDeliveries, ImportEdit, Patch, Put};
+use fasti_model::systems::{NewSubscription, Secret, Start, SubscriptionId, Target};
+use fasti_outbox::agreed;
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
 use crate::common::World;

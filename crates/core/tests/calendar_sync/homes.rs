@@ -1,15 +1,21 @@
 //! What a synced calendar's item may do, by its event's home.
 #![allow(clippy::unwrap_used)]
 
+use fasti_base::error::{Condition, Object};
+use fasti_base::person::PersonRole;
 use fasti_calendar::ical;
-use fasti_core::command::{
-    AsOf, Condition, CopyOutcome, CopyOwner, Erase, ImportCopy, ImportEdit, Object, Observation,
-    Patch, PersonRole, PrivateVisibility, Propose, Provenance, Put, ReadScope, Reject, Revoke,
-    Scheduling, SetPrivateVisibility,
+use fasti_model::command::{
+    AsOf, CopyOutcome, CopyOwner, Erase, ImportCopy, ImportEdit, Observation, Patch,
+    PrivateVisibility, Propose, Provenance, Put, ReadScope, Reject, Revoke, Scheduling,
+    SetPrivateVisibility,
 };
-use fasti_core::outbox::{DeliveryState, Filter, SubscriptionId, agreed, edit_notes};
+use fasti_model::systems::{DeliveryState, SubscriptionId};
+use fasti_outbox::agreed;
 use fasti_policy::Standing;
+use fasti_replication::notice::systems::Filter;
 use fasti_replication::statement::Remove;
+use fasti_reports::planned;
+use fasti_state::calendars::copies::edit_notes;
 use serde_json::{Value, json};
 
 use crate::common::planned::{disk, plan};
@@ -60,7 +66,8 @@ fn copy_of(offices: &Offices, uid: &str) -> Object {
 fn terms(offices: &mut Offices, policy: &str) -> (Standing, Value) {
     let office = offices.all[0];
     let plan = plan(&mut offices.world, office, ReadScope::One(policy.into()));
-    let terms = plan.terms(&disk(&offices.world, office), None, None, AsOf::Now).unwrap();
+    let terms =
+        planned::terms(&plan, &disk(&offices.world, office), None, None, AsOf::Now).unwrap();
     (terms.standing, terms.payload.into())
 }
 

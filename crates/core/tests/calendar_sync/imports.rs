@@ -1,19 +1,21 @@
 //! What external systems say of events: written as this office's edits, beside what they didn't know of.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use common::World;
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Object};
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_calendar::ical;
 use fasti_core::Input;
-use fasti_core::command::{Approve, ConflictKind, ImportEdit, Object};
-use fasti_core::outbox::{
-    Attempt, Filter, NewSubscription, Outcome, Secret, Start, SubscriptionId, Target, Tried, agreed,
+use fasti_model::command::{Approve, ConflictKind, ImportEdit};
+use fasti_model::systems::{
+    Attempt, NewSubscription, Outcome, Secret, Start, SubscriptionId, Target, Tried,
 };
+use fasti_outbox::agreed;
+use fasti_replication::notice::systems::Filter;
 use fasti_replication::statement::{EDIT, Remove};
 use serde_json::{Value, json};
+
+use crate::common;
 
 const UID: &str = "policy-YSP";
 
@@ -451,8 +453,8 @@ fn a_calendar_at_a_new_url_gets_copies_but_not_its_own_events() {
 
     let url = "caldav://new.example/office/".into();
     let target = Some(Target { url, options: "{}".into() });
-    let edit = fasti_core::outbox::SubscriptionEdit { target, ..Default::default() };
-    let request = fasti_core::command::EditSubscription { system: "calendar".into(), edit };
+    let edit = fasti_model::systems::SubscriptionEdit { target, ..Default::default() };
+    let request = fasti_model::command::EditSubscription { system: "calendar".into(), edit };
     beside.world.ask(beside.denver, request).unwrap();
     let sent: Vec<Value> = beside.confirm_all().iter().map(|event| event["uid"].clone()).collect();
     assert_eq!(sent, ["policy-YSP"]);

@@ -150,7 +150,7 @@ impl Rng {
 /// Everything that two offices show: equal where they hold the same.
 pub fn shown(world: &mut World, id: OfficeId) -> Value {
     let status = world.status(id);
-    let query = fasti_core::command::EventsQuery { limit: 10_000, ..Default::default() };
+    let query = fasti_model::command::EventsQuery { limit: 10_000, ..Default::default() };
     let (events, _) = world.ask(id, query).unwrap();
     let conflicts = world.conflicts(id);
     json!({ "frontier": status.frontier, "entries": status.entries, "rejected": status.rejected,

@@ -14,24 +14,25 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use fasti_base::disk::{Disk as _, DiskError, Memory, Table, Write};
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Written};
 use fasti_base::ids::{NetworkId, OfficeId, TicketId};
 use fasti_base::level::Level;
 use fasti_base::time::{Instant, Now};
-use fasti_core::command::{
-    ConflictView, ConflictsQuery, Event, EventView, EventsQuery, Outcome, Patch, Put, Request,
-    Status, StatusView, Task, WriteOptions, Written,
+use fasti_core::{Config, Core, Effect, Input};
+use fasti_model::command::{
+    Call, Command, ConflictView, ConflictsQuery, Event, EventView, EventsQuery, Outcome, Patch,
+    Put, Reply, Request, Status, StatusView, Task, WriteOptions,
 };
-use fasti_core::outbox::Attempt;
-use fasti_core::query::present;
-use fasti_core::{Call, Command, Config, Core, Effect, Input, Reply, backup};
+use fasti_model::systems::Attempt;
 use fasti_policy::PolicyEvent;
+use fasti_query::present;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{Ed25519, RULES, Signer, Verifier};
 use fasti_replication::log::row::Row;
 use fasti_replication::log::{self, Entries};
 use fasti_replication::notice::SignedNotice;
 use fasti_replication::statement::{Admit, Invite, Role};
+use fasti_state::backup;
 use serde_json::{Value, json};
 
 /// An office's disk. A clone is a copy of it.
@@ -203,7 +204,7 @@ impl World {
         let now = Now { monotonic: Instant(0), wall: 1_700_000_000_000 };
         let founder = signer(1);
         let (network, writes) =
-            fasti_core::found_at_level(&founder, "Core", [7; 16], now.wall, level).unwrap();
+            fasti_write::found_at_level(&founder, "Core", [7; 16], now.wall, level).unwrap();
         let mut world = Self {
             version: String::new(),
             network,

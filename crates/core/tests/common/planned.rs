@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use fasti_base::disk::Disk;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{
+use fasti_model::command::{
     AsOf, PlanRead, Policies, PolicyRange, PolicyView, ReadPlan, ReadScope, ReportQuery,
     ReportView, Reported,
 };
+use fasti_reports::{past, planned};
 
 use super::World;
 
@@ -24,7 +25,7 @@ pub fn policies(world: &mut World, at: OfficeId, mut range: PolicyRange) -> Vec<
     let mut all = Vec::new();
     loop {
         let plan = plan(world, at, ReadScope::Range(range.clone()));
-        let (batch, next) = plan.policies(&disk(world, at)).unwrap();
+        let (batch, next) = planned::policies(&plan, &disk(world, at)).unwrap();
         all.extend(batch);
         let Some(next) = next else { return all };
         range.after = next;
@@ -36,10 +37,10 @@ pub fn report(world: &mut World, at: OfficeId, policy: Option<&str>, as_of: &AsO
     let range = |after| ReadScope::Range(PolicyRange { after, limit: 1, ..PolicyRange::default() });
     let scope = policy.map_or(range(String::new()), |id| ReadScope::One(id.into()));
     let disk = disk(world, at);
-    let mut whole = plan(world, at, scope).report(&disk, as_of.clone(), None).unwrap();
+    let mut whole = planned::report(&plan(world, at, scope), &disk, as_of.clone(), None).unwrap();
     while let Some(after) = whole.next.take() {
         let plan = plan(world, at, range(after));
-        let part = plan.report(&disk, as_of.clone(), Some(&whole.heads)).unwrap();
+        let part = planned::report(&plan, &disk, as_of.clone(), Some(&whole.heads)).unwrap();
         whole.policies.extend(part.policies);
         whole.next = part.next;
     }
@@ -59,7 +60,7 @@ pub fn assert_snapshot_agrees(world: &mut World, at: OfficeId, points: &[AsOf]) 
         let query = ReportQuery { policy: None, as_of: as_of.clone(), after: None };
         let expected = match world.ask(at, query).unwrap() {
             Reported::Report(report) => report,
-            Reported::Evidence(evidence) => evidence.report(disk(world, at)).unwrap(),
+            Reported::Evidence(evidence) => past::report(&evidence, disk(world, at)).unwrap(),
         };
         assert_eq!(report(world, at, None, as_of), expected);
     }

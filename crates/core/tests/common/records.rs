@@ -3,10 +3,10 @@
 use fasti_base::disk::{Disk as _, Table};
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
-use fasti_core::command::{
+use fasti_model::command::{
     ActivateLevel, Approve, ErasePerson, ErasurePlan, KeepEdit, RequestPersonErasure,
 };
-use fasti_core::query::{Reader, Subject};
+use fasti_query::{Reader, Subject};
 use fasti_replication::bodies::retention::Kept;
 use fasti_replication::statement::Role;
 use serde_json::{Value, json};

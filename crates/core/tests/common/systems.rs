@@ -2,7 +2,7 @@
 
 use fasti_base::ids::OfficeId;
 use fasti_core::Input;
-use fasti_core::outbox::{Attempt, Outcome, Tried};
+use fasti_model::systems::{Attempt, Outcome, Tried};
 
 use super::World;
 

@@ -4,8 +4,9 @@
 use std::collections::BTreeSet;
 
 use fasti_base::ids::OfficeId;
-use fasti_core::command::Erase;
-use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
+use fasti_model::command::Erase;
+use fasti_model::systems::{NewSubscription, Secret, Start, Target};
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
 use crate::common::World;

@@ -3,26 +3,26 @@
 
 mod retries;
 
-use crate::common;
-
 use std::collections::BTreeSet;
 
 use common::World;
 use common::systems::{answer, confirm_all, sent, taken};
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{
+use fasti_model::command::{
     self, Approve, BookRequest, DeliveriesQuery, DeliveryStatus, DeliveryView, EditSubscription,
     NewResource, Reach, Replay, Replayed, Revoke, SubscriptionView, Subscriptions, SystemStatus,
     Unsubscribe,
 };
-use fasti_core::outbox::{
-    Attempt, DeliveryState, Filter, NewSubscription, Outcome, Secret, Start, SubscriptionEdit,
-    SystemState, Target,
+use fasti_model::systems::{
+    Attempt, DeliveryState, NewSubscription, Outcome, Secret, Start, SubscriptionEdit, Target,
 };
 use fasti_replication::bodies::resource::{Description, ResourceKind, Slot, Terms};
+use fasti_replication::notice::systems::{Filter, SystemState};
 use fasti_replication::statement::{Remove, Role};
 use serde_json::json;
+
+use crate::common;
 
 const DAY_S: u64 = 86_400;
 

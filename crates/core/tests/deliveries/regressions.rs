@@ -1,17 +1,18 @@
 //! Stories of faults in deliveries that the simulator found.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use common::World;
 use common::systems::{answer, confirm_all, sent, taken};
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{Approve, EditSubscription, Replay, Replayed};
-use fasti_core::outbox::{
-    DeliveryState, Filter, NewSubscription, Outcome, Secret, Start, SubscriptionEdit, Target,
-    confirmed,
+use fasti_model::command::{Approve, EditSubscription, Replay, Replayed};
+use fasti_model::systems::{
+    DeliveryState, NewSubscription, Outcome, Secret, Start, SubscriptionEdit, Target,
 };
+use fasti_outbox::confirmed;
+use fasti_replication::notice::systems::Filter;
 use serde_json::json;
+
+use crate::common;
 
 fn new(name: &str, start: Start) -> NewSubscription {
     NewSubscription {

@@ -19,14 +19,13 @@ mod states;
 mod write_backs;
 
 use fasti_base::disk::{Table, Write};
+use fasti_base::error::Condition;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{Approve, Condition, Propose, Reject, Revoke};
-use fasti_core::outbox::{
-    Delivery, DeliveryState, Filter, NewSubscription, Secret, Start, Target, confirmed_after,
-    subscriptions,
-};
-use fasti_core::{Call, Command};
+use fasti_model::command::{Approve, Call, Command, Propose, Reject, Revoke};
+use fasti_model::systems::{Delivery, DeliveryState, NewSubscription, Secret, Start, Target};
+use fasti_outbox::{confirmed_after, subscriptions};
 use fasti_policy::PolicyEvent;
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
 use crate::common::World;

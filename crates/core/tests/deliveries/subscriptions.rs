@@ -1,16 +1,18 @@
 //! Which deliveries a subscription gets for a sequence of publications.
 #![allow(clippy::unwrap_used)]
 
+use fasti_base::error::Condition;
 use fasti_base::ids::OfficeId;
-use fasti_core::Command;
-use fasti_core::command::{
-    Approve, Call, Cancel, Condition, DeliveriesQuery, DeliveryStatus, Discard, Erase, Person,
-    PersonRole, Propose, Put, Reach, Replay, Replayed, Resolve, Revoke,
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::{
+    Approve, Call, Cancel, Command, DeliveriesQuery, DeliveryStatus, Discard, Erase, Propose, Put,
+    Reach, Replay, Replayed, Resolve, Revoke,
 };
-use fasti_core::outbox::{
-    Delivery, DeliveryState, Filter, NewSubscription, Outcome, Secret, Start, Target,
+use fasti_model::systems::{
+    Delivery, DeliveryState, NewSubscription, Outcome, Secret, Start, Target,
 };
 use fasti_policy::PolicyEvent;
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
 use crate::common::World;

@@ -1,13 +1,13 @@
 //! What takes place when: asked again as events change, and at other nodes.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use common::World;
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Object};
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{AgendaQuery, AgendaView, Object, OccurrenceView};
+use fasti_model::command::{AgendaQuery, AgendaView, OccurrenceView};
 use serde_json::json;
+
+use crate::common;
 
 fn ask(world: &mut World, at: OfficeId, from: &str, to: &str) -> AgendaView {
     let (from, to) = (format!("{from}T00:00:00"), format!("{to}T00:00:00"));

@@ -6,16 +6,15 @@ mod invited;
 mod objects;
 
 use common::World;
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition, Object, Written};
 use fasti_base::ids::OfficeId;
+use fasti_base::person::{Person, PersonRole};
 use fasti_calendar::ical;
-use fasti_core::Command;
-use fasti_core::command::{
-    AgendaQuery, Call, Cancel, Condition, Discard, EditCalendar, History, Object, Patch, Person,
-    PersonRole, Put, Resolve, Save, Written,
-};
-use fasti_core::query::{ItemHead, News, Reader};
 use fasti_events::collection::{Place, content, uid_beside};
+use fasti_model::command::{
+    AgendaQuery, Call, Cancel, Command, Discard, EditCalendar, History, Patch, Put, Resolve, Save,
+};
+use fasti_query::{ItemHead, News, Reader};
 use fasti_replication::statement::Remove;
 use serde_json::{Value, json};
 
@@ -382,7 +381,7 @@ fn a_calendar_has_a_name_and_a_color_that_offices_change_apart() {
     assert_eq!(apps.world.conflicts(denver), []);
     // It is no event, in no list and no count.
     assert_eq!(apps.world.status(boston).events, 0);
-    let query = fasti_core::command::EventsQuery { limit: 10, ..Default::default() };
+    let query = fasti_model::command::EventsQuery { limit: 10, ..Default::default() };
     assert_eq!(apps.world.ask(boston, query).unwrap().0, []);
     let put = Put {
         uid: "fasti:calendar/other".into(),

@@ -4,7 +4,7 @@
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
-use fasti_core::command::{ActivateLevel, Put};
+use fasti_model::command::{ActivateLevel, Put};
 use serde_json::{Map, Value, json};
 
 use crate::common::World;

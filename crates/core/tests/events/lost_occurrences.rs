@@ -2,17 +2,17 @@
 //! without knowing.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use common::World;
+use fasti_base::error::Condition;
 use fasti_base::ids::OfficeId;
-use fasti_core::Command;
-use fasti_core::command::{
-    AgendaQuery, Call, Condition, ConflictKind, Discard, Patch, Person, PersonRole, Resolve, Save,
-    Undo,
-};
+use fasti_base::person::{Person, PersonRole};
 use fasti_events::collection::Place;
+use fasti_model::command::{
+    AgendaQuery, Call, Command, ConflictKind, Discard, Patch, Resolve, Save, Undo,
+};
 use serde_json::{Value, json};
+
+use crate::common;
 
 const UID: &str = "budget round";
 const MONDAY: &str = "2027-01-11T09:00:00";

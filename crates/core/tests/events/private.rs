@@ -1,18 +1,16 @@
 //! What is private at one office, others don't learn: not from entries, nor from what a newcomer is shown, nor by editing.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use common::World;
 use fasti_base::disk::{Disk as _, Table};
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{
-    Condition, Discard, EditCalendar, Event, KeepEdit, Object, Patch, Put, Resolve, Save,
-};
 use fasti_events::collection::Place;
+use fasti_model::command::{Discard, EditCalendar, Event, KeepEdit, Patch, Put, Resolve, Save};
 use fasti_replication::bodies::retention::Kept;
 use serde_json::{Value, json};
+
+use crate::common;
 
 const WORD: &str = "Surgery";
 

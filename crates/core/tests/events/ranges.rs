@@ -2,8 +2,9 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_base::disk::{Disk as _, Table, Write};
+use fasti_base::error::Condition;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{Condition, Discard, EventsQuery};
+use fasti_model::command::{Discard, EventsQuery};
 use serde_json::json;
 
 use crate::common::World;

@@ -1,10 +1,10 @@
 //! "This and following" with rooms, privacy and a second office.
 #![allow(clippy::unwrap_used)]
 
+use fasti_base::error::Condition;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{
-    BookRequest, BookingState, BookingsQuery, Condition, NewResource, Split,
-};
+use fasti_booking::BookingState;
+use fasti_model::command::{BookRequest, BookingsQuery, NewResource, Split};
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};

@@ -1,17 +1,18 @@
 //! What somebody did is taken back by new edits, at every office; what others did since stays.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use common::World;
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{
-    self, Approve, AsOf, Call, Cancel, Condition, Event, FourEyes, Patch, Person, PersonRole,
-    PolicyState, Put, Restore, Undo, UndoneView,
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::{
+    self, Answer, Approve, AsOf, Call, Cancel, Command, Event, Patch, PolicyState, Put, Restore,
+    Undo, UndoneView,
 };
-use fasti_core::{Answer, Command};
+use fasti_replication::bodies::approval::FourEyes;
 use serde_json::{Value, json};
+
+use crate::common;
 
 fn by(name: &str, role: PersonRole, command: impl Into<Command>) -> Call {
     let person = Person { name: name.into(), role };

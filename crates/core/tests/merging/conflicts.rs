@@ -4,18 +4,19 @@
 
 mod cards;
 
-use crate::common;
-
 use common::World;
 use common::mallory::Mallory;
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition, Written};
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{
-    AgendaQuery, Approve, BookRequest, BookingState, BookingView, BookingsQuery, Cancel, Condition,
-    ConflictKind, ConflictView, NewResource, Resolve, Revoke, Written,
+use fasti_booking::BookingState;
+use fasti_model::command::{
+    AgendaQuery, Approve, BookRequest, BookingView, BookingsQuery, Cancel, ConflictKind,
+    ConflictView, NewResource, Resolve, Revoke,
 };
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::{Value, json};
+
+use crate::common;
 
 fn apart(world: &mut World, ids: &[OfficeId]) {
     world.settle();

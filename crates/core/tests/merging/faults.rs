@@ -8,8 +8,8 @@ use fasti_base::error::{CommandError, Condition, Object, Written};
 use fasti_base::ids::NetworkId;
 use fasti_base::mutation::{self, Mutation};
 use fasti_base::time::Now;
-use fasti_core::command::{Event, Patch, Put, Request};
-use fasti_core::{Call, Config, Core, Effect, Input};
+use fasti_core::{Config, Core, Effect, Input};
+use fasti_model::command::{Call, Event, Patch, Put, Request};
 use fasti_replication::log::entry::Signer;
 use serde_json::{Value, json};
 
@@ -28,7 +28,7 @@ fn open(network: NetworkId, disk: &Arc<Memory>) -> Core {
 impl Node {
     fn found() -> Self {
         let (network, writes) =
-            fasti_core::found(&Signer::from_seed(&[1; 32]), "Core", [7; 16], 0).unwrap();
+            fasti_write::found(&Signer::from_seed(&[1; 32]), "Core", [7; 16], 0).unwrap();
         let disk = Arc::new(Memory::default());
         disk.commit(&writes);
         Self { core: open(network, &disk), network, disk, alarms: Vec::new() }

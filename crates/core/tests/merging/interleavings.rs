@@ -2,20 +2,20 @@
 //! in the end every node shows the same, and goes on to do so however it comes by it.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use common::mallory::Rng;
 use common::{World, signer};
+use fasti_base::error::Condition;
 use fasti_base::ids::{OfficeId, TicketId};
-use fasti_core::Command;
-use fasti_core::command::{
-    Approve, AsOf, BookRequest, BookingsQuery, Cancel, CancelBooking, Condition, ConflictsQuery,
+use fasti_model::command::{
+    Approve, AsOf, BookRequest, BookingsQuery, Cancel, CancelBooking, Command, ConflictsQuery,
     EventsQuery, NewResource, Patch, Policies, Propose, Put, ReportQuery, Reported, Resolve,
     Resources, RetractProposal, Revoke,
 };
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use fasti_replication::statement::{Invite, Role};
 use serde_json::{Value, json};
+
+use crate::common;
 
 const OFFICES: u8 = 4;
 const UIDS: [&str; 4] = ["policy-A", "policy-B", "round", "visit"];
@@ -151,7 +151,7 @@ fn assert_same(one: &[String], two: &[String]) {
 
 /// No two that hold a time overlap by more than there is room for, and all are final once everybody knows all.
 fn assert_sound(world: &mut World, at: OfficeId) {
-    use fasti_core::command::BookingState::{Settled, Tentative};
+    use fasti_booking::BookingState::{Settled, Tentative};
     let query = BookingsQuery { limit: 1000, ..BookingsQuery::default() };
     let (bookings, _) = world.ask(at, query).unwrap();
     assert!(bookings.iter().all(|it| it.state != Tentative), "{bookings:#?}");

@@ -5,14 +5,15 @@ mod newer;
 mod series_moves;
 
 use fasti_base::disk::{Table, Write};
+use fasti_base::error::Condition;
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
-use fasti_core::command::{
-    ActivateLevel, AgendaQuery, Approve, AsOf, Condition, ConflictKind, ConflictView, Resolve,
-    Restore, Split,
+use fasti_model::command::{
+    ActivateLevel, AgendaQuery, Approve, AsOf, ConflictKind, ConflictView, Resolve, Restore, Split,
 };
-use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
+use fasti_model::systems::{NewSubscription, Secret, Start, Target};
 use fasti_policy::PolicyEvent;
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
 use crate::common::World;

@@ -18,15 +18,17 @@ mod times;
 mod unseen;
 mod write_backs;
 
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition, Written};
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
-use fasti_core::command::{
-    ActivateLevel, Approve, ApproveChanges, Call, Condition, ConflictKind, ConflictView, Outcome,
-    Person, PersonRole, Reject, RejectChanges, Reply, Request, Resolve, WriteOptions, Written,
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::{
+    ActivateLevel, Approve, ApproveChanges, Call, ConflictKind, ConflictView, Outcome, Reject,
+    RejectChanges, Reply, Request, Resolve, WriteOptions,
 };
-use fasti_core::outbox::{Delivery, Filter, NewSubscription, Secret, Start, Target};
+use fasti_model::systems::{Delivery, NewSubscription, Secret, Start, Target};
 use fasti_policy::{PolicyEvent, published_amendments, published_fields};
+use fasti_replication::notice::systems::Filter;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

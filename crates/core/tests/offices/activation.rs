@@ -4,7 +4,7 @@
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
 use fasti_core::Input;
-use fasti_core::command::SkipCatchUp;
+use fasti_model::command::SkipCatchUp;
 use fasti_replication::statement::{Remove, Role};
 
 use crate::common::World;

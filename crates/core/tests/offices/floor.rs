@@ -4,12 +4,14 @@
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
-use fasti_core::command::{
-    ActivateLevel, BookRequest, BookingState, BookingsQuery, Call, EvidenceQuery, IdempotencyKey,
-    ImportEdit, NewResource, Put, Request as _, SkipCatchUp, WriteOptions,
+use fasti_booking::BookingState;
+use fasti_model::command::{
+    ActivateLevel, BookRequest, BookingsQuery, Call, EvidenceQuery, IdempotencyKey, ImportEdit,
+    NewResource, Put, Request as _, SkipCatchUp, WriteOptions,
 };
-use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, SubscriptionId, Target};
+use fasti_model::systems::{NewSubscription, Secret, Start, SubscriptionId, Target};
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
+use fasti_replication::notice::systems::Filter;
 use fasti_replication::statement::{Remove, Role};
 use serde_json::json;
 
@@ -86,7 +88,7 @@ fn a_bundle_needs_level_2() {
     for (level, is_exported) in [(1, false), (2, true)] {
         let (mut world, office) = World::at_level(Level(level));
         upgrade(&mut world);
-        let query = EvidenceQuery { policy: None, as_of: fasti_core::command::AsOf::Now };
+        let query = EvidenceQuery { policy: None, as_of: fasti_model::command::AsOf::Now };
         assert_eq!(world.ask(office, query).is_ok(), is_exported);
     }
 }

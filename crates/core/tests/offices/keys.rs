@@ -1,18 +1,19 @@
 //! An office keeps its identity when its key is rotated or replaced, and outdated peers learn the new key.
 #![allow(clippy::unwrap_used)]
 
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
-use fasti_core::command::{
-    AcceptIntroduction, AsOf, Condition, EditMember, Erase, ErasureBacklog, Introduce, Members,
-    Offices, Policy, Propose, Reach, ReceiptProofQuery, ReplaceKey, RetractProposal,
-    StatusWithoutConflicts,
+use fasti_core::Input;
+use fasti_model::command::{
+    AcceptIntroduction, AsOf, EditMember, Erase, ErasureBacklog, Introduce, Members, Offices,
+    Policy, Propose, Reach, ReceiptProofQuery, ReplaceKey, RetractProposal, StatusWithoutConflicts,
 };
-use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
-use fasti_core::{Input, backup};
+use fasti_model::systems::{NewSubscription, Secret, Start, Target};
 use fasti_replication::gossip::message::Message;
+use fasti_replication::notice::systems::Filter;
 use fasti_replication::statement::{KeyRequest, Remove, Replace, Role, Statement, Succeed};
+use fasti_state::backup;
 use serde_json::json;
 
 use crate::common::history::History;

@@ -5,7 +5,7 @@ use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_base::level::{Activate, Level};
 use fasti_core::Input;
-use fasti_core::command::ActivateLevel;
+use fasti_model::command::ActivateLevel;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{About, Erased, Link, Run};
 use fasti_replication::log::row::Verdict;

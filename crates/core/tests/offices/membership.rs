@@ -1,16 +1,16 @@
 //! What a member may do to membership, and what it may not.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use common::{World, signer};
 use fasti_base::ids::{EntryHash, Incarnation, LogId, TicketId};
 use fasti_core::Input;
-use fasti_core::command::Members;
+use fasti_model::command::Members;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{About, Body, Entry, Link, Run};
 use fasti_replication::statement::{Admit, Invite, Role};
 use serde_json::json;
+
+use crate::common;
 
 /// A member's entry that built upon nothing, from an office whose id sorted before the founder's, came
 /// first in a newcomer's chunk: the founding entry was rejected there, and with it everything.

@@ -1,8 +1,6 @@
 //! Removing members: what counts of what they wrote, and that every node finds the same.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use std::collections::BTreeSet;
 
 use common::history::History;
@@ -11,7 +9,7 @@ use common::{World, signer};
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_core::Input;
-use fasti_core::command::{
+use fasti_model::command::{
     Approve, FormerMemberView, FormerMembers, MemberView, Members, NewResource, Resources,
 };
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
@@ -19,6 +17,8 @@ use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{Run, Signer};
 use fasti_replication::statement::{Remove, Role, Statement, Succeed};
 use serde_json::json;
+
+use crate::common;
 
 fn members(world: &mut World, id: OfficeId) -> Vec<MemberView> {
     world.ask(id, Members).unwrap()

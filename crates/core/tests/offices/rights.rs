@@ -1,32 +1,32 @@
 //! Who may ask for what: the core does what the table of requests says, and so does the documentation.
 #![allow(clippy::unwrap_used)]
 
-use crate::common;
-
 use std::collections::BTreeSet;
 
 use common::{World, signer};
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::ids::{OfficeId, TicketId};
 use fasti_base::level::Level;
-use fasti_core::Command;
-use fasti_core::command::{
-    ActivateLevel, AnswerRequests, Approve, AsOf, BookRequest, Call, Cancel, CancelBooking,
-    Condition, DeleteObject, Discard, EditCalendar, EditMember, EditPolicySettings, EditResource,
-    Erase, ErasePerson, FourEyes, ImportCopy, ImportEdit, ItemImport, KeepEdit, MoveObject,
-    NewResource, Object, Patch, Person, PersonRole, Propose, Put, PutObject, RIGHTS, Reject,
-    ReleaseHold, ReplaceKey, Request as _, RequestPersonErasure, Resolve, ResourceEdit, Restore,
-    RetractProposal, RetractSignOff, Revoke, Right, Save, SchedulingContext, SignOff, SourceItem,
-    Undo, UndoWithEffects,
-};
-use fasti_core::outbox::SubscriptionId;
-use fasti_core::query::ListErasures;
+use fasti_base::person::{Person, PersonRole};
 use fasti_events::collection::{CalendarObject, Place};
+use fasti_model::command::{
+    ActivateLevel, AnswerRequests, Approve, AsOf, BookRequest, Call, Cancel, CancelBooking,
+    Command, DeleteObject, Discard, EditCalendar, EditMember, EditPolicySettings, EditResource,
+    Erase, ErasePerson, ImportCopy, ImportEdit, ItemImport, KeepEdit, MoveObject, NewResource,
+    Patch, Propose, Put, PutObject, RIGHTS, Reject, ReleaseHold, ReplaceKey, Request as _,
+    RequestPersonErasure, Resolve, ResourceEdit, Restore, RetractProposal, RetractSignOff, Revoke,
+    Right, Save, SchedulingContext, SignOff, SourceItem, Undo, UndoWithEffects,
+};
+use fasti_model::lists::ListErasures;
+use fasti_model::systems::SubscriptionId;
 use fasti_policy::PolicyEvent;
+use fasti_replication::bodies::approval::FourEyes;
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use fasti_replication::bodies::retention::Kept;
 use fasti_replication::statement::{Admit, Invite, KeyRequest, Remove, Role, Succeed};
 use serde_json::{Value, json};
+
+use crate::common;
 
 /// One of each request that takes a role. Many are about what isn't there: what matters is whether they get so far.
 fn requests(world: &World, by: OfficeId) -> Vec<Command> {
@@ -61,7 +61,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         }
         .into(),
         PolicyEvent::from_json(publication).unwrap().into(),
-        fasti_core::command::EditTerms::default().into(),
+        fasti_model::command::EditTerms::default().into(),
         Put { uid: "a".into(), event: event.clone(), condition: condition.clone() }.into(),
         Patch { uid: "a".into(), patch: event.clone(), condition: condition.clone() }.into(),
         Cancel { uid: uid.clone(), condition: condition.clone() }.into(),
@@ -72,7 +72,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             condition: condition.clone(),
         }
         .into(),
-        fasti_core::command::Split {
+        fasti_model::command::Split {
             uid: none(),
             recurrence_id: Default::default(),
             new_uid: none(),
@@ -81,7 +81,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             dry_run: false,
         }
         .into(),
-        fasti_core::command::Respond {
+        fasti_model::command::Respond {
             uid: none(),
             attendee: Some(none()),
             recurrence_id: None,
@@ -138,21 +138,21 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         Propose { policy: policy.clone(), condition: condition.clone() }.into(),
         Approve { policy, supersedes: Vec::new(), condition }.into(),
         RetractProposal { policy: none() }.into(),
-        fasti_core::command::Reinstate { policy: none() }.into(),
+        fasti_model::command::Reinstate { policy: none() }.into(),
         Revoke { policy: none() }.into(),
-        fasti_core::command::ApproveChanges {
+        fasti_model::command::ApproveChanges {
             approve: Approve { policy: none(), supersedes: vec![], condition: Condition::Always },
             only: Vec::new(),
         }
         .into(),
-        fasti_core::command::ApproveSide {
+        fasti_model::command::ApproveSide {
             conflict: none(),
             keep: none().into(),
             condition: Condition::Always,
             with_others: false,
         }
         .into(),
-        fasti_core::command::RejectChanges {
+        fasti_model::command::RejectChanges {
             reject: Reject { policy: none(), reason: none(), condition: Condition::Always },
             only: Vec::new(),
         }
@@ -188,7 +188,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         }
         .into(),
         RequestPersonErasure { names: ["Kim".into()].into() }.into(),
-        fasti_core::command::EraseUser {
+        fasti_model::command::EraseUser {
             erasure: ErasePerson {
                 names: ["Kim".into()].into(),
                 uids: BTreeSet::new(),
@@ -198,7 +198,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             account: None,
         }
         .into(),
-        fasti_core::command::HandOver {
+        fasti_model::command::HandOver {
             uid: none(),
             from: Default::default(),
             address: none(),

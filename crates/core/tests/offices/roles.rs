@@ -1,19 +1,21 @@
 //! Changing an office's roles and name, and the outcome of concurrent changes.
 #![allow(clippy::unwrap_used)]
 
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::{OfficeId, TicketId};
 use fasti_base::level::Level;
 use fasti_core::Input;
-use fasti_core::command::{
-    Approve, AsOf, Condition, EditMember, FourEyes, Members, Policy, PolicyState, Propose,
-    ReceiptProofQuery, ReportQuery, ReportView, Reported, Revoke,
+use fasti_model::command::{
+    Approve, AsOf, EditMember, Members, Policy, PolicyState, Propose, ReceiptProofQuery,
+    ReportQuery, ReportView, Reported, Revoke,
 };
-use fasti_core::query::Reader;
+use fasti_query::Reader;
+use fasti_replication::bodies::approval::FourEyes;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{Erased, Run};
 use fasti_replication::statement::Role::{self, Admin, Approver, Auditor, Office};
 use fasti_replication::statement::{Admit, Amend, Invite, Remove, Statement, Succeed};
+use fasti_reports::past;
 use serde_json::json;
 
 use crate::common::history::History;
@@ -310,7 +312,7 @@ fn a_past_report_shows_the_names_and_approvals_of_its_time() {
         match world.ask(at, ReportQuery { policy: None, as_of, after: None }).unwrap() {
             Reported::Report(report) => report,
             Reported::Evidence(evidence) => {
-                evidence.report(world.offices[&at].disk.0.clone()).unwrap()
+                past::report(&evidence, world.offices[&at].disk.0.clone()).unwrap()
             }
         }
     };

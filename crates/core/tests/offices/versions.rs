@@ -4,16 +4,16 @@
 
 use std::collections::BTreeMap;
 
-use crate::common;
-
 use common::mallory::{Mallory, shown};
 use common::{World, signer};
 use fasti_base::ids::OfficeId;
-use fasti_core::query::{News, Reader};
+use fasti_query::{News, Reader};
 use fasti_replication::log::entry::{Link, RULES};
 use fasti_replication::log::row::Verdict;
 use fasti_replication::statement::{Admit, RECEIPT, Statement};
 use serde_json::json;
+
+use crate::common;
 
 /// Three offices, of which the third is upgraded and begins to write what the others don't know.
 fn world_with_a_newer_office() -> (World, Vec<OfficeId>, Mallory) {

@@ -5,14 +5,16 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use fasti_base::disk::{Disk, Table};
+use fasti_base::error::Condition;
 use fasti_base::ids::OfficeId;
-use fasti_core::caching::set_caching;
-use fasti_core::command::{
-    Approve, AsOf, Condition, Erase, PlanPolicyCalendar, PolicyRange, Propose, ReadScope, Reject,
+use fasti_model::command::{
+    Approve, AsOf, Erase, PlanPolicyCalendar, PolicyRange, Propose, ReadScope, Reject,
     ReportDetail, Request, SignOff,
 };
 use fasti_policy::PolicyEvent;
 use fasti_replication::statement::Remove;
+use fasti_reports::{effects, outline, planned};
+use fasti_state::caching::set_caching;
 use serde_json::{Value, json};
 
 use super::cached_texts;
@@ -97,16 +99,20 @@ impl Policy {
         costs.insert("a write and its arrival", take(world));
 
         let duties = world.ask(editor, PlanPolicyCalendar { ids: vec!["A".into()] }).unwrap();
-        duties.outlines(&snapshot).unwrap();
+        outline::outlines(&duties, &snapshot).unwrap();
         costs.insert("the duties", take(world));
 
         let all = ReadScope::Range(PolicyRange { limit: 10, ..PolicyRange::default() });
-        plan(world, editor, all).dated_policies(&snapshot).unwrap();
+        planned::dated_policies(&plan(world, editor, all), &snapshot).unwrap();
         costs.insert("the list", take(world));
 
-        plan(world, editor, ReadScope::One(UID.into()))
-            .history_with_effects(&snapshot, None, 10)
-            .unwrap();
+        effects::history_with_effects(
+            &plan(world, editor, ReadScope::One(UID.into())),
+            &snapshot,
+            None,
+            10,
+        )
+        .unwrap();
         costs.insert("a page of history", take(world));
 
         world.write(approver, approval()).unwrap();
@@ -173,8 +179,8 @@ impl Policy {
         let snapshot = disk(world, at);
         let one = plan(world, at, ReadScope::One(UID.into()));
         let duties = world.ask(at, PlanPolicyCalendar { ids: vec!["A".into()] }).unwrap();
-        let outline = duties.outlines(&snapshot).unwrap().remove(0).1.unwrap();
-        let brief = duties.brief_outlines(&snapshot).unwrap().remove(0).1.unwrap();
+        let outline = outline::outlines(&duties, &snapshot).unwrap().remove(0).1.unwrap();
+        let brief = outline::brief_outlines(&duties, &snapshot).unwrap().remove(0).1.unwrap();
         // The API reads the full outline only for these users.
         let overruled =
             outline.overruled.iter().flat_map(|edit| &edit.values).map(|value| &value.by);
@@ -190,9 +196,12 @@ impl Policy {
         [
             format!("{:?}", world.conflicts(at)),
             format!("{outline:?}"),
-            format!("{:?}", one.dated_policies(&snapshot)),
-            format!("{:?}", one.history_with_effects(&snapshot, None, 3)),
-            format!("{:?}", one.dated_report(&snapshot, AsOf::Now, None, ReportDetail::Full)),
+            format!("{:?}", planned::dated_policies(&one, &snapshot)),
+            format!("{:?}", effects::history_with_effects(&one, &snapshot, None, 3)),
+            format!(
+                "{:?}",
+                planned::dated_report(&one, &snapshot, AsOf::Now, None, ReportDetail::Full)
+            ),
         ]
     }
 }

@@ -2,20 +2,19 @@
 //! once, and every node says the same of them.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use common::mallory::Mallory;
 use common::{World, signer};
-use fasti_base::error::{CommandError, Who};
+use fasti_base::error::{CommandError, Condition, Who};
 use fasti_base::ids::{OfficeId, TicketId};
-use fasti_core::command::{
-    self, Act, Call, Condition, ConflictsQuery, FourEyes, Person, PersonRole, Policy, PolicyState,
-    PolicyView, Resolve,
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::{
+    self, Act, Answer, Call, Command, ConflictsQuery, Policy, PolicyState, PolicyView, Resolve,
 };
-use fasti_core::{Answer, Command};
-use fasti_replication::bodies::approval::{self, Approval, Approve, Propose, Withdraw};
+use fasti_replication::bodies::approval::{self, Approval, Approve, FourEyes, Propose, Withdraw};
 use fasti_replication::statement::{Invite, Role, Statement};
 use serde_json::json;
+
+use crate::common;
 
 /// In seconds. By then, every policy in these tests has started.
 const YEAR: u64 = 365 * 24 * 60 * 60;

@@ -6,11 +6,13 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
 use fasti_base::ids::{EntryHash, OfficeId};
-use fasti_core::command::{
+use fasti_model::command::{
     AsOf, Compliance, DatedPolicy, Erase, PolicyRange, PolicyReport, ReadScope, Viewpoint,
 };
-use fasti_core::internal::{CachedText, Rendering, TextCache};
+use fasti_model::read_cache::{CachedText, TextCache};
 use fasti_policy::PolicyEvent;
+use fasti_reports::cached::{self, Rendering};
+use fasti_reports::planned;
 use serde_json::json;
 
 use crate::common::World;
@@ -61,7 +63,8 @@ pub(super) fn list(world: &mut World, at: OfficeId) -> Read {
     };
     let plan = plan(world, at, all_policies());
     let rendering = Rendering { render, new_cache };
-    let page = plan.listed_policies(&disk(world, at), &Viewpoint::default(), rendering).unwrap();
+    let page =
+        cached::listed_policies(&plan, &disk(world, at), &Viewpoint::default(), rendering).unwrap();
 
     let texts = page.items.into_iter().map(|listed| listed.text).collect();
     Read { texts, rendered: rendered.into_inner() }
@@ -76,7 +79,8 @@ pub(super) fn schedule(world: &mut World, at: OfficeId, heads: Option<&[EntryHas
     };
     let plan = plan(world, at, all_policies());
     let rendering = Rendering { render, new_cache };
-    let batch = plan.schedule(&disk(world, at), AsOf::Now, heads, None, rendering).unwrap();
+    let batch =
+        cached::schedule(&plan, &disk(world, at), AsOf::Now, heads, None, rendering).unwrap();
     Read { texts: batch.rows, rendered: rendered.into_inner() }
 }
 
@@ -125,7 +129,8 @@ fn a_later_batch_of_the_schedule_ignores_the_rows_of_newer_entries() {
     let (mut world, [core, ..]) = network();
     let world = &mut world;
     publish(world, core, "A", "Travel");
-    let first = plan(world, core, all_policies()).report(&disk(world, core), AsOf::Now, None);
+    let first =
+        planned::report(&plan(world, core, all_policies()), &disk(world, core), AsOf::Now, None);
     let heads = first.unwrap().heads;
 
     publish(world, core, "A", "Journeys");
@@ -148,7 +153,8 @@ fn a_snapshot_that_is_newer_than_its_plan_shows_its_own_policies() {
 
     let render = |dated: &DatedPolicy| format!("{dated:?}");
     let rendering = Rendering { render, new_cache };
-    let page = early_plan.listed_policies(&disk(world, core), &Viewpoint::default(), rendering);
+    let page =
+        cached::listed_policies(&early_plan, &disk(world, core), &Viewpoint::default(), rendering);
     let items = page.unwrap().items;
     assert_eq!(items.len(), 2);
     assert!(items[0].text.contains("Journeys"));
@@ -160,7 +166,7 @@ fn an_erasure_empties_the_caches_before_any_further_read() {
         let (mut world, offices) = network();
         let world = &mut world;
         let count = |world: &mut World, at| {
-            let texts = plan(world, at, all_policies()).cached_texts();
+            let texts = cached::cached_texts(&plan(world, at, all_policies()));
             texts.iter().filter(|text| text.contains("Mallory")).count()
         };
         publish(world, offices[0], "A", "Bonus for Mallory");

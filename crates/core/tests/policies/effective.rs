@@ -4,13 +4,14 @@
 pub(crate) mod offices;
 mod series;
 
-use fasti_base::error::CommandError;
-use fasti_core::command::{
-    AgendaQuery, Approve, Condition, DeleteObject, ImportEdit, Patch, PersonRole, PolicyState,
-    Reject, Revoke, Version,
+use fasti_base::error::{CommandError, Condition};
+use fasti_base::person::PersonRole;
+use fasti_model::command::{
+    AgendaQuery, Approve, DeleteObject, ImportEdit, Patch, PolicyState, Reject, Revoke, Version,
 };
-use fasti_core::outbox::{DeliveryState, Filter};
-use fasti_core::query::{News, Reader};
+use fasti_model::systems::DeliveryState;
+use fasti_query::{News, Reader};
+use fasti_replication::notice::systems::Filter;
 use serde_json::json;
 
 use self::offices::{Offices, UID, place};

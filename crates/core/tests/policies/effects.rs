@@ -3,12 +3,14 @@
 
 use std::time::{Duration, Instant};
 
+use fasti_base::error::{Condition, Written};
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{
-    Approve, AsOf, Condition, Erase, Outcome, Propose, ReadScope, Reject, ReportDetail, Request,
-    Resolve, SignOff, WriteOptions, Written,
+use fasti_model::command::{
+    Approve, AsOf, Erase, Outcome, Propose, ReadScope, Reject, ReportDetail, Request, Resolve,
+    SignOff, WriteOptions,
 };
 use fasti_policy::{Effects, PolicyEvent};
+use fasti_reports::{effects, planned};
 use jiff::ToSpan as _;
 use serde_json::{Value, json};
 
@@ -101,13 +103,15 @@ impl Network {
             plan(&mut self.world, self.erie, ReadScope::One("A".into())),
             disk(&self.world, self.erie),
         );
-        let report = plan.dated_report(&disk, AsOf::Now, None, ReportDetail::Full).unwrap();
+        let report =
+            planned::dated_report(&plan, &disk, AsOf::Now, None, ReportDetail::Full).unwrap();
         report.compliance[0].as_ref().unwrap().version_effects.iter().map(Effects::lines).collect()
     }
 
     fn history(&mut self) -> Vec<Vec<String>> {
         let plan = plan(&mut self.world, self.erie, ReadScope::One("policy-A".into()));
-        let page = plan.history_with_effects(&disk(&self.world, self.erie), None, 100).unwrap();
+        let page =
+            effects::history_with_effects(&plan, &disk(&self.world, self.erie), None, 100).unwrap();
         page.items.iter().map(|entry| entry.effects.lines()).collect()
     }
 }
@@ -415,7 +419,7 @@ fn measure_time_of_effects_with_500_amendments_and_100_offices() {
 
 #[test]
 fn the_dry_run_of_a_single_import_builds_on_the_earlier_items() {
-    use fasti_core::command::{ItemImport, Predictions, SourceItem, SourceOutcome};
+    use fasti_model::command::{ItemImport, Predictions, SourceItem, SourceOutcome};
 
     let (mut world, office) = World::new();
     let (mut predictions, mut outcomes) = (Predictions::default(), Vec::new());

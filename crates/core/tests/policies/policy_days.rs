@@ -3,11 +3,11 @@
 
 use std::sync::Arc;
 
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::ids::OfficeId;
 use fasti_calendar::{Series, Zone, ical};
-use fasti_core::command::{Condition, Object, Save};
 use fasti_events::collection::{Place, content};
+use fasti_model::command::Save;
 use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
 

@@ -3,17 +3,19 @@
 
 mod pasted;
 
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition, Object};
+use fasti_base::person::PersonRole;
 use fasti_calendar::ical;
-use fasti_core::command::{
-    AgendaQuery, Approve, ApproveChanges, Condition, CopyOutcome, CopyOwner, ImportCopy,
-    ImportEdit, NewResource, Object, Observation, PersonRole, Put, PutObject, Reject,
-    RejectChanges, Resolve, Split, Version,
-};
-use fasti_core::outbox::{Filter, SubscriptionId, edit_notes};
-use fasti_core::{Answer, Input};
+use fasti_core::Input;
 use fasti_events::collection::{CalendarObject, Place};
+use fasti_model::command::{
+    AgendaQuery, Answer, Approve, ApproveChanges, CopyOutcome, CopyOwner, ImportCopy, ImportEdit,
+    NewResource, Observation, Put, PutObject, Reject, RejectChanges, Resolve, Split, Version,
+};
+use fasti_model::systems::SubscriptionId;
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
+use fasti_replication::notice::systems::Filter;
+use fasti_state::calendars::copies::edit_notes;
 use serde_json::{Value, json};
 
 use crate::common::records::{heal, isolate};

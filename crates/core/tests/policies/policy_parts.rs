@@ -1,11 +1,12 @@
 //! Meetings, deadlines and audiences of policies.
 #![allow(clippy::unwrap_used)]
 
-use fasti_core::command::{
-    AgendaQuery, BookingState, BookingsQuery, Erase, NewResource, PersonRole, Version,
-};
-use fasti_core::outbox::{DeliveryState, Filter};
+use fasti_base::person::PersonRole;
+use fasti_booking::BookingState;
+use fasti_model::command::{AgendaQuery, BookingsQuery, Erase, NewResource, Version};
+use fasti_model::systems::DeliveryState;
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
 use crate::common::systems::confirm_all;

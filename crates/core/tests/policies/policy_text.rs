@@ -1,8 +1,9 @@
 //! A policy has one text, and a publication that changes no field makes no version.
 #![allow(clippy::unwrap_used)]
 
-use fasti_core::command::{AsOf, PersonRole, Resolve, SignOff};
-use fasti_core::outbox::Filter;
+use fasti_base::person::PersonRole;
+use fasti_model::command::{AsOf, Resolve, SignOff};
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
 use crate::common::planned::report;

@@ -3,8 +3,7 @@
 
 use fasti_base::disk::{Disk as _, Table};
 use fasti_base::error::CommandError;
-use fasti_core::Command;
-use fasti_core::command::{Call, IdempotencyKey, Policies, Request as _, WriteOptions};
+use fasti_model::command::{Call, Command, IdempotencyKey, Policies, Request as _, WriteOptions};
 use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
 

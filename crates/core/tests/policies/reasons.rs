@@ -1,16 +1,18 @@
 //! Reasons between offices: they replicate with policies only, and person searches and erasure cover them.
 #![allow(clippy::unwrap_used)]
 
-use fasti_core::command::{
-    Call, Condition, Outcome, Patch, Person, PersonRole, Propose, Put, ReadScope, Reason,
-    ReasonOutcome, Reject, Request, Undo, WriteOptions, Written,
-};
-use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
-use fasti_core::query::Subject;
-use fasti_policy::PolicyEvent;
-
+use fasti_base::error::{Condition, Written};
 use fasti_base::ids::OfficeId;
-use fasti_core::query::Reader;
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::{
+    Call, Outcome, Patch, Propose, Put, ReadScope, Reason, ReasonOutcome, Reject, Request, Undo,
+    WriteOptions,
+};
+use fasti_model::systems::{NewSubscription, Secret, Start, Target};
+use fasti_policy::PolicyEvent;
+use fasti_query::{Reader, Subject};
+use fasti_replication::notice::systems::Filter;
+use fasti_reports::effects;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -56,7 +58,10 @@ fn patch(uid: &str, patch: &Value) -> Patch {
 /// Each reason in policy A's history, after its author.
 fn history(world: &mut World, at: OfficeId) -> Vec<String> {
     let plan = plan(world, at, ReadScope::One(UID.into()));
-    let entries = plan.history_with_effects(&disk(world, at), None, 100).unwrap().items.into_iter();
+    let entries = effects::history_with_effects(&plan, &disk(world, at), None, 100)
+        .unwrap()
+        .items
+        .into_iter();
     entries
         .filter_map(|entry| Some(format!("{}: {}", entry.edit.by.person?, entry.reason?)))
         .collect()

@@ -10,17 +10,18 @@ mod selections;
 mod sign_off_events;
 
 use fasti_base::disk::DiskError;
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition, Written};
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{
-    AgendaQuery, Approve, AsOf, Compliance, Condition, EditPolicySettings, Erase, EvidenceQuery,
-    Patch, ReadScope, Reject, ReportDetail, Resolve, RetractSignOff, Revoke, SignOff, Version,
-    Written,
+use fasti_model::command::{
+    AgendaQuery, Approve, AsOf, Compliance, EditPolicySettings, Erase, EvidenceQuery, Patch,
+    ReadScope, Reject, ReportDetail, Resolve, RetractSignOff, Revoke, SignOff, Version,
 };
-use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, Target};
-use fasti_core::proof::{Check, Record};
-use fasti_core::query::Reader;
+use fasti_model::systems::{NewSubscription, Secret, Start, Target};
 use fasti_policy::{DutyState, PolicyEvent, Standing};
+use fasti_query::Reader;
+use fasti_replication::notice::systems::Filter;
+use fasti_reports::planned;
+use fasti_reports::proof::{self, Check, Record};
 use jiff::civil::Date;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -99,9 +100,14 @@ impl Network {
     fn terms(&mut self, day: &str) -> (Standing, Value) {
         self.world.settle_for(2);
         let plan = plan(&mut self.world, self.branch, ReadScope::One("A".into()));
-        let terms = plan
-            .terms(&disk(&self.world, self.branch), day.parse::<Date>().ok(), None, AsOf::Now)
-            .unwrap();
+        let terms = planned::terms(
+            &plan,
+            &disk(&self.world, self.branch),
+            day.parse::<Date>().ok(),
+            None,
+            AsOf::Now,
+        )
+        .unwrap();
         (terms.standing, terms.payload.into())
     }
 
@@ -123,7 +129,11 @@ impl Network {
             disk(&self.world, self.core),
         );
         let [full, overview] = [ReportDetail::Full, ReportDetail::Overview].map(|detail| {
-            plan.dated_report(&disk, AsOf::Now, None, detail).unwrap().compliance.remove(0).unwrap()
+            planned::dated_report(&plan, &disk, AsOf::Now, None, detail)
+                .unwrap()
+                .compliance
+                .remove(0)
+                .unwrap()
         });
         assert!(
             full.offices
@@ -141,7 +151,7 @@ impl Network {
             check.take(record).unwrap();
             Ok::<_, DiskError>(())
         };
-        evidence.entries(&*disk, take).unwrap();
+        proof::entries(&evidence, &*disk, take).unwrap();
         evidence
             .notices
             .iter()
@@ -515,7 +525,8 @@ fn a_lifted_stay_gives_30_days_except_in_a_bundle_of_an_earlier_release() {
     let signature = signer(1).sign(&Sha256::digest(signed).into());
     let mut check = Check::default();
     check.take(Record::Question(question, signature)).unwrap();
-    evidence.entries(&*disk(&network.world, network.core), |record| check.take(record)).unwrap();
+    proof::entries(&evidence, &*disk(&network.world, network.core), |record| check.take(record))
+        .unwrap();
     for notice in evidence.notices {
         check.take(Record::Notice(notice)).unwrap();
     }
@@ -555,7 +566,7 @@ fn a_rejection_does_not_make_the_approver_the_author_of_the_restored_terms() {
     network.update_at_branch(json!({"survey": "complaints"})).unwrap();
     approve(&mut network.world, core, "A");
     let plan = plan(&mut network.world, core, ReadScope::One("A".into()));
-    let report = plan.report(&disk(&network.world, core), AsOf::Now, None).unwrap();
+    let report = planned::report(&plan, &disk(&network.world, core), AsOf::Now, None).unwrap();
     let fields = report.policies[0]
         .written
         .iter()

@@ -1,11 +1,12 @@
 //! Undoing or withdrawing one user's act leaves other users' decisions in force.
 #![allow(clippy::unwrap_used)]
 
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{
-    Approve, Call, Condition, Patch, Person, PersonRole, Policy, PolicyState, PolicyView, Propose,
-    Request, RetractProposal, Undo, UndoneView,
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::{
+    Approve, Call, Patch, Policy, PolicyState, PolicyView, Propose, Request, RetractProposal, Undo,
+    UndoneView,
 };
 use serde_json::json;
 

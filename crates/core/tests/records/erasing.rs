@@ -1,18 +1,16 @@
 //! Erasing: what was said of an event is gone at every office once all have heard of it, and not before.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use std::collections::BTreeSet;
 
 use common::World;
 use fasti_base::disk::{Disk as _, Table};
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::OfficeId;
 use fasti_core::Input;
-use fasti_core::command::{
-    Approve, Cancel, Condition, Erase, ErasureState, ErasureView, Erasures, History, KeepEdit,
-    Policy, PolicyState,
+use fasti_model::command::{
+    Approve, Cancel, Erase, ErasureState, ErasureView, Erasures, History, KeepEdit, Policy,
+    PolicyState,
 };
 use fasti_replication::bodies::retention::Kept;
 use fasti_replication::gossip::message::Message;
@@ -20,6 +18,8 @@ use fasti_replication::log::entry::Run;
 use fasti_replication::log::row::{Rejection, Verdict};
 use fasti_replication::statement::{Remove, Role};
 use serde_json::json;
+
+use crate::common;
 
 const SECRET: &str = "Kim's operation";
 
@@ -356,7 +356,7 @@ fn erasing_a_history_warns_of_the_conflicting_values_that_it_discards() {
     world.settle();
     let warnings = |world: &mut World| {
         let uids = ["lunch".to_owned()].into();
-        world.ask(ids[0], fasti_core::command::HistoryErasureWarnings { uids }).unwrap().concat()
+        world.ask(ids[0], fasti_model::command::HistoryErasureWarnings { uids }).unwrap().concat()
     };
     assert_eq!(warnings(&mut world), "");
     world.cut(ids[0], ids[1]);

@@ -3,10 +3,10 @@
 
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
-use fasti_core::Command;
-use fasti_core::command::{
-    Call, Discard, EditCalendar, ErasePerson, KeepEdit, Person, PersonRole, PreviewRetention,
-    ReleaseHold, Request as _,
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::{
+    Call, Command, Discard, EditCalendar, ErasePerson, KeepEdit, PreviewRetention, ReleaseHold,
+    Request as _,
 };
 use fasti_policy::PolicyEvent;
 use fasti_replication::bodies::retention::Kept;
@@ -117,8 +117,8 @@ fn only_its_exact_title_reveals_another_users_private_calendar_to_an_operator() 
     let by = |name: &str, command: Command| {
         Call::by(Person { name: name.into(), role: PersonRole::Operator }, command)
     };
-    let visibility = fasti_core::command::PrivateVisibility::User;
-    world.ask(admin, fasti_core::command::SetPrivateVisibility { visibility }).unwrap();
+    let visibility = fasti_model::command::PrivateVisibility::User;
+    world.ask(admin, fasti_model::command::SetPrivateVisibility { visibility }).unwrap();
     world.call(admin, by("dana", calendar("zebra", "Doctors", "private").into())).unwrap();
     let plan = |world: &mut World, user, title| {
         let request = PreviewRetention {

@@ -3,15 +3,19 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::account::Account;
 use fasti_base::ids::OfficeId;
+use fasti_base::person::{Person, PersonRole};
 use fasti_calendar::ical;
-use fasti_core::command::{
-    Account, Call, Erase, FourEyes, KeepReason, Person, PersonErasures, PersonRole, Policy,
-    PolicyState, Put, RequestPersonErasure, SetAccounts,
+use fasti_model::command::{
+    Call, Erase, KeepReason, PersonErasures, Policy, PolicyState, Put, RequestPersonErasure,
+    SetAccounts,
 };
-use fasti_core::outbox::{Attempt, Filter, NewSubscription, Secret, Start, Target};
-use fasti_core::query::{Reader, RecordsIndex, Subject};
+use fasti_model::systems::{Attempt, NewSubscription, Secret, Start, Target};
 use fasti_policy::PolicyEvent;
+use fasti_query::{Reader, RecordsIndex, Subject};
+use fasti_replication::bodies::approval::FourEyes;
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
 use crate::common::World;

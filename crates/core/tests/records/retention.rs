@@ -1,13 +1,14 @@
 //! Retention periods and legal holds, combined with privacy, policies, moves, partitions and synced calendars.
 #![allow(clippy::unwrap_used)]
 
-use fasti_core::command::{
+use fasti_model::command::{
     Discard, Erase, ErasurePlan, Erasures, ImportEdit, KeepEdit, KeepReason, ListRetentionPlan,
     PreviewRetention, Propose, Revoke, Split,
 };
-use fasti_core::outbox::{Filter, NewSubscription, Outcome, Secret, Start, Target};
+use fasti_model::systems::{NewSubscription, Outcome, Secret, Start, Target};
 use fasti_policy::PolicyEvent;
 use fasti_replication::bodies::retention::Kept;
+use fasti_replication::notice::systems::Filter;
 use serde_json::json;
 
 use crate::common::World;

@@ -5,7 +5,7 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{Discard, Erase, KeepEdit};
+use fasti_model::command::{Discard, Erase, KeepEdit};
 use fasti_replication::bodies::retention::Kept;
 use serde_json::json;
 

@@ -2,8 +2,6 @@
 //! order it comes, with restarts between: all nodes show the same, and the same as one that folds every event anew.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use std::sync::Arc;
 
 use common::history::{History, Places, places};
@@ -11,8 +9,8 @@ use common::mallory::{Rng, shown};
 use common::{World, signer};
 use fasti_base::ids::{OfficeId, TicketId};
 use fasti_core::Input;
-use fasti_core::command::{AsOf, FormerMembers, Members, Policies, ReportQuery, Reported};
 use fasti_events::event::Leaf;
+use fasti_model::command::{AsOf, FormerMembers, Members, Policies, ReportQuery, Reported};
 use fasti_replication::bodies::approval::{Approval, Approve, Propose, Withdraw, content};
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{Signature, Signer, Verifier};
@@ -21,6 +19,8 @@ use fasti_replication::statement::{
     Admit, Amend, EventEdit, Invite, Remove, Review, Role, Statement, Succeed,
 };
 use serde_json::{Value, json};
+
+use crate::common;
 
 /// Nobody here forges signatures, and to check them would take most of the time.
 struct Trusting;

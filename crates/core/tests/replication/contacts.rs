@@ -3,7 +3,7 @@
 
 use fasti_base::ids::OfficeId;
 use fasti_core::Input;
-use fasti_core::command::{MemberView, StatusWithoutConflicts};
+use fasti_model::command::{MemberView, StatusWithoutConflicts};
 use fasti_replication::gossip::message::Message;
 
 use crate::common::World;

@@ -2,19 +2,19 @@
 //! stops neither the others nor its own good entries.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use common::mallory::{Mallory, shown};
 use common::{World, signer};
 use fasti_base::ids::{EntryHash, Incarnation, LogId, OfficeId, TicketId};
 use fasti_base::level::Level;
 use fasti_core::Input;
-use fasti_core::command::ConflictKind;
 use fasti_events::event::Leaf;
+use fasti_model::command::ConflictKind;
 use fasti_replication::gossip::message::{FrameError, Line, Message, Part};
 use fasti_replication::log::entry::{About, BUNDLE_BYTES_MAX, Body, ENTRIES_MAX, Link, Run};
 use fasti_replication::statement::{Admit, EventEdit, Found, Invite, Role, Statement};
 use serde_json::json;
+
+use crate::common;
 
 fn world_with_mallory() -> (World, Vec<OfficeId>, Mallory) {
     world_with_mallory_at(Level::NEWEST)

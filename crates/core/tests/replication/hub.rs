@@ -4,7 +4,7 @@
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_core::Input;
-use fasti_core::command::{FormerAddresses, StatusWithoutConflicts};
+use fasti_model::command::{FormerAddresses, StatusWithoutConflicts};
 use fasti_replication::statement::{Remove, Role};
 use serde_json::json;
 

@@ -5,10 +5,11 @@ use std::collections::BTreeSet;
 
 use fasti_base::ids::{Digest, EntryHash, OfficeId};
 use fasti_core::Input;
-use fasti_core::command::{Erase, Erasures, Reach};
-use fasti_core::outbox::{DeliveryState, Filter, NewSubscription, Secret, Start, Target};
+use fasti_model::command::{Erase, Erasures, Reach};
+use fasti_model::systems::{DeliveryState, NewSubscription, Secret, Start, Target};
 use fasti_replication::gossip::message::Message;
 use fasti_replication::gossip::overlay::Overlay;
+use fasti_replication::notice::systems::Filter;
 use fasti_replication::notice::{SignedNotice, Topic};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};

@@ -4,7 +4,7 @@
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_core::Input;
-use fasti_core::command::{MemberView, StatusWithoutConflicts};
+use fasti_model::command::{MemberView, StatusWithoutConflicts};
 use serde_json::json;
 
 use crate::common::World;

@@ -1,14 +1,14 @@
 //! What offices live through, told with a core each.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use common::{World, signer};
-use fasti_base::error::{CommandError, Who};
+use fasti_base::error::{CommandError, Condition, Who};
 use fasti_base::ids::OfficeId;
 use fasti_core::Input;
-use fasti_core::command::{Cancel, Condition, EventsQuery, Resolve};
+use fasti_model::command::{Cancel, EventsQuery, Resolve};
 use serde_json::json;
+
+use crate::common;
 
 #[test]
 fn a_policy_published_at_one_office_is_at_every_office() {

@@ -9,7 +9,8 @@ use fasti_base::disk::{DiskError, Memory};
 use fasti_base::ids::{Digest, EntryHash, NetworkId, OfficeId, ResourceId, TicketId};
 use fasti_base::level::{Activate, Level};
 use fasti_base::time::Now;
-use fasti_core::{Call, Config, Core, Input};
+use fasti_core::{Config, Core, Input};
+use fasti_model::command::Call;
 use fasti_policy::PolicyEvent;
 use fasti_replication::bodies::resource::{
     Assign, Book, ClaimId, Define, Describe, Description, Grant, Reservation, ResourceKind, Slot,
@@ -64,7 +65,7 @@ fn computed() -> BTreeMap<String, String> {
 
     let now = Now { wall: WALL, ..Now::default() };
     let (network, writes) =
-        fasti_core::found_at_level(&founder, "Core", [7; 16], now.wall, Level::BASE).unwrap();
+        fasti_write::found_at_level(&founder, "Core", [7; 16], now.wall, Level::BASE).unwrap();
     let disk = Arc::new(Memory::default());
     disk.commit(&writes);
     let row = log::row(&*disk, 0).unwrap();

@@ -2,14 +2,15 @@
 #![allow(clippy::unwrap_used)]
 
 use fasti_base::disk::DiskError;
+use fasti_base::error::Condition;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{
-    Approve, AsOf, BookRequest, Condition, Erase, EvidenceQuery, NewResource, SignOff,
+use fasti_model::command::{
+    Approve, AsOf, BookRequest, Erase, EvidenceQuery, NewResource, SignOff,
 };
-use fasti_core::proof::{Check, ProofError, Record, Verified};
 use fasti_replication::bodies::resource::{Description, ResourceKind, Slot, Terms};
 use fasti_replication::log::entry::{About, Erased, Link};
 use fasti_replication::statement::{EDIT, RECEIPT};
+use fasti_reports::proof::{self, Check, ProofError, Record, Verified};
 use serde_json::{Value, json};
 
 use crate::common::World;
@@ -59,7 +60,7 @@ fn bundle(world: &mut World, at: OfficeId, as_of: AsOf) -> Vec<Record> {
         records.push(record);
         Ok::<_, DiskError>(())
     };
-    evidence.entries(&*world.offices[&at].disk.0, take).unwrap();
+    proof::entries(&evidence, &*world.offices[&at].disk.0, take).unwrap();
     records.extend(evidence.notices.into_iter().map(Record::Notice));
     records
 }

@@ -5,14 +5,17 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use fasti_base::disk::{Disk, DiskError, Each, Table};
+use fasti_base::error::Condition;
 use fasti_base::ids::OfficeId;
-use fasti_core::Command;
-use fasti_core::command::{
-    Act, Approve, AsOf, Call, Condition, ConflictsQuery, Erase, Person, PersonRole, PlanRead,
-    Policies, PolicyRange, PolicyState, Propose, Put, ReadScope, Request, Resolve, Revoke, SignOff,
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::{
+    Act, Approve, AsOf, Call, Command, ConflictsQuery, Erase, PlanRead, Policies, PolicyRange,
+    PolicyState, Propose, Put, ReadScope, Request, Resolve, Revoke, SignOff,
 };
-use fasti_core::query::{Batch, ListConflicts, Reader};
+use fasti_model::lists::{Batch, ListConflicts};
+use fasti_query::Reader;
 use fasti_replication::statement::Remove;
+use fasti_reports::planned;
 use serde_json::json;
 
 use crate::common::World;
@@ -84,7 +87,8 @@ fn a_snapshot_agrees_with_the_core_in_every_approval_state() {
     let points = [AsOf::Now, published];
     ids.iter().for_each(|at| assert_snapshot_agrees(&mut world, *at, &points));
 
-    let (policies, _) = plan(&mut world, admin, first(100)).policies(&disk(&world, admin)).unwrap();
+    let (policies, _) =
+        planned::policies(&plan(&mut world, admin, first(100)), &disk(&world, admin)).unwrap();
     let states: Vec<_> = policies.iter().map(|view| (view.policy.as_str(), view.state)).collect();
     let expected = [
         ("agenda", PolicyState::Proposed),
@@ -110,7 +114,7 @@ fn a_snapshot_lists_the_actions_of_the_user_who_asked() {
     for (role, may_approve) in [(PersonRole::Editor, false), (PersonRole::Approver, true)] {
         let by = |command: Command| Call::by(Person { name: "kim".into(), role }, command);
         let plan = PlanRead::from_reply(world.call(admin, by(PlanRead { scope: first(9) }.into())));
-        let (policies, _) = plan.unwrap().policies(&disk(&world, admin)).unwrap();
+        let (policies, _) = planned::policies(&plan.unwrap(), &disk(&world, admin)).unwrap();
         assert_eq!(policies[0].may.as_ref().unwrap().contains(&Act::Approve), may_approve);
         let all = Policies { after: String::new(), proposed: false, approved: false };
         assert_eq!(policies, Policies::from_reply(world.call(admin, by(all.into()))).unwrap());
@@ -128,14 +132,14 @@ fn writes_between_the_plan_and_the_snapshot_are_seen_whole() {
     world.publish(admin, "B", "2036-04-01");
     approve(&mut world, admin, "B", &[]);
 
-    let (policies, _) = early.policies(&disk(&world, admin)).unwrap();
+    let (policies, _) = planned::policies(&early, &disk(&world, admin)).unwrap();
     let states: Vec<_> = policies.iter().map(|view| (view.state, view.changed)).collect();
     assert_eq!(states, [(PolicyState::Approved, false); 2]);
-    let report = early.report(&disk(&world, admin), AsOf::Now, None).unwrap();
+    let report = planned::report(&early, &disk(&world, admin), AsOf::Now, None).unwrap();
     assert_eq!(report.policies[0].versions.last().unwrap().title, "Second version");
 
     let old_disk: Arc<dyn Disk> = old_disk.0;
-    let error = plan(&mut world, admin, first(9)).policies(&old_disk).unwrap_err();
+    let error = planned::policies(&plan(&mut world, admin, first(9)), &old_disk).unwrap_err();
     assert!(error.to_string().contains("older than the request"), "{error}");
 }
 
@@ -147,13 +151,15 @@ fn a_report_keeps_its_heads_through_later_edits_and_removals() {
     }
     world.settle();
     let disk = disk(&world, ids[0]);
-    let whole = plan(&mut world, ids[0], first(9)).report(&disk, AsOf::Now, None).unwrap();
-    let start = plan(&mut world, ids[0], first(1)).report(&disk, AsOf::Now, None).unwrap();
+    let whole =
+        planned::report(&plan(&mut world, ids[0], first(9)), &disk, AsOf::Now, None).unwrap();
+    let start =
+        planned::report(&plan(&mut world, ids[0], first(1)), &disk, AsOf::Now, None).unwrap();
     approve(&mut world, ids[0], "B", &[]);
     world.ask(ids[0], Remove { office: ids[1] }).unwrap();
     let rest = PolicyRange { after: start.next.unwrap(), limit: 9, ..PolicyRange::default() };
     let rest = plan(&mut world, ids[0], ReadScope::Range(rest));
-    let rest = rest.report(&disk, AsOf::Now, Some(&start.heads)).unwrap();
+    let rest = planned::report(&rest, &disk, AsOf::Now, Some(&start.heads)).unwrap();
     assert_eq!([start.policies, rest.policies].concat(), whole.policies);
 }
 
@@ -184,10 +190,10 @@ fn small_reads_do_not_grow_with_the_history() {
         let page = plan(&mut world, admin, first(10));
         let one = plan(&mut world, admin, ReadScope::One("policy-P003".into()));
         costs.push([
-            page.policies(&disk).map(|_| cost()).unwrap(),
-            page.report(&disk, AsOf::Now, None).map(|_| cost()).unwrap(),
-            one.report(&disk, AsOf::Now, None).map(|_| cost()).unwrap(),
-            one.history_page(&disk, None, 10).map(|_| cost()).unwrap(),
+            planned::policies(&page, &disk).map(|_| cost()).unwrap(),
+            planned::report(&page, &disk, AsOf::Now, None).map(|_| cost()).unwrap(),
+            planned::report(&one, &disk, AsOf::Now, None).map(|_| cost()).unwrap(),
+            planned::history_page(&one, &disk, None, 10).map(|_| cost()).unwrap(),
         ]);
     }
     // Reports find receipts by binary search.
@@ -200,10 +206,10 @@ fn a_failed_read_is_an_error_and_not_a_shorter_list() {
     world.publish(admin, "A", "2036-04-01");
     approve(&mut world, admin, "A", &[]);
     let plan = plan(&mut world, admin, first(9));
-    let expected = plan.policies(&disk(&world, admin)).unwrap();
+    let expected = planned::policies(&plan, &disk(&world, admin)).unwrap();
     let read = |limit| {
         let disk: Arc<dyn Disk> = Metered::new(disk(&world, admin), limit);
-        plan.policies(&disk).ok()
+        planned::policies(&plan, &disk).ok()
     };
     assert_eq!(read(0), None);
     assert_eq!((0..1000).find_map(read), Some(expected));
@@ -275,7 +281,7 @@ fn history_lists_no_edit_before_one_that_its_author_had_seen() {
 
     for at in ids {
         let plan = plan(&mut world, at, ReadScope::One("policy-A".into()));
-        let edits = plan.history_page(&disk(&world, at), None, 4).unwrap().items;
+        let edits = planned::history_page(&plan, &disk(&world, at), None, 4).unwrap().items;
         assert!(!edits.is_sorted_by_key(|edit| edit.by.time));
         let authors = Vec::from_iter(edits.iter().map(|edit| edit.by.office));
         assert_eq!(authors, [punctual, slow, punctual, slow]);

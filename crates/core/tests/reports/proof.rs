@@ -1,26 +1,29 @@
 //! Bundles: a report that proves itself to whoever holds nothing else.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use common::history::History;
 use common::mallory::Mallory;
 use common::{World, signer};
 use fasti_base::disk::DiskError;
+use fasti_base::error::{Condition, Written};
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
-use fasti_core::command::{
-    ActivateLevel, Approve, AsOf, Condition, EvidenceQuery, FourEyes, PolicyState, ReportQuery,
-    ReportView, Reported, Written,
-};
-use fasti_core::proof::{Check, Evidence, ProofError, Record, Sealed, Verified};
-use fasti_core::{Answer, Command, Input};
+use fasti_core::Input;
 use fasti_events::event::Leaf;
+use fasti_model::command::{
+    ActivateLevel, Answer, Approve, AsOf, Command, EvidenceQuery, PolicyState, ReportQuery,
+    ReportView, Reported,
+};
+use fasti_model::evidence::Evidence;
 use fasti_policy::PolicyEvent;
+use fasti_replication::bodies::approval::FourEyes;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{Erased, Link};
 use fasti_replication::statement::{EventEdit, Remove, Statement};
+use fasti_reports::proof::{self, Check, ProofError, Record, Sealed, Verified};
 use serde_json::json;
+
+use crate::common;
 
 fn query(policy: Option<&str>, as_of: AsOf) -> ReportQuery {
     ReportQuery { policy: policy.map(str::to_owned), as_of, after: None }
@@ -35,7 +38,7 @@ fn evidence(world: &mut World, at: OfficeId, query: ReportQuery) -> Evidence {
 fn bundle(world: &mut World, at: OfficeId, query: ReportQuery) -> Vec<Record> {
     let evidence = evidence(world, at, query);
     let mut records = vec![Record::Question(evidence.question.clone(), evidence.signature)];
-    let entries = evidence.entries(&*world.offices[&at].disk.0, |record| {
+    let entries = proof::entries(&evidence, &*world.offices[&at].disk.0, |record| {
         records.push(record);
         Ok::<_, DiskError>(())
     });
@@ -291,15 +294,15 @@ fn nobody_else_vouches_for_it_and_no_other_networks_entries_are_taken() {
         verify(&records)
     };
     for changed in [
-        fasti_core::proof::Question { made: question.made + 1, ..question.clone() },
-        fasti_core::proof::Question { office: second, ..question.clone() },
-        fasti_core::proof::Question { as_of: AsOf::Time(i64::MAX), ..question.clone() },
-        fasti_core::proof::Question { heads: question.heads[..0].to_vec(), ..question.clone() },
+        fasti_model::evidence::Question { made: question.made + 1, ..question.clone() },
+        fasti_model::evidence::Question { office: second, ..question.clone() },
+        fasti_model::evidence::Question { as_of: AsOf::Time(i64::MAX), ..question.clone() },
+        fasti_model::evidence::Question { heads: question.heads[..0].to_vec(), ..question.clone() },
     ] {
         assert!(matches!(with(changed), Err(ProofError::NotSigned { .. })));
     }
     // Another network, founded by the same key.
-    let (other, writes) = fasti_core::found(&signer(1), "Core", [8; 16], world.wall()).unwrap();
+    let (other, writes) = fasti_write::found(&signer(1), "Core", [8; 16], world.wall()).unwrap();
     let disk = common::Disk::default();
     disk.0.commit(&writes);
     assert_ne!(other, world.network);

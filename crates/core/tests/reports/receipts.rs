@@ -8,25 +8,28 @@ mod sign_offs;
 use std::collections::BTreeMap;
 
 use fasti_base::disk::{Disk as _, DiskError, Table};
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
-use fasti_core::command::{
-    Act, Approve, AsOf, Call, Condition, Erase, ErasePerson, EvidenceQuery, OfficeEvidence, Person,
-    PersonRole, Policy, PolicyReport, Propose, ReceiptProofQuery, ReportQuery, ReportView,
-    Reported, Revoke, SignOff, SignOffView, VersionReport,
+use fasti_base::person::{Person, PersonRole};
+use fasti_core::Input;
+use fasti_model::command::{
+    Act, Answer, Approve, AsOf, Call, Command, Erase, ErasePerson, EvidenceQuery, OfficeEvidence,
+    Policy, PolicyReport, Propose, ReceiptProofQuery, ReportQuery, ReportView, Reported, Revoke,
+    SignOff, SignOffView, VersionReport,
 };
-use fasti_core::outbox::{Filter, NewSubscription, Outcome, Secret, Start, Target};
-use fasti_core::proof::{
-    Check, ClaimKind, Evidence, ReceiptProof, ReceiptProofError, Record, Verified,
-};
-use fasti_core::query::{Reader, Subject};
-use fasti_core::{Answer, Command, Input};
+use fasti_model::evidence::Evidence;
+use fasti_model::receipt_proof::{ClaimKind, ReceiptProof, ReceiptProofError};
+use fasti_model::systems::{NewSubscription, Outcome, Secret, Start, Target};
 use fasti_policy::PolicyEvent;
+use fasti_query::{Reader, Subject};
 use fasti_replication::bodies::receipts::{self, Receipt};
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::row::{Rejection, Verdict};
+use fasti_replication::notice::systems::Filter;
 use fasti_replication::statement::{RECEIPT, Remove, Role, Statement, Succeed};
+use fasti_reports::past;
+use fasti_reports::proof::{self, Check, Record, Verified};
 use serde_json::json;
 
 use crate::common::history::History;
@@ -59,7 +62,9 @@ fn whole_report(world: &mut World, at: OfficeId, policy: Option<&str>, as_of: As
     let query = ReportQuery { policy: policy.map(Into::into), as_of, after: None };
     let report = match world.ask(at, query).unwrap() {
         Reported::Report(report) => report,
-        Reported::Evidence(evidence) => evidence.report(world.offices[&at].disk.0.clone()).unwrap(),
+        Reported::Evidence(evidence) => {
+            past::report(&evidence, world.offices[&at].disk.0.clone()).unwrap()
+        }
     };
     assert_eq!(from_snapshot, report);
     report
@@ -90,7 +95,7 @@ fn verified(world: &World, at: OfficeId, evidence: &Evidence) -> Verified {
         check.take(record).unwrap();
         Ok::<_, DiskError>(())
     };
-    evidence.entries(&*world.offices[&at].disk.0, take).unwrap();
+    proof::entries(evidence, &*world.offices[&at].disk.0, take).unwrap();
     for notice in &evidence.notices {
         check.take(Record::Notice(notice.clone())).unwrap();
     }
@@ -528,7 +533,7 @@ fn a_version_is_confirmed_when_every_system_that_was_sent_it_has_confirmed() {
     world.settle_for(600);
     assert!(sent(&mut world).is_empty());
     for system in ["payroll", "intranet"] {
-        world.ask(second, fasti_core::command::Unsubscribe { system: system.into() }).unwrap();
+        world.ask(second, fasti_model::command::Unsubscribe { system: system.into() }).unwrap();
     }
     world.settle();
     assert_eq!(row(&current(&mut world, third), second), row(&version, second));

@@ -1,16 +1,16 @@
 //! What was approved, who wrote it, and who held it: now, at a moment, and as far as some entries say.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use common::World;
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::OfficeId;
 use fasti_core::Input;
-use fasti_core::command::{
-    Approve, AsOf, Condition, PolicyReport, PolicyState, ReportQuery, ReportView, Reported,
+use fasti_model::command::{
+    Approve, AsOf, PolicyReport, PolicyState, ReportQuery, ReportView, Reported,
 };
 use serde_json::json;
+
+use crate::common;
 
 fn report(world: &mut World, at: OfficeId, as_of: AsOf) -> ReportView {
     let query = ReportQuery { policy: Some("A".into()), as_of, after: None };
@@ -26,7 +26,7 @@ fn only(report: &ReportView) -> &PolicyReport {
 }
 
 fn holders(report: &ReportView) -> Vec<(&str, bool, bool)> {
-    let view = |it: &fasti_core::command::HolderView| it.since.is_some();
+    let view = |it: &fasti_model::command::HolderView| it.since.is_some();
     only(report).holders.iter().map(|it| (it.name.as_str(), view(it), it.entry.is_some())).collect()
 }
 

@@ -1,19 +1,20 @@
 //! Stories of rooms that offices book, each at its own node.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use crate::common;
-
 use common::World;
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
-use fasti_core::Command;
-use fasti_core::command::{
-    BookRequest, BookingState, BookingView, BookingsQuery, Call, CancelBooking, ConflictsQuery,
-    EditResource, Free, NewResource, Person, PersonRole, ResourceEdit, ResourceView, Resources,
+use fasti_base::person::{Person, PersonRole};
+use fasti_booking::BookingState;
+use fasti_model::command::{
+    BookRequest, BookingView, BookingsQuery, Call, CancelBooking, Command, ConflictsQuery,
+    EditResource, Free, NewResource, ResourceEdit, ResourceView, Resources,
 };
 use fasti_replication::bodies::resource::{Description, ResourceKind, Slot, Terms};
 use fasti_replication::statement::Remove;
 use serde_json::{Value, json};
+
+use crate::common;
 
 const HOUR: i64 = 3600;
 /// 2030-01-01T00:00:00Z.

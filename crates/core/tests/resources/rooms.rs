@@ -8,15 +8,17 @@ mod locations;
 mod model;
 mod series;
 
+use fasti_base::error::Condition;
+use fasti_base::person::PersonRole;
+use fasti_booking::BookingState;
 use fasti_calendar::ical;
-use fasti_core::command::{
-    Approve, Attendance, BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking,
-    Condition, NewResource, PersonRole, PutObject, Resolve, Revoke, RoomClashes, SchedulingContext,
-    Split,
-};
-use fasti_core::outbox::Filter;
 use fasti_events::collection::{CalendarObject, Place};
+use fasti_model::command::{
+    Approve, Attendance, BookRequest, BookingView, BookingsQuery, CancelBooking, NewResource,
+    PutObject, Resolve, Revoke, RoomClashes, SchedulingContext, Split,
+};
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
 use crate::common::systems::confirm_all;
@@ -187,7 +189,7 @@ fn a_change_of_room_waits_for_approval() {
 fn a_response_to_one_occurrence_is_not_a_move() {
     let mut offices = offices();
     offices.plan(0, "s", "01T0900", 60, &format!("{}\nATTENDEE:mailto:bob@example.org", weekly(3)));
-    let response = fasti_core::command::Respond {
+    let response = fasti_model::command::Respond {
         uid: "s".into(),
         attendee: Some("bob@example.org".into()),
         recurrence_id: "2024-01-08T09:00:00".parse().ok(),

@@ -8,11 +8,12 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use fasti_base::disk::{Disk as _, DiskError, Each, Memory, Table, Write};
 use fasti_base::ids::OfficeId;
 use fasti_base::time::{Instant, Now};
-use fasti_core::command::{
-    BookRequest, BookingState, BookingView, BookingsQuery, CancelBooking, ConflictsQuery,
-    EditResource, Free, NewResource, Request, ResourceEdit, Resources, Status,
+use fasti_booking::BookingState;
+use fasti_core::{Config, Core, Effect, Input};
+use fasti_model::command::{
+    BookRequest, BookingView, BookingsQuery, Call, CancelBooking, ConflictsQuery, EditResource,
+    Free, NewResource, Request, ResourceEdit, Resources, Status,
 };
-use fasti_core::{Call, Config, Core, Effect, Input};
 use fasti_replication::bodies::resource::{Description, ResourceKind, Slot, Terms};
 use fasti_replication::log::entry::RULES;
 use fasti_replication::statement::Remove;

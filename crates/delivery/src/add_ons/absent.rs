@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use fasti_base::disk::Disk;
 use fasti_calendar::Zone;
-use fasti_core::command::SyncPreview;
-use fasti_core::outbox::{Attempt, Delivery, Subscription, Target, TargetKind as Kind};
+use fasti_model::command::SyncPreview;
+use fasti_model::systems::{Attempt, Delivery, Subscription, Target, TargetKind as Kind};
 use fasti_outbound::error::DeliveryError;
 use fasti_outbound::oauth::RefreshTokens;
 use fasti_outbound::outcome::Confirmation;

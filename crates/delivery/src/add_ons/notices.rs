@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use fasti_core::outbox::SubscriptionId;
 use fasti_mail::Mail;
+use fasti_model::systems::SubscriptionId;
 use fasti_outbound::error::DeliveryError;
 
 use super::present::AddOn;

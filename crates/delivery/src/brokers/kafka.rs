@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use fasti_core::outbox::{Attempt, Target};
+use fasti_model::systems::{Attempt, Target};
 use fasti_outbound::address::Address;
 use fasti_outbound::envelope::CONTENT_TYPE;
 use fasti_outbound::error::{BrokerError, Cause, DeliveryError};

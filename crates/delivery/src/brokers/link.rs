@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fasti_core::outbox::Delivery;
+use fasti_model::systems::Delivery;
 use fasti_outbound::envelope;
 use fasti_outbound::error::DeliveryError;
 use tokio::sync::Mutex;

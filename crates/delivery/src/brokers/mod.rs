@@ -13,7 +13,7 @@ mod template;
 #[cfg(feature = "brokers")]
 mod tunnel;
 
-use fasti_core::outbox::{Attempt, Target, TargetKind};
+use fasti_model::systems::{Attempt, Target, TargetKind};
 use fasti_outbound::outcome::Pending;
 use fasti_outbound::reach::Reach;
 use fasti_outbound::target::TargetError;

@@ -15,7 +15,7 @@ use async_nats::jetstream::context::{ContextBuilder, PublishError, PublishErrorK
 use async_nats::jetstream::message::PublishMessage;
 use async_nats::jetstream::{self, Context, ErrorCode};
 use async_nats::{ConnectErrorKind, ConnectOptions, Event, HeaderMap, ServerAddr, ServerError};
-use fasti_core::outbox::{Attempt, Target};
+use fasti_model::systems::{Attempt, Target};
 use fasti_outbound::address::Address;
 use fasti_outbound::digest::hashed;
 use fasti_outbound::envelope::{self, CONTENT_TYPE};

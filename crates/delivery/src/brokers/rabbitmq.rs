@@ -4,7 +4,7 @@
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use fasti_core::outbox::{Attempt, Target};
+use fasti_model::systems::{Attempt, Target};
 use fasti_outbound::address::Address;
 use fasti_outbound::envelope::CONTENT_TYPE;
 use fasti_outbound::error::{BrokerError, Cause, DeliveryError};

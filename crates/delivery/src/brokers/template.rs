@@ -1,6 +1,6 @@
 //! Templates for broker destinations, which each delivery fills in.
 
-use fasti_core::outbox::Delivery;
+use fasti_model::systems::Delivery;
 use fasti_outbound::target::TargetError;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 

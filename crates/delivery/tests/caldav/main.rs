@@ -10,15 +10,15 @@ use std::time::Duration;
 
 use common::{delivery, refused, subscription};
 use fasti_base::disk::{Memory, Table, Write};
-use fasti_core::Answer;
-use fasti_core::command::{CopyOutcome, ImportEdit};
-use fasti_core::outbox::{
+use fasti_delivery::{Deliverer, Reach, Report};
+use fasti_model::command::{Answer, CopyOutcome, ImportEdit};
+use fasti_model::systems::{
     Agreed, Attempt, Delivery, DeliveryState, Outcome, Subscription, SubscriptionId,
 };
-use fasti_delivery::{Deliverer, Reach, Report};
 use serde_json::json;
-use server::{COLLECTION, Server, Whims};
 use tokio::sync::mpsc;
+
+use server::{COLLECTION, Server, Whims};
 
 const ID: SubscriptionId = SubscriptionId(7);
 

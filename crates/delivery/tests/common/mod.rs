@@ -16,10 +16,10 @@ use std::time::{Duration, Instant};
 
 use fasti_base::disk::Memory;
 use fasti_base::ids::{NetworkId, OfficeId};
-use fasti_core::outbox::{
+use fasti_delivery::{Deliverer, Reach, Report};
+use fasti_model::systems::{
     Attempt, Delivery, DeliveryState, Outcome, Secret, Subscription, SubscriptionId, Target, Tried,
 };
-use fasti_delivery::{Deliverer, Reach, Report};
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use rustls::ServerConfig;
 use rustls::pki_types::pem::PemObject as _;

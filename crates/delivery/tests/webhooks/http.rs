@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use fasti_base::disk::Memory;
-use fasti_core::outbox::Outcome;
 use fasti_delivery::{Deliverer, Reach};
+use fasti_model::systems::Outcome;
 use fasti_webhook::{Message, Receiver, Secret, State};
 use hyper::Version;
 use serde_json::json;

@@ -1,7 +1,7 @@
 //! Where deliveries don't go, and targets that are none.
 
-use fasti_core::outbox::{Outcome, Target};
 use fasti_delivery::{Reach, check, shown};
+use fasti_model::systems::{Outcome, Target};
 use serde_json::{Value, json};
 
 use super::sent::{confirmed, deliver, deliver_within, failure, subscription};

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use fasti_base::disk::Memory;
 use fasti_base::ids::{NetworkId, OfficeId};
-use fasti_core::outbox::{Attempt, Delivery, DeliveryState, Outcome, Secret, Subscription};
 use fasti_delivery::{Deliverer, Reach, Report};
+use fasti_model::systems::{Attempt, Delivery, DeliveryState, Outcome, Secret, Subscription};
 use serde_json::{Value, json};
 
 pub(crate) const UID: &str = "policy-YSP-2024";

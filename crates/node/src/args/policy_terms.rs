@@ -1,7 +1,7 @@
 //! The options of `fasti policy publish` that set a policy's audience, meeting and deadlines.
 
 use clap::Args;
-use fasti_core::command::Object;
+use fasti_base::error::Object;
 use fasti_dates::Written;
 use jiff::civil::{Date, Time};
 use serde_json::{Value, json};

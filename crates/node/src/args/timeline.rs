@@ -1,7 +1,7 @@
 //! The options that date a publication or submit it for review, and those of `fasti policy terms`.
 
 use clap::Args;
-use fasti_core::command::Object;
+use fasti_base::error::Object;
 use jiff::civil::{Date, DateTime};
 use serde_json::{Value, json};
 

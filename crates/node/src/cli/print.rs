@@ -4,8 +4,8 @@ use std::borrow::Cow;
 use std::io::{self, Write as _};
 
 use anstyle::{AnsiColor, Style};
+use fasti_base::error::Written;
 use fasti_calendar::encoding::{is_direction_control, is_other_line_break, one_line, printable};
-use fasti_core::command::Written;
 use fasti_policy::Effects;
 use jiff::Timestamp;
 use serde::Serialize;

@@ -9,7 +9,7 @@
 //!
 //! `--json` prints the response as it arrived, and not the type that was read from it.
 
-use fasti_core::command::Object;
+use fasti_base::error::Object;
 use serde::de::{DeserializeOwned, Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;

@@ -5,7 +5,7 @@
 //! meeting.
 
 use anyhow::{Context as _, ensure};
-use fasti_core::command::DatedPolicy;
+use fasti_model::command::DatedPolicy;
 use jiff::ToSpan as _;
 use jiff::civil::{Date, Weekday};
 use serde_json::{Value, json};

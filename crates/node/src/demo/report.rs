@@ -1,7 +1,7 @@
 //! The demo's act in which one office signs off the policy, and the compliance report proves who has its current version.
 
 use anyhow::Context as _;
-use fasti_core::command::TermsView;
+use fasti_model::command::TermsView;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

@@ -7,8 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use fasti_base::disk::Disk;
-use fasti_core::command::SaveRefreshToken;
-use fasti_core::outbox::{SUBSCRIPTIONS_MAX, Secret, rotated_refresh_token};
+use fasti_model::command::SaveRefreshToken;
+use fasti_model::systems::{SUBSCRIPTIONS_MAX, Secret};
+use fasti_outbox::rotated_refresh_token;
 use tokio::sync::{mpsc, oneshot};
 
 use crate::error::DeliveryError;

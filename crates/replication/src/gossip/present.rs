@@ -1,5 +1,5 @@
 //! The preview: a new node asks one peer for the current and future events, and shows them unverified until the log
-//! arrives. `fasti-core` builds and stores previews.
+//! arrives. `fasti-state` builds and stores previews.
 //!
 //! The wire format calls the preview "the present".
 

@@ -1,5 +1,5 @@
 //! The join protocol's messages: a newcomer's request with its ticket, and the sponsor's response. `fasti-net` owns the
-//! stream, and `fasti-core` decides whether to admit.
+//! stream, and the core decides whether to admit.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! The interface between the log and the state derived from it, such as calendars and bookings. `fasti-core` implements it.
+//! The interface between the log and the state derived from it, such as calendars and bookings. `fasti-state` implements it.
 //!
 //! The log stores each entry with a verdict. It reports every change as an [`Update`]. A typical edit causes `Appended` and
 //! then `Validated`. If a concurrent removal of its author arrives later, `VerdictChanged` follows, and the state must take the

@@ -6,9 +6,9 @@ use std::fmt;
 use fasti_api::Client;
 use fasti_base::error::CommandError;
 use fasti_base::ids::{EntryHash, OfficeId};
-use fasti_core::command::StatusWithoutConflicts;
-use fasti_core::query::Reader;
-use fasti_core::step::Appended;
+use fasti_model::Appended;
+use fasti_model::command::StatusWithoutConflicts;
+use fasti_query::Reader;
 use serde::{Deserialize, Serialize};
 
 /// Changes that are read from the database at a time.

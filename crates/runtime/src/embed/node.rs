@@ -6,12 +6,12 @@ use std::{fmt, io};
 
 use fasti_api::services::Network as _;
 use fasti_api::{SavedDocument, SubmitError, Submitted};
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Written};
 use fasti_base::ids::{NetworkId, OfficeId};
-use fasti_core::command::{Call, EventView, Outcome, Reply, Request, WriteOptions, Written};
-use fasti_core::query::Reader;
+use fasti_model::command::{Call, EventView, Outcome, Reply, Request, WriteOptions};
 use fasti_net::Multiaddr;
 use fasti_policy::PolicyEvent;
+use fasti_query::Reader;
 use fasti_replication::membership::ticket::Ticket;
 use fasti_replication::statement::{Invite, Role};
 use jiff::Timestamp;

@@ -7,10 +7,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use fasti_base::ids::{Digest, NetworkId, OfficeId};
-use fasti_core::backup;
 use fasti_net::{Event, Key, Multiaddr};
 use fasti_replication::gossip::message::{Message, Part};
 use fasti_replication::log::entry::Signer;
+use fasti_state::backup;
 use fasti_store::{CreateError, Meta, Store};
 use jiff::Timestamp;
 use tokio::sync::mpsc;

@@ -28,7 +28,7 @@ pub fn is_initialized(dir: impl AsRef<Path>) -> bool {
 /// If the name is invalid, or the directory already holds a node or cannot be written.
 #[tracing::instrument(skip(dir))]
 pub async fn init(dir: impl AsRef<Path>, office: &str) -> Result<NetworkId, InitError> {
-    fasti_core::check_name(office)?;
+    fasti_write::check_name(office)?;
     let dir = dir.as_ref().to_owned();
     let name = office.to_owned();
     blocking(move || {
@@ -36,7 +36,7 @@ pub async fn init(dir: impl AsRef<Path>, office: &str) -> Result<NetworkId, Init
         let mut nonce = [0; 16];
         getrandom::fill(&mut nonce).map_err(|error| InitError::Random(error.into()))?;
         let now = Timestamp::now().as_millisecond();
-        let (network, writes) = fasti_core::found(&signer, &name, nonce, now)?;
+        let (network, writes) = fasti_write::found(&signer, &name, nonce, now)?;
         Store::create(&dir, &Meta { network, office: signer.office(), name }, &[], &writes)?;
         Ok(network)
     })

@@ -10,8 +10,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
 use fasti_base::disk::Disk;
-use fasti_core::query::{DocumentReference, Reader};
 use fasti_policy::documents::DocumentHash;
+use fasti_query::{DocumentReference, Reader};
 use fasti_store::Contents;
 use sha2::{Digest as _, Sha256};
 

@@ -33,7 +33,7 @@ pub const FEEDS: &str = "feeds";
 /// The database's size after its last compaction.
 pub(crate) const RENEWED: &str = "renewed";
 
-/// The value of [`fasti_core::destroyed`] at the last compaction. A different value means that erased data remains.
+/// The value of [`fasti_state::calendars::cleanup::destroyed`] at the last compaction. A different value means that erased data remains.
 pub(crate) const DESTROYED: &str = "destroyed";
 
 /// The settings that apply only to this machine, which backups omit.

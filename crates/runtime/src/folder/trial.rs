@@ -71,8 +71,8 @@ fn read_entries(disk: &dyn Disk, expected: u64) -> anyhow::Result<()> {
 #[cfg(test)]
 mod tests {
     use fasti_base::disk::{Table, Write};
-    use fasti_core::found;
     use fasti_store::Meta;
+    use fasti_write::found;
 
     use super::*;
     use crate::folder::backup;

@@ -9,9 +9,10 @@ use std::sync::Arc;
 use bytes::Bytes;
 use fasti_api::Record;
 use fasti_base::ids::OfficeId;
-use fasti_core::step::Appended;
-use fasti_core::{Core, Effect, Reply, RequestId};
+use fasti_core::{Core, Effect, RequestId};
 use fasti_delivery::Deliverer;
+use fasti_model::Appended;
+use fasti_model::command::Reply;
 use fasti_net::Key;
 use tokio::sync::oneshot;
 

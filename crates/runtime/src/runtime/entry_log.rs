@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use fasti_api::ENTRY_LOG;
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_core::Core;
-use fasti_core::outbox::{Attempt, Outcome, Tried};
+use fasti_model::systems::{Attempt, Outcome, Tried};
 use fasti_replication::gossip::message::Message;
 use tracing::{Level, Span, debug, debug_span};
 

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 use fasti_api::Client;
 use fasti_base::ids::{NetworkId, OfficeId};
-use fasti_core::command::{AcceptIntroduction, Introduce};
+use fasti_model::command::{AcceptIntroduction, Introduce};
 use fasti_net::{Key, Multiaddr};
 use fasti_proxy::Proxy;
 use fasti_replication::log::entry::Signer;

@@ -3,7 +3,7 @@
 use fasti_api::Client;
 use fasti_base::error::CommandError;
 use fasti_base::ids::TicketId;
-use fasti_core::command::{Members, StatusWithoutConflicts};
+use fasti_model::command::{Members, StatusWithoutConflicts};
 use fasti_replication::membership::join::{Admitted, JoinAnswer, JoinRequest};
 use tokio::sync::oneshot;
 

@@ -123,7 +123,7 @@ impl BackupFolder {
             return Ok(pause);
         }
         // A backup of part of the log would pass its check, and let complete older ones expire.
-        if fasti_core::backup::is_rebuilding(store)? {
+        if fasti_state::backup::is_rebuilding(store)? {
             return Ok(REBUILD_POLL);
         }
         if let Some(what) = store.condition().damage() {

@@ -131,7 +131,7 @@ fn compact_if_due(store: &Store, dir: &Path) -> anyhow::Result<()> {
     let has_doubled = before > SMALL_BYTES_MAX + 2 * size_after_last.unwrap_or_default();
 
     // The core's counter changes whenever it destroys data. The setting has its value at the last compaction.
-    let destroyed = fasti_core::destroyed(store)?.to_be_bytes();
+    let destroyed = fasti_state::calendars::cleanup::destroyed(store)?.to_be_bytes();
     let destroyed_at_last = store.setting(settings::DESTROYED)?.unwrap_or_else(|| vec![0; 8]);
     let has_erased_data = destroyed_at_last != destroyed;
     if !has_erased_data && !has_doubled {

@@ -52,8 +52,8 @@ impl Requests {
 
 #[cfg(test)]
 mod tests {
-    use fasti_core::command::{Cancel, Condition, Event};
-    use fasti_core::{Call, Command, Reply};
+    use fasti_base::error::Condition;
+    use fasti_model::command::{Call, Cancel, Command, Event, Reply};
     use tokio::sync::oneshot;
 
     use super::*;

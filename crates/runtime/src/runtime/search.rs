@@ -13,7 +13,7 @@ use std::time::Duration;
 use fasti_api::Client;
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{FormerAddresses, OfficeView, Offices};
+use fasti_model::command::{FormerAddresses, OfficeView, Offices};
 use fasti_net::{JoinError, Key, Multiaddr};
 use fasti_proxy::Proxy;
 use tokio::task::JoinSet;

@@ -10,7 +10,7 @@ use std::time::Duration;
 use fasti_api::Client;
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::Members;
+use fasti_model::command::Members;
 use fasti_replication::log::entry::Signer;
 use fasti_replication::statement::Remove;
 use fasti_store::Store;
@@ -29,7 +29,7 @@ pub(crate) fn use_successor(store: &mut Store, dir: &Path) -> Result<(), StartEr
     let new = Signer::from_seed(&seed).office();
     let old = store.meta().office;
     if new != old {
-        store.commit(&[fasti_core::backup::remember_key(old)])?;
+        store.commit(&[fasti_state::backup::remember_key(old)])?;
         store.succeed(new, &[(PREDECESSOR, &old.0)])?;
         tracing::warn!(
             office = %new, predecessor = %old,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use fasti_core::outbox::{Outcome, Subscription, SubscriptionId, Tried};
+use fasti_model::systems::{Outcome, Subscription, SubscriptionId, Tried};
 
 /// The first pause between two warnings about a failing system, which then doubles. It also follows a recovery, because a
 /// system that refuses one event and accepts the others keeps alternating between the two states.

@@ -14,7 +14,7 @@ use std::{fs, io};
 use fasti_api::Handle;
 use fasti_api::services::Storage;
 use fasti_base::ids::NetworkId;
-use fasti_core::query::Reader;
+use fasti_query::Reader;
 use sha2::{Digest as _, Sha256};
 use tracing::Span;
 

@@ -6,15 +6,14 @@
 
 use std::collections::BTreeMap;
 
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
 use fasti_calendar::ical;
-use fasti_core::command::{
-    ApprovalView, Approve, BookRequest, CancelBooking, Condition, EditResource, NewResource,
-    PolicyView, Propose, Reject, ResourceEdit, ResourceView, RetractProposal, Revoke, Save,
-};
-use fasti_core::{Answer, Command, Reply};
 use fasti_events::collection::Place;
+use fasti_model::command::{
+    Answer, ApprovalView, Approve, BookRequest, CancelBooking, Command, EditResource, NewResource,
+    PolicyView, Propose, Reject, Reply, ResourceEdit, ResourceView, RetractProposal, Revoke, Save,
+};
 use fasti_replication::bodies::resource::{Description, ResourceKind, Slot, Terms};
 use serde_json::json;
 

@@ -6,13 +6,14 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::error::{Condition, Object, Written};
 use fasti_base::level::Level;
-use fasti_core::command::{
-    ActivateLevel, Cancel, Condition, ConflictKind, ConflictView, ConflictsQuery, Discard,
-    EditCalendar, Event, Object, Patch, Put, Resolve, Save, Written,
-};
-use fasti_core::{Answer, Command, Reply, RequestId};
+use fasti_core::RequestId;
 use fasti_events::collection::Place;
+use fasti_model::command::{
+    ActivateLevel, Answer, Cancel, Command, ConflictKind, ConflictView, ConflictsQuery, Discard,
+    EditCalendar, Event, Patch, Put, Reply, Resolve, Save,
+};
 use fasti_policy::{PolicyEvent, PolicyKind};
 use serde_json::{Value, json};
 

@@ -4,8 +4,8 @@
 //! not have lost any of their receipts and sign-offs. `at` is an office's index.
 
 use fasti_base::error::CommandError;
-use fasti_core::command::{AsOf, ReportQuery, Reported, SignOff};
-use fasti_core::{Answer, Command, Reply};
+use fasti_model::command::{Answer, AsOf, Command, Reply, ReportQuery, Reported, SignOff};
+use fasti_reports::past;
 
 use crate::life::Life;
 use crate::life::requests::Purpose;
@@ -70,7 +70,7 @@ impl Life {
             }
             Ok(Answer::Report(Reported::Report(report))) => report,
             Ok(Answer::Report(Reported::Evidence(evidence))) => {
-                let report = evidence.report(self.world.offices[at].disk.store.clone());
+                let report = past::report(&evidence, self.world.offices[at].disk.store.clone());
                 report.map_err(|error| broken(format!("office {at} has no report: {error}")))?
             }
             // No version is in force, or a newcomer has no entries yet.

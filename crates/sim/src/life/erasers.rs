@@ -5,8 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::Command;
-use fasti_core::command::{Erase, Erasures};
+use fasti_model::command::{Command, Erase, Erasures};
 
 use crate::life::Life;
 use crate::life::requests::Purpose;

@@ -8,8 +8,7 @@
 
 use fasti_base::ids::TicketId;
 use fasti_base::level::Level;
-use fasti_core::command::{ActivateLevel, ReplaceKey};
-use fasti_core::{Command, Reply};
+use fasti_model::command::{ActivateLevel, Command, ReplaceKey, Reply};
 use fasti_replication::log::entry::Signer;
 use fasti_replication::statement::{Admit, Invite, KeyRequest, Remove, Role, Statement, Succeed};
 

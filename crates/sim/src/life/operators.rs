@@ -6,15 +6,17 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::Object;
 use fasti_calendar::ical;
-use fasti_core::command::{
-    DeliveriesQuery, EditSubscription, ImportEdit, Object, Replay, Replayed, SkipCatchUp,
-    Unsubscribe,
+use fasti_model::command::{
+    Answer, Command, DeliveriesQuery, EditSubscription, ImportEdit, Replay, Replayed, Reply,
+    SkipCatchUp, Unsubscribe,
 };
-use fasti_core::outbox::{
-    self, Filter, NewSubscription, Secret, Start, SubscriptionEdit, SubscriptionId, Target,
+use fasti_model::systems::{
+    NewSubscription, Secret, Start, SubscriptionEdit, SubscriptionId, Target,
 };
-use fasti_core::{Answer, Command, Reply, backup};
+use fasti_replication::notice::systems::Filter;
+use fasti_state::backup;
 use serde_json::json;
 
 use crate::life::Life;
@@ -195,7 +197,7 @@ impl Life {
 
         let store = &self.world.offices[at].disk.store;
         // The version that the office and the system last had in common.
-        let agreed = outbox::agreed(&**store, subscription, &uid).ok().flatten();
+        let agreed = fasti_outbox::agreed(&**store, subscription, &uid).ok().flatten();
         // The system usually supplies the version that the edit is based on.
         let before = match agreed {
             Some(agreed) if self.world.rng.chance(0.8) => {

@@ -3,8 +3,8 @@
 //! These functions only send the requests, and `Life::replied` passes the responses to the oracles. `at` is an office's
 //! index. `ask` queues a request, and `work` lets the office handle all queued ones in one step.
 
-use fasti_core::Command;
-use fasti_core::command::{BookingState, BookingsQuery, EventsQuery, Policies, Reach, Status};
+use fasti_booking::BookingState;
+use fasti_model::command::{BookingsQuery, Command, EventsQuery, Policies, Reach, Status};
 
 use crate::life::Life;
 use crate::life::requests::Purpose;

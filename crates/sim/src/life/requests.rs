@@ -6,8 +6,9 @@
 use std::collections::BTreeMap;
 
 use fasti_base::ids::ResourceId;
-use fasti_core::outbox::{Start, SubscriptionId};
-use fasti_core::{Answer, Call, Command, Input, Reply, RequestId};
+use fasti_core::{Input, RequestId};
+use fasti_model::command::{Answer, Call, Command, Reply};
+use fasti_model::systems::{Start, SubscriptionId};
 use fasti_replication::bodies::resource::Slot;
 
 use crate::entries::Entries;

@@ -3,7 +3,7 @@
 //! The main loop calls [`Life::edit_member`] at random intervals. `forge` signs the role changes of malicious members
 //! (liars).
 
-use fasti_core::command::EditMember;
+use fasti_model::command::EditMember;
 use fasti_replication::statement::{Amend, Role, Statement};
 
 use crate::life::Life;

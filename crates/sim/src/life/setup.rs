@@ -3,9 +3,11 @@
 use fasti_base::disk::DiskError;
 use fasti_base::ids::TicketId;
 use fasti_base::time::Now;
-use fasti_core::{Call, Config, Core, Input, found_at_level};
+use fasti_core::{Config, Core, Input};
+use fasti_model::command::Call;
 use fasti_replication::log::entry::Signer;
 use fasti_replication::statement::{Admit, Invite, Role};
+use fasti_write::found_at_level;
 
 use crate::life::Life;
 use crate::life::members::ticket_key;

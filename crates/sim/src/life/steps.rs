@@ -16,10 +16,10 @@ use std::rc::Rc;
 use fasti_base::disk::{DiskError, Write};
 use fasti_base::ids::OfficeId;
 use fasti_base::time::Instant;
-use fasti_core::outbox::{Attempt, Outcome, Tried};
-use fasti_core::query::present;
-use fasti_core::step::Appended;
 use fasti_core::{Config, Core, Effect, Input};
+use fasti_model::Appended;
+use fasti_model::systems::{Attempt, Outcome, Tried};
+use fasti_query::present;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::{self, Wanted};
 

@@ -11,9 +11,10 @@
 
 use std::ops::RangeInclusive;
 
+use fasti_base::error::Object;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{Object, PolicyState, PolicyView};
-use fasti_core::outbox::{Delivery, DeliveryState, Subscription};
+use fasti_model::command::{PolicyState, PolicyView};
+use fasti_model::systems::{Delivery, DeliveryState, Subscription};
 use fasti_replication::bodies::approval::{Approval, content};
 use fasti_replication::statement::Statement;
 use jiff::civil::Date;

@@ -4,7 +4,7 @@
 //! others, whose status then shows it as up to date. `at` is an office's index.
 
 use fasti_base::ids::{Digest, OfficeId};
-use fasti_core::command::StatusView;
+use fasti_model::command::StatusView;
 
 use crate::oracles::{Broken, Invariant, Oracles};
 use crate::world::World;

@@ -8,7 +8,8 @@
 use std::collections::BTreeSet;
 
 use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
-use fasti_core::command::{BookingState, BookingView};
+use fasti_booking::BookingState;
+use fasti_model::command::BookingView;
 use fasti_replication::bodies::resource::Slot;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::notice::Topic;

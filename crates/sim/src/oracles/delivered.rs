@@ -11,12 +11,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
+use fasti_base::error::Object;
 use fasti_base::ids::{OfficeId, ResourceId, TicketId};
-use fasti_core::Answer;
-use fasti_core::command::{
-    BookingState, BookingView, EventView, Object, PolicyState, PolicyView, ReachView,
-};
-use fasti_core::outbox::{Delivery, DeliveryState, SubscriptionId};
+use fasti_booking::BookingState;
+use fasti_model::command::{Answer, BookingView, EventView, PolicyState, PolicyView, ReachView};
+use fasti_model::systems::{Delivery, DeliveryState, SubscriptionId};
 use fasti_replication::bodies::approval::Approval;
 use fasti_replication::bodies::resource::Reservation;
 use fasti_replication::log::row::Verdict;

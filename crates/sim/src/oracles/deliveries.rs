@@ -17,12 +17,11 @@ use std::rc::Rc;
 
 use fasti_base::disk::{Table, Write};
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{DeliveryStatus, DeliveryView};
-use fasti_core::outbox::{
-    self, Attempt, Delivery, DeliveryState, Filter, Start, SubscriptionId, Tried,
-};
-use fasti_core::step::Appended;
 use fasti_events::collection::is_calendar;
+use fasti_model::Appended;
+use fasti_model::command::{DeliveryStatus, DeliveryView};
+use fasti_model::systems::{Attempt, Delivery, DeliveryState, Start, SubscriptionId, Tried};
+use fasti_replication::notice::systems::Filter;
 
 use crate::oracles::event_history::{
     has_changed_successor, is_booked, is_draft, is_in_fork, last_author, may_only_relocate,
@@ -216,7 +215,7 @@ impl Oracles {
     /// Checks that a system really gave the confirmation that its office has stored.
     fn check_confirmed(&self, world: &World, at: usize, key: &Key) -> Result<(), Broken> {
         let (id, uid) = key;
-        let row = outbox::confirmed(&*world.offices[at].disk.store, *id, uid).ok().flatten();
+        let row = fasti_outbox::confirmed(&*world.offices[at].disk.store, *id, uid).ok().flatten();
         let Some(row) = row else { return Ok(()) };
         match world.systems.confirmed(key, row.version) {
             // Queuing a delivery stores the row again, with a confirmation that was checked before the backup.
@@ -333,7 +332,7 @@ impl Oracles {
             known.insert(*id, restored);
             last.retain(|key, _| key.0 != *id);
             world.systems.all.remove(id);
-            let rows = outbox::confirmed_after(&*backup.store, *id, "", usize::MAX);
+            let rows = fasti_outbox::confirmed_after(&*backup.store, *id, "", usize::MAX);
             for (uid, row) in rows.unwrap_or_default() {
                 confirmed_in_backup.insert((*id, uid), row.version);
             }

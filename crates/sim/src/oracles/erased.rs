@@ -2,7 +2,7 @@
 //!
 //! An erasure covers each entry about its events, except those that descend from the erasure itself.
 
-use fasti_core::command::{ErasureState, ErasureView};
+use fasti_model::command::{ErasureState, ErasureView};
 use fasti_replication::statement::Statement;
 
 use crate::oracles::{Broken, Invariant, Oracles};

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
 use fasti_base::ids::OfficeId;
-use fasti_core::step::Appended;
 use fasti_events::event::Leaf;
+use fasti_model::Appended;
 use fasti_replication::bodies::approval::Approval;
 use fasti_replication::bodies::resource::Reservation;
 use fasti_replication::log::row::Verdict;

@@ -5,8 +5,7 @@
 //!
 //! `witness` gives the same entries to a fresh node in another order. `at` is an office's index.
 
-use fasti_core::Answer;
-use fasti_core::command::StatusView;
+use fasti_model::command::{Answer, StatusView};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
 

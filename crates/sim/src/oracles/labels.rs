@@ -6,8 +6,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::ids::EntryHash;
-use fasti_core::query::{Item, Reader};
-use fasti_core::step::Appended;
+use fasti_model::Appended;
+use fasti_query::{Item, Reader};
 use fasti_replication::bodies::resource::Reservation;
 use fasti_replication::log::row::Verdict;
 use fasti_replication::statement::Statement;

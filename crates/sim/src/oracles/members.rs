@@ -10,7 +10,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::ids::{EntryHash, OfficeId};
-use fasti_core::command::MemberView;
+use fasti_model::command::MemberView;
 use fasti_replication::log::row::{Rejection, Verdict};
 use fasti_replication::statement::{Role, Statement};
 

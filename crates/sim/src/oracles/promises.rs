@@ -15,7 +15,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::ids::{OfficeId, ResourceId};
-use fasti_core::command::{BookingState, BookingView};
+use fasti_booking::BookingState;
+use fasti_model::command::BookingView;
 
 use crate::entries::Entries;
 use crate::oracles::{Broken, Invariant, Oracles};

@@ -6,11 +6,12 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::error::Written;
 use fasti_base::ids::EntryHash;
-use fasti_core::command::Written;
-use fasti_core::outbox::{Attempt, Filter, SubscriptionId};
+use fasti_model::systems::{Attempt, SubscriptionId};
 use fasti_policy::PolicyKind;
 use fasti_replication::log::row::Verdict;
+use fasti_replication::notice::systems::Filter;
 
 use crate::oracles::deliveries::Coverage;
 use crate::oracles::event_history::is_draft;

@@ -11,15 +11,16 @@ use std::sync::Arc;
 use fasti_base::disk::DiskError;
 use fasti_base::error::CommandError;
 use fasti_base::ids::EntryHash;
+use fasti_booking::BookingState;
 use fasti_calendar::{Agenda, Series, Zone};
-use fasti_core::command::{
-    AgendaQuery, Attendance, BookingState, BookingView, CONFLICTS_AT_ONCE, ConflictKind, EventView,
-    EventsQuery, PolicyState, Version,
-};
-use fasti_core::query::{Item, ItemHead, News, Reader};
-use fasti_core::step::Appended;
 use fasti_events::collection::Place;
 use fasti_events::{address, event};
+use fasti_model::Appended;
+use fasti_model::command::{
+    AgendaQuery, Attendance, BookingView, CONFLICTS_AT_ONCE, ConflictKind, EventView, EventsQuery,
+    PolicyState, Version,
+};
+use fasti_query::{Item, ItemHead, News, Reader};
 use fasti_replication::log;
 
 use crate::oracles::views::View;

@@ -14,11 +14,11 @@
 use std::collections::BTreeMap;
 
 use fasti_base::ids::{EntryHash, OfficeId};
-use fasti_core::command::{
+use fasti_model::Appended;
+use fasti_model::command::{
     AsOf, OfficeEvidence, PolicyReport, ReportView, SignOffView, VersionReport,
 };
-use fasti_core::outbox::Subscription;
-use fasti_core::step::Appended;
+use fasti_model::systems::Subscription;
 use fasti_replication::bodies::approval::Approval;
 use fasti_replication::log::row::Verdict;
 use fasti_replication::statement::Statement;

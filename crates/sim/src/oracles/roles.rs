@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use fasti_base::ids::OfficeId;
-use fasti_core::command::StatusView;
+use fasti_model::command::StatusView;
 use fasti_replication::bodies::approval::Approval;
 use fasti_replication::log::row::{Rejection, Verdict};
 use fasti_replication::statement::{Role, Statement};

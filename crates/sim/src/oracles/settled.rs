@@ -5,8 +5,8 @@
 //! attempt and each reach that the office with the index `at` reports (invariants 3 and 4).
 
 use fasti_base::ids::EntryHash;
-use fasti_core::command::{ReachView, SystemStatus};
-use fasti_core::outbox::{Attempt, DeliveryState};
+use fasti_model::command::{ReachView, SystemStatus};
+use fasti_model::systems::{Attempt, DeliveryState};
 use fasti_replication::statement::Statement;
 
 use crate::oracles::{Broken, Invariant};

@@ -4,12 +4,11 @@
 //! must then have the same [`View::text`].
 
 use fasti_base::ids::ResourceId;
-use fasti_core::command::{
-    BookingView, BookingsQuery, ConflictView, ConflictsQuery, EventView, EventsQuery,
-    FormerMemberView, FormerMembers, Policies, PolicyView, ResourceView, Resources, Status,
-    StatusView,
+use fasti_model::command::{
+    Answer, BookingView, BookingsQuery, Command, ConflictView, ConflictsQuery, EventView,
+    EventsQuery, FormerMemberView, FormerMembers, Policies, PolicyView, ResourceView, Resources,
+    Status, StatusView,
 };
-use fasti_core::{Answer, Command};
 use serde_json::json;
 
 /// The responses so far. `status` is the first, and `after` is the last.

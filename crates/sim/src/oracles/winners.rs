@@ -15,7 +15,7 @@
 use std::rc::Rc;
 
 use fasti_base::level::Level;
-use fasti_core::command::{EventView, StatusView};
+use fasti_model::command::{EventView, StatusView};
 use fasti_replication::statement::Statement;
 use serde_json::{Value, json};
 

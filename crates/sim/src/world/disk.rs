@@ -11,12 +11,12 @@ use std::sync::Arc;
 
 use fasti_base::disk::{Disk as _, DiskError, Memory, Table, Write};
 use fasti_base::ids::EntryHash;
-use fasti_core::backup::{self, begin_anew};
-use fasti_core::outbox::{self, Owed, Subscription, SubscriptionId};
+use fasti_model::systems::{Owed, Subscription, SubscriptionId};
 use fasti_replication::log::entry::{About, LARGE_COUNTER_STEP_MAX};
 use fasti_replication::log::row::{Row, Verdict};
 use fasti_replication::log::{self, Entries as LocalLog};
 use fasti_replication::statement::{EDIT, SIGN_OFF, Statement};
+use fasti_state::backup::{self, begin_anew};
 
 use crate::entries::Entries;
 use crate::mutation::Mutation;
@@ -246,8 +246,8 @@ impl Disk {
             match write.table {
                 Table::Entries => self.update_log(entry_index, write)?,
                 Table::Subscriptions => {
-                    let all =
-                        outbox::subscriptions(&*self.store).map_err(|error| error.to_string())?;
+                    let all = fasti_outbox::subscriptions(&*self.store)
+                        .map_err(|error| error.to_string())?;
                     self.outbox.subscriptions = all
                         .into_iter()
                         .map(|subscription| (subscription.id, subscription))
@@ -255,7 +255,9 @@ impl Disk {
                 }
                 Table::Owed => {
                     let (id, uid) = subscription_and_event(&write.key);
-                    match outbox::owed(&*self.store, id, &uid).map_err(|error| error.to_string())? {
+                    match fasti_outbox::owed(&*self.store, id, &uid)
+                        .map_err(|error| error.to_string())?
+                    {
                         Some(owed) => drop(self.outbox.owed.insert((id, uid), owed)),
                         None => drop(self.outbox.owed.remove(&(id, uid))),
                     }
@@ -371,7 +373,7 @@ impl Disk {
         let copy = Self { store: Arc::default(), ..self.clone() };
         rows.push(backup::require_catch_up());
         copy.store.commit(&rows);
-        let subscriptions = outbox::subscriptions(&*copy.store).unwrap_or_default();
+        let subscriptions = fasti_outbox::subscriptions(&*copy.store).unwrap_or_default();
         let subscriptions =
             subscriptions.into_iter().map(|subscription| (subscription.id, subscription)).collect();
         Self { outbox: Outbox { subscriptions, owed: BTreeMap::new() }, ..copy }

@@ -8,8 +8,8 @@ use std::rc::Rc;
 use fasti_base::disk::Write;
 use fasti_base::ids::{OfficeId, TicketId};
 use fasti_base::time::{Instant, Now};
-use fasti_core::step::Appended;
 use fasti_core::{Core, Effect, Input};
+use fasti_model::Appended;
 use fasti_replication::log::entry::Signer;
 use fasti_replication::log::row::Row;
 

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
 
-use fasti_core::outbox::{Attempt, Delivery, Outcome, SubscriptionId, Tried};
+use fasti_model::systems::{Attempt, Delivery, Outcome, SubscriptionId, Tried};
 
 use crate::world::disk::Key;
 use crate::world::{Happening, MILLISECOND, SECOND, World};

@@ -14,14 +14,17 @@ use fasti_base::disk::DiskError;
 use fasti_base::ids::{NetworkId, OfficeId, TicketId};
 use fasti_base::level::Level;
 use fasti_base::time::{Instant, Now};
-use fasti_core::command::{AsOf, EvidenceQuery, PlanRead, PolicyRange, ReadScope, Request};
-use fasti_core::query::{Viewer, present};
-use fasti_core::{Call, Effect, Input, Reply};
+use fasti_core::{Effect, Input};
 use fasti_delivery::Report;
+use fasti_model::command::{
+    AsOf, Call, EvidenceQuery, PlanRead, PolicyRange, ReadScope, Reply, Request,
+};
+use fasti_query::{Viewer, present};
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log;
 use fasti_replication::log::entry::Signer;
 use fasti_replication::statement::{Admit, Invite, Role};
+use fasti_reports::cached;
 use tokio::sync::oneshot;
 
 use super::node::{Bundle, Log, Node, Storage, office_id, signer};
@@ -56,7 +59,7 @@ impl Network {
     pub(crate) async fn found_at(level: u16, wall: i64) -> Self {
         let founder = signer(Office::Core);
         let (id, rows) =
-            fasti_core::found_at_level(&founder, "Core", [7; 16], wall, Level(level)).unwrap();
+            fasti_write::found_at_level(&founder, "Core", [7; 16], wall, Level(level)).unwrap();
         let mut network = Self::without_nodes(id, wall);
         let storage = Storage::new(Office::Core);
         storage.rows.commit(&rows);
@@ -155,7 +158,7 @@ impl Network {
         let client = Client::new(&self.nodes[&office].handle, Viewer::Office);
         let scope = ReadScope::Range(PolicyRange::default());
         let plan = self.serve(office, client.ask(PlanRead { scope })).await;
-        plan.unwrap().cached_texts().concat()
+        cached::cached_texts(&plan.unwrap()).concat()
     }
 
     pub(crate) fn copy_log(&self, office: Office) -> Log {

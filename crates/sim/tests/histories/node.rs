@@ -19,13 +19,15 @@ pub(crate) use fasti_base::disk::Table;
 use fasti_base::disk::{Disk, Memory, Write};
 use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_base::time::Now;
-use fasti_core::command::{ReportView, SyncPreview};
-use fasti_core::outbox::{Delivery, Subscription, SubscriptionId, Target};
-use fasti_core::proof::Evidence;
-use fasti_core::{Config, Core, Reply, backup};
+use fasti_core::{Config, Core};
 use fasti_delivery::{Deliverer, Reach, Report};
+use fasti_model::command::{Reply, ReportView, SyncPreview};
+use fasti_model::evidence::Evidence;
+use fasti_model::systems::{Delivery, Subscription, SubscriptionId, Target};
 use fasti_replication::log::entry::Signer;
 use fasti_replication::notice::Presence;
+use fasti_reports::past;
+use fasti_state::backup;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 use tokio::sync::{mpsc, oneshot};
@@ -156,12 +158,12 @@ impl Storage {
 /// Lets the histories turn on deliberate faults, and turn off the core's caches.
 pub(crate) mod mutation {
     pub(crate) use fasti_base::mutation::{Mutation, make};
-    pub(crate) use fasti_core::caching::{is_caching, set_caching};
+    pub(crate) use fasti_state::caching::{is_caching, set_caching};
 }
 
 impl Reports for Storage {
     fn report(&self, evidence: &Evidence) -> io::Result<ReportView> {
-        evidence.report(self.rows.clone()).map_err(io::Error::other)
+        past::report(evidence, self.rows.clone()).map_err(io::Error::other)
     }
 
     fn bundle(&self, _: Box<Evidence>) -> Result<ByteStream, ServiceError> {

@@ -70,7 +70,7 @@ fn add_row(
     key: &[u8],
     value: &[u8],
 ) -> Result<(), BackupError> {
-    match fasti_core::backup::row(table, key, value)? {
+    match fasti_state::backup::row(table, key, value)? {
         Some(value) => {
             packer.add(&Record::Row { table: table.name().into(), key: key.to_vec(), value })
         }

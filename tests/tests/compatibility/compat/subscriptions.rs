@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
 use fasti_base::disk::{Table, Write};
-use fasti_core::outbox::{self, Subscription};
+use fasti_model::systems::Subscription;
 use fasti_store::Store;
 use fasti_tests::mocks::Responder;
 use fasti_tests::{Cluster, Node, fasti};
@@ -35,7 +35,7 @@ pub(super) fn move_receivers(dir: &Path, url_of: impl Fn(&str) -> Option<String>
         let key = subscription.id.0.to_be_bytes().to_vec();
         Some(Write { table: Table::Subscriptions, key, value: Some(subscription.encode()) })
     };
-    let subscriptions = outbox::subscriptions(&store.snapshot().unwrap()).unwrap();
+    let subscriptions = fasti_outbox::subscriptions(&store.snapshot().unwrap()).unwrap();
     let writes: Vec<Write> = subscriptions.into_iter().filter_map(moved).collect();
     store.commit(&writes).unwrap();
     store.close();

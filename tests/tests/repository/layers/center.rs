@@ -74,7 +74,7 @@ fn finds_a_new_import_of_an_add_on() {
     {
         assert_eq!(users(code), ["api/duties"], "{code}");
     }
-    assert_eq!(users("use fasti_core::command::ItemImport;"), [""; 0]);
+    assert_eq!(users("use fasti_model::command::ItemImport;"), [""; 0]);
 }
 
 #[test]

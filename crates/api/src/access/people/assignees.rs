@@ -5,8 +5,8 @@ use std::io;
 use std::sync::Arc;
 
 use fasti_base::person::{Person, PersonRole};
-use fasti_core::query::Viewer;
 use fasti_events::address;
+use fasti_query::Viewer;
 
 use super::{People, PeopleError, Registry, User, load};
 use crate::Handle;

@@ -6,7 +6,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use fasti_core::command::{Account, UnlinkUser};
+use fasti_base::account::Account;
+use fasti_model::command::UnlinkUser;
 
 use super::{People, PeopleError};
 use crate::http::problem::Problem;

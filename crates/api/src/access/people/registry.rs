@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 
-use fasti_core::command::Account;
+use fasti_base::account::Account;
 use fasti_events::address;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -10,7 +10,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::person::PersonRole;
-use fasti_core::command::{AccessId, Suspension};
+use fasti_model::command::Suspension;
+use fasti_replication::bodies::revocations::AccessId;
 
 use super::{EACH_MAX, Hash, People, PeopleError, Registry, User, now};
 
@@ -35,7 +36,7 @@ struct UserRight {
 }
 
 impl People {
-    /// The extent of every right that a user has. See [`fasti_core::command::SetAccess::granted`].
+    /// The extent of every right that a user has. See [`fasti_model::command::SetAccess::granted`].
     pub(crate) fn granted(&self, salt: &str) -> BTreeMap<AccessId, i64> {
         items(&self.users(), salt).into_iter().map(|item| (item.id, item.extent)).collect()
     }

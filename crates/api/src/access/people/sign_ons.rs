@@ -7,8 +7,8 @@
 
 use std::time::Duration;
 
+use fasti_base::account::Account;
 use fasti_base::person::{Person, PersonRole};
-use fasti_core::command::Account;
 
 use super::registry::{Office, Registry};
 use super::user::SignsOn;

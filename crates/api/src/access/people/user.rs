@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::account::Account;
 use fasti_base::person::PersonRole;
-use fasti_core::command::Account;
 use fasti_events::address;
 use serde::{Deserialize, Serialize};
 

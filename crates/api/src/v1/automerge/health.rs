@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use fasti_core::command::StatusWithoutConflicts;
+use fasti_model::command::StatusWithoutConflicts;
 
 use crate::doctor::{self, Check};
 use crate::network_document::{Condition, NetworkDocument, SIZE_MAX, STEP_TIME_MAX};

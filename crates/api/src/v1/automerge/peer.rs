@@ -7,7 +7,7 @@ use automerge::Automerge;
 use automerge::sync::{ChunkList, Message, State, SyncDoc as _};
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::StatusWithoutConflicts;
+use fasti_model::command::StatusWithoutConflicts;
 
 use crate::document::{self, SyncError};
 use crate::network_document::{NetworkDocument, Served, Unserved, memory};

@@ -8,9 +8,9 @@ use std::sync::Arc;
 
 use fasti_base::disk::DiskError;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::MemberView;
-use fasti_core::query::{DocumentReference, Reader};
+use fasti_model::command::MemberView;
 use fasti_policy::documents::{Document, DocumentHash};
+use fasti_query::{DocumentReference, Reader};
 use schemars::JsonSchema;
 use serde::Serialize;
 

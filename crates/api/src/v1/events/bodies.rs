@@ -4,7 +4,8 @@ use axum::Json;
 use axum::extract::{FromRequest, Request};
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
-use fasti_core::command::{EventText, Object};
+use fasti_base::error::Object;
+use fasti_model::command::EventText;
 use schemars::JsonSchema;
 use serde_json::Value;
 

@@ -4,9 +4,9 @@
 //! the file itself sends only the latter, as an [`ItemsQuery`].
 
 use fasti_calendar::Zone;
-use fasti_core::command::{ImportSource, ItemContext, Reason};
 use fasti_import::dates::DateOrder;
 use fasti_import::{Mapping, Options, Subject};
+use fasti_model::command::{ImportSource, ItemContext, Reason};
 use schemars::JsonSchema;
 use serde::Deserialize;
 

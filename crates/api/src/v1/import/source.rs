@@ -5,9 +5,9 @@ use std::cmp::Reverse;
 
 use axum::Json;
 use axum::http::StatusCode;
-use fasti_core::command::{ImportSource, ItemContext, ItemImport, Predictions, SourceItem};
-use fasti_core::query::Reader;
 use fasti_import::{Mapping, Message, OtherSource, Subject};
+use fasti_model::command::{ImportSource, ItemContext, ItemImport, Predictions, SourceItem};
+use fasti_query::Reader;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -129,7 +129,7 @@ async fn stored_page(
     context: ItemContext,
     from: String,
     limit: Option<usize>,
-) -> Result<fasti_core::command::ImportSourcePage, Problem> {
+) -> Result<fasti_model::command::ImportSourcePage, Problem> {
     let user = user(app, &context);
     let read = move |reader: Reader<'_>| {
         reader

@@ -5,10 +5,10 @@
 //! about it.
 
 use fasti_calendar::merge::Incoming;
-use fasti_core::command::{
+use fasti_import::{Item, Message, Report, Subject};
+use fasti_model::command::{
     ItemContext, ItemImport, ItemImported, Outcome, Predictions, SourceItem, SourceOutcome,
 };
-use fasti_import::{Item, Message, Report, Subject};
 use fasti_policy::Standing;
 use jiff::Timestamp;
 use serde_json::Value;

@@ -10,12 +10,14 @@ use std::sync::Arc;
 use axum::Json;
 use fasti_base::disk::Disk;
 use fasti_base::error::CommandError;
-use fasti_core::command::{
+use fasti_events::policy_terms::Policy;
+use fasti_model::command::{
     AgendaQuery, DatedPolicy, PeriodView, PolicyRange, ReadPlan, ReadScope, Version, Viewpoint,
 };
-use fasti_core::query::{Page, Reader};
-use fasti_events::policy_terms::Policy;
+use fasti_model::lists::Page;
 use fasti_policy::Standing;
+use fasti_query::Reader;
+use fasti_reports::planned;
 use serde_json::json;
 
 use super::PolicyList;
@@ -86,7 +88,7 @@ impl Filter {
         plan: &ReadPlan,
         disk: &Arc<dyn Disk>,
     ) -> Result<Page<DatedPolicy>, CommandError> {
-        let (mut items, next) = plan.dated_policies_for(disk, &self.viewpoint)?;
+        let (mut items, next) = planned::dated_policies_for(plan, disk, &self.viewpoint)?;
         items.retain(|item| Policy::of(&item.policy.content).is_some() && self.matches(item));
         Ok(Page { items, next })
     }

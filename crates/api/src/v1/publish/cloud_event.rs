@@ -2,8 +2,7 @@
 
 use axum::http::HeaderMap;
 use data_encoding::BASE64_MIME;
-use fasti_base::error::CommandError;
-use fasti_core::command::Object;
+use fasti_base::error::{CommandError, Object};
 use fasti_policy::PolicyKind;
 use percent_encoding::percent_decode_str;
 use serde_json::Value;

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::response::{IntoResponse, Response};
-use fasti_core::command::Object;
+use fasti_base::error::Object;
 use schemars::json_schema;
 
 use crate::http::operation::{Doc, Header, Input, Operation, Output, Success};

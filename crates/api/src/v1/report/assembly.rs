@@ -4,11 +4,11 @@
 //! covers. Later batches are given those, so that all describe the same state.
 
 use axum::Json;
-use fasti_base::error::CommandError;
-use fasti_core::command::{
-    AsOf, DatedReport, Object, PolicyRange, PolicyView, ReadScope, ReportDetail, ReportQuery,
-    ReportView,
+use fasti_base::error::{CommandError, Object};
+use fasti_model::command::{
+    AsOf, DatedReport, PolicyRange, PolicyView, ReadScope, ReportDetail, ReportQuery, ReportView,
 };
+use fasti_reports::planned;
 use serde_json::Value;
 
 use super::office_notes::{self, OfficeNotes};
@@ -42,7 +42,7 @@ pub(super) async fn streamed(
     let scope = scope(policy, limit, after);
     let body = app.handle.stream_policies(&app.node.report_reads, scope, move |plan, disk| {
         let mut part =
-            plan.dated_report(disk, as_of.clone(), heads.as_deref(), ReportDetail::Full)?;
+            planned::dated_report(plan, disk, as_of.clone(), heads.as_deref(), ReportDetail::Full)?;
         heads.get_or_insert_with(|| part.report.heads.clone());
         notes.name_in(&mut part.report);
         Ok((json_page(&part.take_policies(), part.report.next.take())?, part.report))
@@ -56,7 +56,7 @@ pub(super) async fn whole(app: &AppState, query: ReportQuery) -> Result<DatedRep
         let scope = scope(query.policy.clone(), None, after);
         let as_of = query.as_of.clone();
         app.handle.read_planned_in(&app.node.report_reads, scope, move |plan, disk| {
-            plan.dated_report(disk, as_of, heads.as_deref(), ReportDetail::Full)
+            planned::dated_report(plan, disk, as_of, heads.as_deref(), ReportDetail::Full)
                 .map(without_unprinted_content)
         })
     };

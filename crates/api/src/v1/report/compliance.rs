@@ -3,7 +3,7 @@
 //! A [`Compliance`] has a policy's facts on the report's day. A [`Section`] is one policy in the report, and a [`Naming`]
 //! writes an author's name in the style of a format.
 
-use fasti_core::command::{
+use fasti_model::command::{
     Compliance, DutyView, FlagView, KeyReplacement, OfficeDuties, ReasonView, SignOffRecord,
     UncheckedApproval,
 };

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{
+use fasti_model::command::{
     AdoptionBasis, Compliance, DatedReport, HolderView, OfficeDuties, OfficeEvidence, ReportView,
 };
 use serde_json::Value;

@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::command::{
+use fasti_model::command::{
     AdoptionBasis, Compliance, EvidenceView, OfficeEvidence, VersionReport, VersionTotals,
 };
 use fasti_policy::{DutyState, Standing};

@@ -4,7 +4,7 @@
 //! force, although no office could have followed it then.
 
 use fasti_calendar::Zone;
-use fasti_core::command::{Compliance, OfficeDuties, SignatureView, VersionReport};
+use fasti_model::command::{Compliance, OfficeDuties, SignatureView, VersionReport};
 use jiff::Timestamp;
 use jiff::civil::Date;
 

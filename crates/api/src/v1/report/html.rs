@@ -6,7 +6,7 @@
 //! This module only lays out phrases. They come from `wording`, `compliance` and `evidence`, which the other formats share. The
 //! templates escape every value. Their line breaks put each paragraph and row on a line, so that two reports can be compared.
 
-use fasti_core::command::{Compliance, DatedReport, EvidenceView, OfficeEvidence};
+use fasti_model::command::{Compliance, DatedReport, EvidenceView, OfficeEvidence};
 use maud::{Html, display, html};
 
 use super::compliance::{

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{AsOf, CheckReadiness, MissingSystem, PolicyReadiness};
+use fasti_model::command::{AsOf, CheckReadiness, MissingSystem, PolicyReadiness};
 
 use super::office_notes::OfficeNotes;
 use crate::client::Client;

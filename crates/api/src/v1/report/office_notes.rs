@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use fasti_base::disk::Disk;
 use fasti_base::error::CommandError;
-use fasti_core::command::{
+use fasti_model::command::{
     AsOf, DatedReport, MemberView, Members, PolicyRange, ReadPlan, ReadScope, ReportView,
 };
-use fasti_core::internal::Confirmers;
-use fasti_core::proof::VerifiedLog;
+use fasti_reports::confirmers::{self, Confirmers};
+use fasti_reports::proof::VerifiedLog;
+use fasti_reports::unheard;
 use jiff::civil::Date;
 
 use crate::client::Client;
@@ -78,8 +79,8 @@ impl OfficeNotes {
         contacts: &[MemberView],
     ) -> Result<Self, CommandError> {
         Ok(Self {
-            unheard: plan.unheard_offices(disk, as_of, last_day, contacts)?,
-            confirmers: plan.confirmers(disk, as_of, last_day.unwrap_or(Date::MAX))?,
+            unheard: unheard::unheard_offices(plan, disk, as_of, last_day, contacts)?,
+            confirmers: confirmers::confirmers(plan, disk, as_of, last_day.unwrap_or(Date::MAX))?,
             source: Source::Node,
         })
     }
@@ -97,7 +98,7 @@ pub(super) async fn read_unheard(
     let contacts = client.ask(Members).await?;
     let as_of = as_of.clone();
     let reading = client.read_planned(scope(), move |plan, disk| {
-        plan.unheard_offices(disk, &as_of, last_day, &contacts)
+        unheard::unheard_offices(plan, disk, &as_of, last_day, &contacts)
     });
     reading.await
 }

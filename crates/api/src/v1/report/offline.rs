@@ -2,8 +2,9 @@
 
 use fasti_base::error::CommandError;
 use fasti_calendar::Zone;
-use fasti_core::command::{AsOf, DatedReport};
-use fasti_core::proof::{Question, Verified, VerifiedLog};
+use fasti_model::command::{AsOf, DatedReport};
+use fasti_model::evidence::Question;
+use fasti_reports::proof::{Verified, VerifiedLog};
 use jiff::Timestamp;
 use jiff::civil::Date;
 

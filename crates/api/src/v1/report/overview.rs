@@ -10,16 +10,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use axum::Json;
 use data_encoding::BASE64URL_NOPAD;
+use fasti_base::error::Object;
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_calendar::Zone;
-use fasti_core::command::{
-    AsOf, ConfirmationState, DraftSummary, Object, OfficeDuties, PolicyRange, PolicyStage,
-    PolicyState, ReadScope, ReportDetail, Viewpoint,
-};
-use fasti_core::internal::plain;
 use fasti_events::policy_terms::Policy;
 use fasti_events::status::Status;
+use fasti_model::command::{
+    AsOf, ConfirmationState, DraftSummary, OfficeDuties, PolicyRange, PolicyStage, PolicyState,
+    ReadScope, ReportDetail, Viewpoint,
+};
 use fasti_policy::{DutyState, Standing};
+use fasti_query::reader::plain;
+use fasti_reports::planned;
 use jiff::Timestamp;
 use jiff::civil::Date;
 use schemars::JsonSchema;
@@ -236,7 +238,8 @@ async fn read_page(
 
         // The page moves into the reading thread, and comes back with the batch added.
         let reading = app.handle.read_planned(ReadScope::Range(range), move |plan, disk| {
-            let batch = plan.dated_report_for(
+            let batch = planned::dated_report_for(
+                plan,
                 disk,
                 as_of,
                 heads.as_deref(),

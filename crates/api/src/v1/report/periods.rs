@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{Compliance, ConfirmationState, PeriodConfirmation, PeriodSubject};
+use fasti_model::command::{Compliance, ConfirmationState, PeriodConfirmation, PeriodSubject};
 
 use super::wording::{Section, evidence_key, short_key, utc};
 

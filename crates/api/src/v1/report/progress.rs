@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{
+use fasti_model::command::{
     Compliance, ConfirmationState, EvidenceView, HolderView, OfficeDuties, PeriodConfirmation,
     VersionReport,
 };

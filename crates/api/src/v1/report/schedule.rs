@@ -11,7 +11,7 @@ use std::ops::RangeInclusive;
 
 use fasti_base::ids::OfficeId;
 use fasti_calendar::encoding::one_line;
-use fasti_core::command::{
+use fasti_model::command::{
     AdoptionBasis, AsOf, Compliance, ConfirmationState, DatedReport, HolderView, OfficeDuties,
     PeriodView, ReportView, VersionReport,
 };

@@ -11,9 +11,9 @@ use fasti_base::disk::Disk;
 use fasti_base::error::CommandError;
 use fasti_base::ids::EntryHash;
 use fasti_calendar::encoding::one_line;
-use fasti_core::command::{AsOf, Compliance, PolicyReport, ReadPlan, ReadScope, ReportView};
-use fasti_core::internal::{Rendering, ScheduleBatch};
-use fasti_core::proof::VerifiedLog;
+use fasti_model::command::{AsOf, Compliance, PolicyReport, ReadPlan, ReadScope, ReportView};
+use fasti_reports::cached::{self, Rendering, ScheduleBatch};
+use fasti_reports::proof::VerifiedLog;
 
 use super::assembly;
 use super::csv::BYTE_ORDER_MARK;
@@ -184,7 +184,7 @@ impl BatchQuery {
         };
         let rendering = Rendering { render, new_cache: text_cache::for_schedule };
         let on = days.as_ref().map(DatedDays::nearest);
-        Batch::parse(plan.schedule(disk, as_of, heads.as_deref(), on, rendering)?)
+        Batch::parse(cached::schedule(plan, disk, as_of, heads.as_deref(), on, rendering)?)
     }
 }
 

@@ -8,7 +8,7 @@
 use std::fmt::Write as _;
 
 use fasti_calendar::encoding::one_line;
-use fasti_core::command::{Compliance, DatedReport, OfficeEvidence, ReportView};
+use fasti_model::command::{Compliance, DatedReport, OfficeEvidence, ReportView};
 
 use super::compliance::{
     Fact, duties, facts, notable_offices, office_label, own_timeline, sign_offs, successor_caveat,

@@ -2,7 +2,7 @@
 //!
 //! The content is a JSCalendar event (RFC 8984), whose member `fasti:policy` has the policy's terms.
 
-use fasti_core::command::Object;
+use fasti_base::error::Object;
 use fasti_policy::display::describe_term;
 use jiff::Span;
 use serde_json::Value;

@@ -9,10 +9,12 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::Object;
 use fasti_base::ids::{EntryHash, OfficeId};
-use fasti_core::command::{
-    AsOf, Compliance, ErasedView, HolderView, Object, Person, PolicyRefusal, PolicyReport,
-    ReportView, SignatureView, VersionReport,
+use fasti_base::person::Person;
+use fasti_model::command::{
+    AsOf, Compliance, ErasedView, HolderView, PolicyRefusal, PolicyReport, ReportView,
+    SignatureView, VersionReport,
 };
 use fasti_policy::{Effects, differences, path_label};
 use jiff::Timestamp;

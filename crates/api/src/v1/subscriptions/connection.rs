@@ -8,13 +8,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
-use fasti_core::command::{
+use fasti_model::command::{
     self, DeliveriesQuery, DeliveryStatus, DeliveryView, Replay, Replayed, SaveTestResult,
 };
-use fasti_core::outbox::{
-    AttemptRecord, AttemptStatus, DeliveryState, Subscription, TargetKind, confirmed_deliveries,
-};
-use fasti_core::query::{ListDeliveries, Reader};
+use fasti_model::lists::ListDeliveries;
+use fasti_model::systems::attempt::{AttemptRecord, AttemptStatus};
+use fasti_model::systems::{DeliveryState, Subscription, TargetKind};
+use fasti_outbox::confirmed_deliveries;
+use fasti_query::Reader;
 use schemars::JsonSchema;
 use serde::Serialize;
 

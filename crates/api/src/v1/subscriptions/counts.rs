@@ -2,7 +2,7 @@
 //!
 //! The core counts in batches, and a large count is only a lower bound.
 
-use fasti_core::command::CountReplay;
+use fasti_model::command::CountReplay;
 use schemars::JsonSchema;
 use serde::Serialize;
 

@@ -6,8 +6,9 @@ use std::collections::BTreeSet;
 
 use axum::{Extension, Json};
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{self, EditSubscription};
-use fasti_core::outbox::{self, Direction, Filter, Format, SubscriptionEdit, Target};
+use fasti_model::command::{self, EditSubscription};
+use fasti_model::systems::{Direction, Format, SubscriptionEdit, Target};
+use fasti_replication::notice::systems::Filter;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -212,7 +213,7 @@ fn is_option_of(app: &AppState, target: &Target, name: &str) -> bool {
 /// The filter after an edit, for the subscription's new `target`.
 fn edited_filter(
     app: &AppState,
-    before: &outbox::Subscription,
+    before: &fasti_model::systems::Subscription,
     target: &Target,
     body: &EditSubscriptionBody,
 ) -> Filter {
@@ -233,7 +234,7 @@ fn edited_filter(
 }
 
 /// An edit's action for the audit log.
-fn describe_edit(before: &outbox::Subscription, edit: &SubscriptionEdit) -> String {
+fn describe_edit(before: &fasti_model::systems::Subscription, edit: &SubscriptionEdit) -> String {
     let mut text = format!("edited system {:?}", before.name);
     if let Some(target) = &edit.target {
         let subject = if target.url == before.target.url { "options" } else { "URL" };

@@ -6,9 +6,10 @@
 use std::collections::BTreeSet;
 
 use fasti_base::ids::OfficeId;
-use fasti_core::command::Offices;
-use fasti_core::names::{self, CalendarNames, NameError};
-use fasti_core::outbox::{Filter, Target, TargetKind};
+use fasti_model::command::Offices;
+use fasti_model::systems::{Target, TargetKind};
+use fasti_replication::notice::systems::Filter;
+use fasti_state::rules::names::{self, CalendarNames, NameError};
 
 use super::NO_CHANGES;
 use crate::http::problem::{Problem, invalid};

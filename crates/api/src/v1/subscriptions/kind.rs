@@ -1,6 +1,6 @@
 //! Tells webhooks from feeds: both have HTTP URLs, but events flow in opposite directions.
 
-use fasti_core::outbox::{Direction, Target, TargetKind};
+use fasti_model::systems::{Direction, Target, TargetKind};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};

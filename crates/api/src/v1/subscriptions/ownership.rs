@@ -2,8 +2,8 @@
 //! `token`. These checks pass for every other caller.
 
 use fasti_base::error::CommandError;
-use fasti_core::command;
-use fasti_core::outbox::{Target, TargetKind};
+use fasti_model::command;
+use fasti_model::systems::{Target, TargetKind};
 
 use crate::state::AppState;
 

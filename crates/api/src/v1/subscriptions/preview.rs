@@ -1,7 +1,7 @@
 //! Previews the first sync with a calendar, before the subscription exists.
 
 use axum::{Extension, Json};
-use fasti_core::command::{FirstDeliveries, SyncPreview};
+use fasti_model::command::{FirstDeliveries, SyncPreview};
 use tokio::sync::mpsc;
 
 use super::{SubscribeBody, kind, parse};

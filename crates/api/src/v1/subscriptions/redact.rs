@@ -1,8 +1,8 @@
 //! Hides webhook and feed URLs from users below operator. The URL is often the only credential.
 
 use fasti_base::person::PersonRole;
-use fasti_core::outbox::TargetKind;
-use fasti_core::query::Viewer;
+use fasti_model::systems::TargetKind;
+use fasti_query::Viewer;
 
 /// Whether the caller may see only the origin of this URL.
 pub(crate) fn applies_to(viewer: &Viewer, url: &str) -> bool {

@@ -4,7 +4,7 @@
 //! replays Fasti's version. `system` is a subscription's name or ID.
 
 use axum::{Extension, Json};
-use fasti_core::command::{self, Replay, Replayed};
+use fasti_model::command::{self, Replay, Replayed};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::outbox::{Direction, Format, Target};
+use fasti_model::systems::{Direction, Format, Target};
 use serde_json::{Map, Value, json};
 
 use super::kind::{self, Kind};

@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 use fasti_calendar::Object;
-use fasti_core::command::CopyOwner;
-use fasti_core::outbox::{Direction, Subscription};
-use fasti_core::query::Reader;
 use fasti_events::participant::Participant;
 use fasti_events::scheduling::is_redacted;
 use fasti_events::status::Status;
+use fasti_model::command::CopyOwner;
+use fasti_model::systems::{Direction, Subscription};
 use fasti_outbound::error::DeliveryError;
+use fasti_query::Reader;
 use serde_json::Value;
 
 use crate::mirror::{Mirror, SyncRecord, guard, lock};

@@ -5,10 +5,11 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::command::CopyOutcome;
-use fasti_core::outbox::{SubscriptionId, all_agreed};
+use fasti_model::command::CopyOutcome;
+use fasti_model::systems::SubscriptionId;
 use fasti_outbound::error::{DeliveryError, ImportError};
 use fasti_outbound::import::Refusal;
+use fasti_outbox::all_agreed;
 use tokio::time::Instant;
 
 use super::queue::Change;

@@ -5,16 +5,15 @@
 
 use std::sync::Arc;
 
-use fasti_core::command::{CopyOutcome, CopyOwner};
-use fasti_core::query::Reader;
+use fasti_model::command::{CopyOutcome, CopyOwner};
 use fasti_outbound::error::{DeliveryError, ImportError};
 use fasti_outbound::import::Refusal;
+use fasti_query::Reader;
 
 use super::submit::Redelivery;
 use super::{Baseline, Importer, Phase, uid_of};
-use crate::mirror::guard;
 use crate::mirror::identity::UidRelation;
-use crate::mirror::{LastSync, SyncRecord};
+use crate::mirror::{LastSync, SyncRecord, guard};
 use crate::remote::{Resource, is_same};
 
 impl Importer {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::outbox::SubscriptionId;
+use fasti_model::systems::SubscriptionId;
 
 use crate::mirror::{Mirror, SyncRecord};
 

@@ -6,9 +6,9 @@
 use std::collections::BTreeMap;
 
 use fasti_calendar::Object;
-use fasti_core::command::CopyOutcome;
-use fasti_core::outbox::Direction;
 use fasti_events::status::Status;
+use fasti_model::command::CopyOutcome;
+use fasti_model::systems::Direction;
 use fasti_outbound::error::{DeliveryError, ImportError};
 use fasti_outbound::import::Refusal;
 use futures::future::join_all;

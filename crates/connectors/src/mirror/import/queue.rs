@@ -5,8 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_core::query::Reader;
 use fasti_outbound::error::DeliveryError;
+use fasti_query::Reader;
 
 use crate::mirror::{KnownResource, Mirror, lock};
 use crate::remote::{Changes, Resource};

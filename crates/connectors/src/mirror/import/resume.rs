@@ -3,11 +3,12 @@
 //! A server that was restored from a backup rejects a newer token, or lacks items without reporting their deletion. Such
 //! changes are held for an operator's decision.
 
-use fasti_core::command::SaveSyncToken;
-use fasti_core::outbox::{Subscription, TargetKind, sync_token};
+use fasti_model::command::SaveSyncToken;
+use fasti_model::systems::{Subscription, TargetKind};
 use fasti_outbound::error::DeliveryError;
 use fasti_outbound::import::ask;
 use fasti_outbound::report::Report;
+use fasti_outbox::sync_token;
 use tokio::sync::mpsc;
 
 use super::queue::{Change, Queue};

@@ -4,8 +4,8 @@
 //! For a held change, only the record is stored, and the event stays as it is.
 
 use fasti_calendar::Object;
-use fasti_core::command::{CopyOutcome, CopyOwner, ImportCopy, ImportEdit, Observation};
 use fasti_events::status::Status;
+use fasti_model::command::{CopyOutcome, CopyOwner, ImportCopy, ImportEdit, Observation};
 use fasti_outbound::import::{Refusal, ask};
 use fasti_outbound::report::Report;
 

@@ -15,15 +15,15 @@ use std::collections::BTreeSet;
 
 use fasti_base::ids::EntryHash;
 use fasti_calendar::{Object, ical};
-use fasti_core::command::{
-    CopyField, CopyOutcome, CopyOwner, Observation, Provenance, Scheduling, Version,
-};
-use fasti_core::outbox::Direction;
-use fasti_core::query::Reader;
 use fasti_events::scheduling::remove_room_labels;
 use fasti_events::status::Status;
+use fasti_model::command::{
+    CopyField, CopyOutcome, CopyOwner, Observation, Provenance, Scheduling, Version,
+};
+use fasti_model::systems::Direction;
 use fasti_outbound::error::ImportError;
 use fasti_outbound::import::Refusal;
+use fasti_query::Reader;
 
 use super::submit::HoldScope;
 use super::{Baseline, Importer, Phase, uid_of};

@@ -1,6 +1,7 @@
 //! Words the import problems that an operator sees on the subscription.
 
-use fasti_core::outbox::{Direction, edit_notes};
+use fasti_model::systems::Direction;
+use fasti_state::calendars::copies::edit_notes;
 
 use super::Importer;
 use crate::mirror::{SyncRecord, guard, lock};

@@ -4,8 +4,8 @@
 //! one. It is read only if an item's [`crate::mirror::seal`] explains no change.
 
 use fasti_calendar::{Object, ical};
-use fasti_core::command::CopyField;
-use fasti_core::outbox::SubscriptionId;
+use fasti_model::command::CopyField;
+use fasti_model::systems::SubscriptionId;
 use fasti_outbound::digest::hashed;
 use serde_json::{Value, json};
 

@@ -1,7 +1,9 @@
 //! Two offices import the copies of one meeting in any order, while they may be disconnected.
 
-use fasti_core::command::{BookRequest, BookingState, BookingsQuery, NewResource, Object};
+use fasti_base::error::Object;
+use fasti_booking::BookingState;
 use fasti_events::participant::Response;
+use fasti_model::command::{BookRequest, BookingsQuery, NewResource};
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::Value;
 

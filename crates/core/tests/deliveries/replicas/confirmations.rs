@@ -1,7 +1,7 @@
 //! The report and the delivery status count a system only for content that it accepted.
 
-use fasti_core::command::{AsOf, EditSubscription, Reach, VersionReport};
-use fasti_core::outbox::{Attempt, Outcome, SubscriptionEdit};
+use fasti_model::command::{AsOf, EditSubscription, Reach, VersionReport};
+use fasti_model::systems::{Attempt, Outcome, SubscriptionEdit};
 
 use super::*;
 use crate::common::planned;

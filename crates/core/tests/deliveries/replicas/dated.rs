@@ -1,6 +1,6 @@
 //! A system counts as confirmed only for terms that its office could have sent it: those of the day of its last report.
 
-use fasti_core::command::Reach;
+use fasti_model::command::Reach;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 

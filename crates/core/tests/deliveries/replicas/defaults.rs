@@ -1,7 +1,7 @@
 //! A subscription without options is a copy of the adopted schedule, whenever it begins and however it is edited.
 
-use fasti_core::command::{EditSubscription, MissingSystems, Reach};
-use fasti_core::outbox::SubscriptionEdit;
+use fasti_model::command::{EditSubscription, MissingSystems, Reach};
+use fasti_model::systems::SubscriptionEdit;
 
 use super::*;
 
@@ -165,7 +165,7 @@ fn an_event_that_leaves_the_calendars_is_removed_without_content() {
 
         edit(&mut network, json!({"description": "Closed session"}));
         assert_eq!(network.run([]), []);
-        let unconfirmed = fasti_core::command::DeliveriesQuery { limit: 9, ..Default::default() };
+        let unconfirmed = fasti_model::command::DeliveriesQuery { limit: 9, ..Default::default() };
         assert!(network.world.ask(network.branch, unconfirmed).unwrap().0.is_empty());
 
         edit(&mut network, json!({"fasti:calendar": "west"}));

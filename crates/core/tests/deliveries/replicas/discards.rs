@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::outbox::Filter;
 use fasti_policy::PolicyEvent;
+use fasti_replication::notice::systems::Filter;
 use fasti_replication::statement::Remove;
 use serde_json::json;
 

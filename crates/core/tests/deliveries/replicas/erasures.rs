@@ -1,6 +1,6 @@
 //! Erasure reaches the copies that systems already have as canceled.
 
-use fasti_core::command::Erase;
+use fasti_model::command::Erase;
 
 use super::*;
 

@@ -1,7 +1,8 @@
 //! The stored forms of the delivery row, byte for byte.
 
 use fasti_base::disk::{Disk, Memory};
-use fasti_core::outbox::{Confirmed, Mailing, SubscriptionId, confirmed};
+use fasti_model::systems::{Confirmed, SubscriptionId};
+use fasti_outbox::{Mailing, confirmed};
 
 use super::*;
 

@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::error::Condition;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{Cancel, Condition, DeliveriesQuery, MissingSystems};
-use fasti_core::outbox::{DeliveryState, Filter, Outcome};
+use fasti_model::command::{Cancel, DeliveriesQuery, MissingSystems};
+use fasti_model::systems::{DeliveryState, Outcome};
+use fasti_replication::notice::systems::Filter;
 use serde_json::json;
 
 use super::{CALENDAR, EFFECTIVE, Network, PLAIN, WEBHOOK, approve, only, publish, start, update};

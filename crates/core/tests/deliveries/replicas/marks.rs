@@ -34,8 +34,8 @@ fn a_plain_event_has_no_note_that_could_become_outdated() {
     network.run([update(json!({"budget": 1}))]);
     for (name, options) in [("plain", EFFECTIVE), ("events", r#"{"effective":true}"#)] {
         network.subscribe(name, WEBHOOK, options, Filter::default());
-        let what = fasti_core::command::Replayed::Event("policy-A".into());
-        let replay = fasti_core::command::Replay { system: name.into(), what };
+        let what = fasti_model::command::Replayed::Event("policy-A".into());
+        let replay = fasti_model::command::Replay { system: name.into(), what };
         network.world.ask(network.branch, replay).unwrap();
         let text = network.run([])[0].event["description"].to_string();
         assert!(text.contains("Meals"), "{text}");
@@ -45,7 +45,7 @@ fn a_plain_event_has_no_note_that_could_become_outdated() {
 
 #[test]
 fn a_removed_deadline_holds_back_a_confirmation_until_it_is_canceled() {
-    use fasti_core::command::AsOf;
+    use fasti_model::command::AsOf;
 
     use crate::common::planned::report;
     use crate::common::systems::{answer, sent, taken};
@@ -100,8 +100,8 @@ fn an_office_filter_for_approved_versions_ignores_pending_and_rejected_edits() {
 
 #[test]
 fn a_mail_replay_marks_its_own_version_although_it_renews_other_deliveries() {
-    use fasti_core::command::{Replay, Replayed};
-    use fasti_core::outbox::Mailing;
+    use fasti_model::command::{Replay, Replayed};
+    use fasti_outbox::Mailing;
 
     use crate::common::systems::{answer, sent, taken};
 
@@ -126,7 +126,7 @@ fn a_mail_replay_marks_its_own_version_although_it_renews_other_deliveries() {
     world.settle();
     let (again, disk) = (mail(&mut world), &*world.offices[&office].disk.0);
     let crm = subscriptions(disk).unwrap().into_iter().find(|found| found.name == "crm").unwrap();
-    let renewed = fasti_core::outbox::owed(disk, crm.id, "e").unwrap().unwrap();
+    let renewed = fasti_outbox::owed(disk, crm.id, "e").unwrap().unwrap();
     assert!(renewed.version > again.delivery.version);
     let replay = Mailing::read(disk, again.subscription.id, "e").unwrap().replay;
     assert_eq!(replay, Some(again.delivery.version));

@@ -1,9 +1,10 @@
 //! A policy's status names the systems that should have it and do not, because they start now or have a filter.
 
-use fasti_core::command::{
+use fasti_model::command::{
     EditSubscription, MissingSystems, Reach, Replay, Replayed, SkippedSystems,
 };
-use fasti_core::outbox::{Filter, Start, SubscriptionEdit, Target};
+use fasti_model::systems::{Start, SubscriptionEdit, Target};
+use fasti_replication::notice::systems::Filter;
 use serde_json::json;
 
 use super::{EFFECTIVE, Network, WEBHOOK, approve, approved, only, publish, start, update};

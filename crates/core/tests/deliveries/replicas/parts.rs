@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::command::EventsQuery;
-use fasti_core::outbox::{Delivery, Filter};
+use fasti_model::command::EventsQuery;
+use fasti_model::systems::Delivery;
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
 use super::{Network, WEBHOOK, approve, approved, start, update};

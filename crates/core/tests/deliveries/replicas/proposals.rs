@@ -1,7 +1,7 @@
 //! Subscriptions that get only adopted terms.
 
-use fasti_core::command::{EditSubscription, Replay, Replayed};
-use fasti_core::outbox::SubscriptionEdit;
+use fasti_model::command::{EditSubscription, Replay, Replayed};
+use fasti_model::systems::SubscriptionEdit;
 
 use super::*;
 

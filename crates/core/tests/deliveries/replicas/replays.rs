@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::command::{CountReplay, Erase, Replay, Replayed, Unsubscribe};
-use fasti_core::outbox::{Delivery, Filter};
+use fasti_model::command::{CountReplay, Erase, Replay, Replayed, Unsubscribe};
+use fasti_model::systems::Delivery;
+use fasti_replication::notice::systems::Filter;
 use serde_json::json;
 
 use super::{EFFECTIVE, Network, WEBHOOK, approve, only, publish, start, supersede, update};

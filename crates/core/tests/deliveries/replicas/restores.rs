@@ -1,8 +1,9 @@
 //! Systems whose node is restored from a backup that predates a policy.
 
-use fasti_core::command::{CancelUnknown, Command, Erase, Replay, Replayed};
-use fasti_core::outbox::{Delivery, DeliveryState, Filter};
+use fasti_model::command::{CancelUnknown, Command, Erase, Replay, Replayed};
+use fasti_model::systems::{Delivery, DeliveryState};
 use fasti_policy::PolicyEvent;
+use fasti_replication::notice::systems::Filter;
 use serde_json::json;
 
 use super::{

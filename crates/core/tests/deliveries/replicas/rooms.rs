@@ -1,9 +1,8 @@
 //! A policy's delivery has `conflict` while its meeting lacks its room.
 
-use fasti_core::Command;
-use fasti_core::command::NewResource;
-use fasti_core::outbox::Filter;
+use fasti_model::command::{Command, NewResource};
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
+use fasti_replication::notice::systems::Filter;
 use serde_json::json;
 
 use super::{EFFECTIVE, Network, PLAIN, WEBHOOK, approve, approved, only, publish};

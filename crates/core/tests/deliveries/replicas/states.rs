@@ -1,8 +1,7 @@
 //! A policy's `state` says that it is adopted for as long as it is in force, in every view and delivery.
 
-use fasti_core::command::{
-    Act, AsOf, Call, Person, PersonRole, Policy, ReportQuery, Reported, Request, Revoke,
-};
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::{Act, AsOf, Call, Policy, ReportQuery, Reported, Request, Revoke};
 
 use super::dated::DAY;
 use super::*;

@@ -5,10 +5,11 @@ mod publishers;
 mod stale;
 mod times;
 
-use fasti_base::error::CommandError;
-use fasti_core::command::{Erase, Resolve, SyncLoops, Written};
-use fasti_core::outbox::{Delivery, Filter};
+use fasti_base::error::{CommandError, Written};
+use fasti_model::command::{Erase, Resolve, SyncLoops};
+use fasti_model::systems::Delivery;
 use fasti_policy::{PolicyEvent, published_amendments, published_fields};
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
 use super::{Network, WEBHOOK, approve, publish, reject, revoke, supersede, update};

@@ -1,11 +1,11 @@
 //! Rooms that are booked by inviting them.
 
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::OfficeId;
-use fasti_core::command::Attendance::{self, Accepted, Declined, Partly, Waiting};
-use fasti_core::command::{
-    BookingState, BookingsQuery, CancelBooking, Condition, EditResource, NewResource, ResourceEdit,
-    Resources, Rsvp, Save,
+use fasti_booking::BookingState;
+use fasti_model::command::Attendance::{self, Accepted, Declined, Partly, Waiting};
+use fasti_model::command::{
+    BookingsQuery, CancelBooking, EditResource, NewResource, ResourceEdit, Resources, Rsvp, Save,
 };
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 

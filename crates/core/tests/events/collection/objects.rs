@@ -1,10 +1,9 @@
 //! CalDAV writes that share one step. The preconditions of RFC 4791, section 5.3.2.1, must hold
 //! although no reader has seen the earlier writes yet.
 
-use fasti_core::command::{
-    CollectionError, DeleteObject, MoveObject, PutObject, SchedulingContext,
-};
+use fasti_base::error::CollectionError;
 use fasti_events::collection::CalendarObject;
+use fasti_model::command::{DeleteObject, MoveObject, PutObject, SchedulingContext};
 
 use super::*;
 

@@ -1,7 +1,8 @@
 //! Each choice about a booking, a policy's versions or a fork gives what its card showed. `values::cards` has the other kinds.
 
-use fasti_core::command::{AsOf, CardChoice, CardTime, ConflictCards, Members, ReadScope};
+use fasti_model::command::{AsOf, CardChoice, CardTime, ConflictCards, Members, ReadScope};
 use fasti_policy::{PolicyEvent, Standing};
+use fasti_reports::planned;
 use jiff::civil::DateTime;
 
 use super::*;
@@ -128,7 +129,7 @@ fn write_term(world: &mut World, at: OfficeId, review: Option<&str>) {
 /// The authors of the terms that are in force.
 fn authors_in_force(world: &mut World, at: OfficeId) -> Vec<OfficeId> {
     let plan = plan(world, at, ReadScope::One("A".into()));
-    let terms = plan.terms(&disk(world, at), None, None, AsOf::Now).unwrap();
+    let terms = planned::terms(&plan, &disk(world, at), None, None, AsOf::Now).unwrap();
     let names = terms.payload.keys().filter(|_| terms.standing == Standing::InForce);
     let mut authors =
         Vec::from_iter(names.filter_map(|name| name.strip_prefix("of-")?.parse::<OfficeId>().ok()));

@@ -1,7 +1,8 @@
 //! The newer of two concurrent edits wins.
 
+use fasti_base::error::Condition;
 use fasti_base::level::Level;
-use fasti_core::command::{ActivateLevel, AsOf, Condition, ConflictKind, Restore};
+use fasti_model::command::{ActivateLevel, AsOf, ConflictKind, Restore};
 use fasti_replication::statement::{Remove, Role};
 use serde_json::{Value, json};
 

@@ -1,9 +1,11 @@
 //! A series' changed days follow its new time, whichever input moves it.
 
+use fasti_base::error::Object;
 use fasti_calendar::ical;
-use fasti_core::command::{CopyOwner, ImportEdit, Object, Save};
-use fasti_core::outbox::{SubscriptionId, agreed};
 use fasti_events::collection::Place;
+use fasti_model::command::{CopyOwner, ImportEdit, Save};
+use fasti_model::systems::SubscriptionId;
+use fasti_outbox::agreed;
 
 use super::*;
 

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
-use fasti_core::command::ConflictKind;
+use fasti_model::command::ConflictKind;
 use fasti_policy::{PolicyEvent, published_fields};
 use serde_json::{Value, json};
 

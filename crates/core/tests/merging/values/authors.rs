@@ -1,6 +1,6 @@
 //! A report names everyone who wrote a part of the reported version.
 
-use fasti_core::command::{AsOf, SignatureView};
+use fasti_model::command::{AsOf, SignatureView};
 
 use super::*;
 use crate::common::planned::report;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_core::command::{AgendaQuery, CardChoice, ConflictCard, ConflictCards, Split};
+use fasti_model::command::{AgendaQuery, CardChoice, ConflictCard, ConflictCards, Split};
 
 use super::lasting::{FEBRUARY, MARCH, TRAVEL, TYPO, travel};
 use super::*;

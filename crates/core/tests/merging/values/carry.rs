@@ -1,6 +1,7 @@
 //! Amendments store whole values, so a change to an earlier period has to be carried into later ones.
 
-use fasti_core::command::{Erase, FourEyes, Policy, Undo};
+use fasti_model::command::{Erase, Policy, Undo};
+use fasti_replication::bodies::approval::FourEyes;
 use fasti_replication::statement::Role;
 
 use super::*;

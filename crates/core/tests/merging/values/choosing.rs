@@ -1,6 +1,7 @@
 //! Keeping an offered value makes no one its author, unless its writers could then approve it alone.
 
-use fasti_core::command::{EditPolicySettings, FourEyes, Policy};
+use fasti_model::command::{EditPolicySettings, Policy};
+use fasti_replication::bodies::approval::FourEyes;
 
 use super::lasting::{TRAVEL, TYPO, travel};
 use super::*;

@@ -1,11 +1,12 @@
 //! Only someone who saw a conflict ends it: for every two edits of a meeting that conflict, and every later edit from a copy.
 
+use fasti_base::error::Object;
 use fasti_calendar::ical;
-use fasti_core::command::{
-    CopyOwner, Discard, ImportCopy, ImportEdit, Object, Observation, Patch, Put, Save, Split,
-};
-use fasti_core::outbox::SubscriptionId;
 use fasti_events::place::Place;
+use fasti_model::command::{
+    CopyOwner, Discard, ImportCopy, ImportEdit, Observation, Patch, Put, Save, Split,
+};
+use fasti_model::systems::SubscriptionId;
 
 use super::*;
 
@@ -115,7 +116,7 @@ impl Network {
             secret: Secret(vec![7; 32]),
         };
         self.world.ask(self.core, new).unwrap();
-        self.world.ask(self.core, fasti_core::command::Target { system: url.into() }).unwrap().id
+        self.world.ask(self.core, fasti_model::command::Target { system: url.into() }).unwrap().id
     }
 
     fn shown(&mut self, uid: &str) -> Object {
@@ -166,7 +167,7 @@ impl Network {
         };
 
         let disk = &*self.world.offices[&self.core].disk.0;
-        let delivered = fasti_core::outbox::agreed(disk, subscription, &uid).unwrap();
+        let delivered = fasti_outbox::agreed(disk, subscription, &uid).unwrap();
         let edit = ImportEdit {
             subscription,
             uid,

@@ -1,6 +1,6 @@
 //! A text's conflict outlasts edits of other passages, and every other end of a conflict has a warning.
 
-use fasti_core::command::{ItemImport, Patch, Predictions, SourceItem};
+use fasti_model::command::{ItemImport, Patch, Predictions, SourceItem};
 
 use super::*;
 use crate::common::prose::{self, Author, Operation};

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use fasti_core::command::Policy;
+use fasti_model::command::Policy;
 
 use super::lasting::{FEBRUARY, MARCH, TRAVEL, TYPO, travel};
 use super::*;

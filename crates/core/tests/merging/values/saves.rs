@@ -1,7 +1,7 @@
 //! An editor saves the approved version while a change to the same text is pending.
 
-use fasti_core::Answer;
-use fasti_core::command::Written;
+use fasti_base::error::Written;
+use fasti_model::command::Answer;
 use serde_json::json;
 
 use crate::policies::effective::offices::Offices;

@@ -1,6 +1,7 @@
 //! An approver settles a conflict by approving one side, and gets only the value that its card showed.
 
-use fasti_core::command::{ApproveSide, ApprovedSide, CardChoice, FourEyes, Policy};
+use fasti_model::command::{ApproveSide, ApprovedSide, CardChoice, Policy};
+use fasti_replication::bodies::approval::FourEyes;
 
 use super::lasting::{FEBRUARY, MARCH, TRAVEL, TYPO, travel};
 use super::*;

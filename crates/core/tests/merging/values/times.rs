@@ -1,6 +1,6 @@
 //! The author's time of an edit decides between changes that did not see each other.
 
-use fasti_core::command::{Erase, Undo};
+use fasti_model::command::{Erase, Undo};
 
 use super::*;
 

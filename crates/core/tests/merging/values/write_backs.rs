@@ -1,8 +1,9 @@
 //! A system edits a delivered value while the same value changes in Fasti.
 
+use fasti_model::command::Call;
+
 use super::lasting::{TYPO, travel};
 use super::*;
-use fasti_core::Call;
 
 const BASE: &str = "Pay 5. Ask HR. Apply by May.";
 const JULY: &str = "2024-07-01";

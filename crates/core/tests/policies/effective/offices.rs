@@ -1,17 +1,18 @@
 //! Three offices and a policy from April 1 to June 30, 2030. Core and Office 3 are approvers.
 
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition, Object, Written};
 use fasti_base::ids::OfficeId;
+use fasti_base::person::{Person, PersonRole};
 use fasti_calendar::ical;
-use fasti_core::command::{
-    Approve, Call, Condition, Object, Person, PersonRole, Policy, PolicyView, Propose, PutObject,
-    Reject, RetractProposal, Revoke, SchedulingContext, Version, Written,
-};
-use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, SubscriptionId, Target};
-use fasti_core::query::{Reader, Snapshot, Viewer};
-use fasti_core::{Command, Reply};
 use fasti_events::collection::{CalendarObject, Place};
+use fasti_model::command::{
+    Approve, Call, Command, Policy, PolicyView, Propose, PutObject, Reject, Reply, RetractProposal,
+    Revoke, SchedulingContext, Version,
+};
+use fasti_model::systems::{NewSubscription, Secret, Start, SubscriptionId, Target};
 use fasti_policy::PolicyEvent;
+use fasti_query::{Reader, Snapshot, Viewer};
+use fasti_replication::notice::systems::Filter;
 use fasti_replication::statement::Role;
 use serde_json::{Value, json};
 
@@ -166,7 +167,7 @@ impl Offices {
             (Target { url: url.into(), options: options.into() }, Secret(vec![7; 32]));
         let new = NewSubscription { name: url.into(), target, filter, start: Start::Now, secret };
         self.world.ask(self.all[office], new).unwrap();
-        let system = fasti_core::command::Target { system: url.into() };
+        let system = fasti_model::command::Target { system: url.into() };
         self.world.ask(self.all[office], system).unwrap().id
     }
 }

@@ -1,8 +1,8 @@
 //! An approved ordinary series, combined with rooms, privacy and splitting.
 
-use fasti_core::command::{
-    BookRequest, BookingState, BookingsQuery, Condition, NewResource, Object, Split,
-};
+use fasti_base::error::{Condition, Object};
+use fasti_booking::BookingState;
+use fasti_model::command::{BookRequest, BookingsQuery, NewResource, Split};
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::json;
 

@@ -1,6 +1,6 @@
 //! Only a policy creates a required meeting: cutting, copying and pasting in calendars.
 
-use fasti_core::command::EditPolicySettings;
+use fasti_model::command::EditPolicySettings;
 
 use super::*;
 

@@ -1,9 +1,8 @@
 //! Drafts, proposals and required approval.
 
-use fasti_core::command::{
-    Call, Command, EditSubscription, Person, PersonRole, Propose, Reject, RetractProposal,
-};
-use fasti_core::outbox::SubscriptionEdit;
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::{Call, Command, EditSubscription, Propose, Reject, RetractProposal};
+use fasti_model::systems::SubscriptionEdit;
 
 use super::*;
 

@@ -1,6 +1,7 @@
 //! Who counts as an author, and what is proposed, after a pending change was discarded.
 
-use fasti_core::command::{Act, Call, Person, PersonRole, Policy, Propose, Request, Undo};
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::{Act, Call, Policy, Propose, Request, Undo};
 
 use super::*;
 

@@ -1,6 +1,6 @@
 //! An erasure never puts terms in force, by any route.
 
-use fasti_core::command::{HistoryErasureWarnings, KeepEdit, KeepReason, Policy, Propose};
+use fasti_model::command::{HistoryErasureWarnings, KeepEdit, KeepReason, Policy, Propose};
 use fasti_replication::bodies::retention::Kept;
 use fasti_replication::statement::Role;
 

@@ -1,6 +1,7 @@
 //! Amendments that undo a concurrent change to an earlier period.
 
-use fasti_core::command::{ConflictKind, ConflictView};
+use fasti_model::command::{ConflictKind, ConflictView};
+use fasti_reports::planned;
 
 use super::*;
 
@@ -42,7 +43,11 @@ impl Network {
 
     fn outdated_amendment(&mut self) -> Option<String> {
         let plan = plan(&mut self.world, self.core, ReadScope::One("A".into()));
-        plan.dated_policies(&disk(&self.world, self.core)).unwrap().0.remove(0).outdated_amendment
+        planned::dated_policies(&plan, &disk(&self.world, self.core))
+            .unwrap()
+            .0
+            .remove(0)
+            .outdated_amendment
     }
 
     fn resolve_with(&mut self, choice: &str) {

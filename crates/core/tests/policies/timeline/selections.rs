@@ -1,9 +1,9 @@
 //! Decisions that name some of the pending changes.
 
-use fasti_core::command::{
-    ApproveChanges, Call, Person, PersonRole, Policy, PolicyView, RejectChanges, Request,
-};
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::{ApproveChanges, Call, Policy, PolicyView, RejectChanges, Request};
 use fasti_replication::statement::Role;
+use fasti_reports::planned;
 
 use super::*;
 
@@ -64,7 +64,8 @@ impl Network {
     /// The authors of each pending change, as the branch lists them.
     fn pending(&mut self) -> Value {
         let plan = plan(&mut self.world, self.branch, ReadScope::One("A".into()));
-        let policy = plan.dated_policies(&disk(&self.world, self.branch)).unwrap().0.remove(0);
+        let policy =
+            planned::dated_policies(&plan, &disk(&self.world, self.branch)).unwrap().0.remove(0);
         let changes = policy.pending_changes.into_iter();
         changes
             .map(|change| (change.name, Vec::from_iter(change.by.into_iter().map(|by| by.person))))

@@ -1,6 +1,6 @@
 //! An office's calendars show its own sign-off requests, and its systems get none of them.
 
-use fasti_core::command::{EventsQuery, Replay, Replayed};
+use fasti_model::command::{EventsQuery, Replay, Replayed};
 
 use super::*;
 

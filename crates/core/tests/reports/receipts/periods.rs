@@ -1,14 +1,13 @@
 //! The receipts for amendments and endings, as an outsider reads them from a bundle.
 
-use fasti_core::command::{
+use fasti_model::command::{
     ConfirmationState, MissingSystems, PeriodConfirmation, PeriodSubject, Revoke,
 };
-use fasti_core::internal::mailed;
-use fasti_core::outbox::subscriptions;
+use fasti_model::systems::mailed;
+use fasti_outbox::subscriptions;
 use jiff::{Timestamp, ToSpan as _};
 
 use super::*;
-
 use ConfirmationState::{Confirmed, Unconfirmed};
 use PeriodSubject::{Cancellation, Terms};
 

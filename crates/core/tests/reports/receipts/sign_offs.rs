@@ -147,7 +147,7 @@ fn erasing_a_person_reaches_sign_off_notes() {
     };
     let plan = world.ask(core, request.clone()).unwrap();
     world.settle();
-    assert_eq!(plan.kept[&fasti_core::command::KeepReason::Approved].count, 1);
+    assert_eq!(plan.kept[&fasti_model::command::KeepReason::Approved].count, 1);
     assert!(stores(&world, second, "Kim Lee"));
     world.ask(core, ErasePerson { void_approvals: [UID.to_owned()].into(), ..request }).unwrap();
     world.settle();

@@ -1,12 +1,14 @@
 //! A calendar shows a room only for the meeting that has it.
 
 use fasti_base::disk::{Table, Write};
+use fasti_base::error::Object;
 use fasti_calendar::ical;
-use fasti_core::command::{
-    CancelBooking, CopyOwner, ImportCopy, ImportEdit, Object, Observation, Policy, Provenance,
-    RoomClashes,
+use fasti_model::command::{
+    CancelBooking, CopyOwner, ImportCopy, ImportEdit, Observation, Policy, Provenance, RoomClashes,
 };
-use fasti_core::outbox::{Filter, SubscriptionId, agreed};
+use fasti_model::systems::SubscriptionId;
+use fasti_outbox::agreed;
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
 use super::{HALL, NONE, Offices, offices};

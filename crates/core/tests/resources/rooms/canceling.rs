@@ -1,6 +1,6 @@
 //! Canceling a booking ends only what the office names, and a refusal ends nothing.
 
-use fasti_core::command::CancelBooking;
+use fasti_model::command::CancelBooking;
 
 use super::{Offices, offices};
 

@@ -1,11 +1,12 @@
 //! Writes and agendas name taken rooms and required meetings. January 1, 2024 is a Monday.
 
-use fasti_core::command::{
-    AgendaQuery, Call, Condition, Put, Request as _, ResourceEdit, Revoke, Task, Version,
-    WriteOptions,
+use fasti_base::error::Condition;
+use fasti_base::person::PersonRole;
+use fasti_model::command::{
+    AgendaQuery, Call, CancelBooking, EditResource, Put, Request as _, ResourceEdit, Revoke, Task,
+    Version, WriteOptions,
 };
-use fasti_core::command::{CancelBooking, EditResource, PersonRole};
-use fasti_core::query::Reader;
+use fasti_query::Reader;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 

@@ -1,11 +1,13 @@
 //! An event without a location shows its booked room, which is never stored as an edit.
 
 use fasti_base::disk::{Disk as _, Table, Write};
+use fasti_base::error::Object;
 use fasti_calendar::ical;
-use fasti_core::command::{
-    CancelBooking, CopyOwner, EditResource, ImportEdit, Object, ResourceEdit, Version,
+use fasti_model::command::{
+    CancelBooking, CopyOwner, EditResource, ImportEdit, ResourceEdit, Version,
 };
-use fasti_core::outbox::{Attempt, Filter};
+use fasti_model::systems::Attempt;
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
 use super::{HALL, offices, weekly};

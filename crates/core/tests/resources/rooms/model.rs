@@ -3,8 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::command::Version;
-use fasti_core::outbox::Filter;
+use fasti_model::command::Version;
+use fasti_replication::notice::systems::Filter;
 use jiff::ToSpan as _;
 use jiff::civil::{DateTime, date};
 use serde_json::{Value, json};

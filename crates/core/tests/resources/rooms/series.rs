@@ -1,10 +1,12 @@
 //! Edits of a booked series, in an app or in the organizer's synced calendar.
 
 use fasti_calendar::ical;
-use fasti_core::command::{
+use fasti_model::command::{
     CopyOutcome, CopyOwner, ImportCopy, ImportEdit, Observation, Provenance, Scheduling,
 };
-use fasti_core::outbox::{Filter, NewSubscription, Secret, Start, SubscriptionId, Target, agreed};
+use fasti_model::systems::{NewSubscription, Secret, Start, SubscriptionId, Target};
+use fasti_outbox::agreed;
+use fasti_replication::notice::systems::Filter;
 
 use super::{HALL, Offices, offices, weekly};
 

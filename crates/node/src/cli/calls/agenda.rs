@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use anstyle::Style;
-use fasti_core::command::{ConflictKind, DatedPolicy, StageView, Version};
+use fasti_model::command::{ConflictKind, DatedPolicy, StageView, Version};
 use jiff::civil::{Date, DateTime, Time};
 use jiff::{Timestamp, ToSpan as _};
 use serde::Deserialize;

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use fasti_api::Record;
-use fasti_core::command::Person;
+use fasti_base::person::Person;
 use fasti_runtime::folder::{self, audit};
 use jiff::{Timestamp, ToSpan as _};
 use serde::Deserialize;

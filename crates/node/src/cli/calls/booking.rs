@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use fasti_api::path_segment;
-use fasti_core::command::{BookingState, FreeView, OwnerView, WinnerView};
+use fasti_booking::BookingState;
+use fasti_model::command::{FreeView, OwnerView, WinnerView};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde::Deserialize;

@@ -1,8 +1,8 @@
 //! `fasti calendar list`, and the `--calendar` option of other commands, which takes a calendar's ID or title.
 
-use fasti_core::command::Object;
-use fasti_core::names::CalendarNames;
+use fasti_base::error::Object;
 use fasti_events::collection::DEFAULT_CALENDAR;
+use fasti_state::rules::names::CalendarNames;
 use serde::Deserialize;
 use serde_json::json;
 

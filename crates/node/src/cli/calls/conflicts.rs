@@ -13,7 +13,7 @@ use std::fmt::Write as _;
 use anyhow::{Context as _, bail};
 use fasti_api::path_segment;
 use fasti_calendar::Zone;
-use fasti_core::command::{ConflictCard, ConflictKind};
+use fasti_model::command::{ConflictCard, ConflictKind};
 use jiff::Timestamp;
 use jiff::civil::Date;
 use serde::Deserialize;

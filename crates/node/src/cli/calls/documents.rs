@@ -10,7 +10,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use fasti_api::path_segment;
-use fasti_core::command::{DatedPolicy, Object};
+use fasti_base::error::Object;
+use fasti_model::command::DatedPolicy;
 use fasti_policy::documents::{DOCUMENT_BYTES_MAX, Document};
 use fasti_runtime::folder::unfinished::Unfinished;
 use jiff::civil::Date;

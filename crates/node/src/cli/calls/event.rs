@@ -16,7 +16,7 @@ use std::path::Path;
 
 use anyhow::Context as _;
 use fasti_api::path_segment;
-use fasti_core::command::Object;
+use fasti_base::error::Object;
 use jiff::ToSpan as _;
 use jiff::civil::DateTime;
 use serde::de::DeserializeOwned;

@@ -13,8 +13,8 @@ use std::thread;
 
 use anyhow::{Context as _, anyhow, bail};
 use fasti_api::path_segment;
-use fasti_core::command::ReasonOutcome;
 use fasti_import::{Item, Mapping, Message, Options, Report, Subject, Summary};
+use fasti_model::command::ReasonOutcome;
 use serde::Deserialize;
 use serde_json::json;
 

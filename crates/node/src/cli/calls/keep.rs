@@ -4,7 +4,7 @@
 //! confirmation.
 
 use anyhow::bail;
-use fasti_core::command::{KeptView, RetentionPreview};
+use fasti_model::command::{KeptView, RetentionPreview};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

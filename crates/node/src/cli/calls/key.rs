@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail};
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{MemberView, StatusView};
+use fasti_model::command::{MemberView, StatusView};
 use fasti_replication::log::entry::Signer;
 use fasti_replication::statement::{KeyRequest, Succeed};
 use fasti_runtime::folder::keys::{self, NEXT, SUCCESSOR};

@@ -2,7 +2,7 @@
 
 use anyhow::Context as _;
 use fasti_api::doctor::duplicate_names_in_use;
-use fasti_core::command::{FormerMemberView, MemberView};
+use fasti_model::command::{FormerMemberView, MemberView};
 use fasti_replication::statement::Role;
 use jiff::Timestamp;
 use serde::Deserialize;
@@ -130,7 +130,7 @@ pub(crate) fn all(client: &Client) -> anyhow::Result<Vec<MemberView>> {
 /// The member with this name or ID prefix. An office has two keys during a rotation, and its earlier keys name it too.
 pub(crate) fn find(client: &Client, who: &str) -> anyhow::Result<MemberView> {
     let members = all(client)?;
-    let mut keys = fasti_core::names::offices(
+    let mut keys = fasti_state::rules::names::offices(
         members.iter().map(|member| (member.office, &*member.name)),
         who,
     );

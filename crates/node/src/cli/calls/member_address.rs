@@ -1,7 +1,7 @@
 //! `fasti member address`: tells this node where to dial another office.
 
 use anyhow::anyhow;
-use fasti_core::command::MemberView;
+use fasti_model::command::MemberView;
 use serde::Deserialize;
 use serde_json::json;
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use fasti_core::command::Version;
+use fasti_model::command::Version;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 
 use anyhow::{Context as _, bail};
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{KeyView, MemberView, OfficeView};
+use fasti_model::command::{KeyView, MemberView, OfficeView};
 use fasti_replication::statement::{KeyRequest, Role};
 use jiff::Timestamp;
 use serde::Deserialize;
@@ -39,9 +39,9 @@ pub(super) fn find(client: &Client, who: &str) -> anyhow::Result<OfficeView> {
     let named: Vec<(OfficeId, &str)> = (offices.iter())
         .flat_map(|office| office.keys.iter().map(move |key| (key.key, office.name.as_str())))
         .collect();
-    let keys = fasti_core::names::offices(named.into_iter(), who);
+    let keys = fasti_state::rules::names::offices(named.into_iter(), who);
     let members = offices.iter().filter(|office| office.member).map(|office| office.name.as_str());
-    let choices = fasti_core::names::office_choices(members, who);
+    let choices = fasti_state::rules::names::office_choices(members, who);
 
     offices.retain(|office| keys.iter().any(|key| office.has_key(key)));
     if offices.iter().any(|office| office.member) {

@@ -5,7 +5,7 @@
 use std::io;
 
 use anyhow::Context as _;
-use fasti_core::command::{ErasureAction, ErasurePlan, EventSample, KeepReason, PlannedEvent};
+use fasti_model::command::{ErasureAction, ErasurePlan, EventSample, KeepReason, PlannedEvent};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -4,7 +4,7 @@ mod facts;
 mod publish;
 
 use fasti_api::path_segment;
-use fasti_core::command::{ConflictKind, DatedPolicy, PolicySettingsView, PolicyView, TermsView};
+use fasti_model::command::{ConflictKind, DatedPolicy, PolicySettingsView, PolicyView, TermsView};
 use fasti_policy::Standing;
 use serde::Deserialize;
 use serde_json::{Value, json};

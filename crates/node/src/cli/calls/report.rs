@@ -5,7 +5,7 @@ use std::io::{self, IsTerminal as _, Write as _};
 use anyhow::{Context as _, bail};
 use clap::ValueEnum as _;
 use fasti_api::path_segment;
-use fasti_core::command::RecordView;
+use fasti_model::command::RecordView;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

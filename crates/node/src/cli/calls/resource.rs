@@ -3,7 +3,7 @@
 use std::fmt::Write as _;
 
 use fasti_api::path_segment;
-use fasti_core::command::FreeView;
+use fasti_model::command::FreeView;
 use fasti_replication::bodies::resource::Terms;
 use jiff::Timestamp;
 use serde::Deserialize;

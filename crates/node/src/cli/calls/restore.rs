@@ -301,7 +301,7 @@ fn fill(
 
     // The node must sync with another office before it delivers anything.
     store.set(settings::RESTORED, contents.head.time.to_string().as_bytes())?;
-    store.commit(&[fasti_core::backup::require_catch_up()])?;
+    store.commit(&[fasti_state::backup::require_catch_up()])?;
     let store = Arc::new(store);
     let plan = plan_and_warn(checked, &store, key)?;
     drop(store);

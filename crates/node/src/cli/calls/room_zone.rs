@@ -2,7 +2,7 @@
 //!
 //! `fasti resource` lists them. `fasti booking` needs the zone, because an all-day booking covers the day where the room is.
 
-use fasti_core::command::OwnerView;
+use fasti_model::command::OwnerView;
 use fasti_replication::bodies::resource::Terms;
 use serde::Deserialize;
 

@@ -4,7 +4,7 @@
 //! already made it, and then nothing is written.
 
 use fasti_api::path_segment;
-use fasti_core::command::{AnsweredRequests, SignOffView};
+use fasti_model::command::{AnsweredRequests, SignOffView};
 use serde_json::json;
 
 use crate::args::SignOffArgs;

@@ -5,8 +5,7 @@
 
 use anyhow::{Context as _, anyhow, ensure};
 use fasti_api::path_segment;
-use fasti_base::error::CommandError;
-use fasti_core::command::Object;
+use fasti_base::error::{CommandError, Object};
 use fasti_policy::{current_meeting, skip_meetings};
 use jiff::civil::Date;
 use serde_json::Value;

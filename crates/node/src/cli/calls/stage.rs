@@ -1,6 +1,6 @@
 //! A policy's status in one line.
 
-use fasti_core::command::DatedPolicy;
+use fasti_model::command::DatedPolicy;
 
 use crate::cli::print::clean;
 

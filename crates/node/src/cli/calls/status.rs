@@ -8,7 +8,7 @@ mod reach;
 mod response;
 
 use fasti_api::Backups;
-use fasti_core::command::{Deliveries, MemberView, PrivateVisibility, StatusView};
+use fasti_model::command::{Deliveries, MemberView, PrivateVisibility, StatusView};
 use jiff::Timestamp;
 
 use self::automerge::AutomergeStatus;

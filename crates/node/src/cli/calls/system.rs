@@ -9,8 +9,8 @@ use std::fmt::Write as _;
 
 use anyhow::{Context as _, anyhow, bail};
 use fasti_api::path_segment;
-use fasti_core::command::{PlannedAction, PlannedChange, SyncPreview};
-use fasti_core::outbox::TargetKind;
+use fasti_model::command::{PlannedAction, PlannedChange, SyncPreview};
+use fasti_model::systems::TargetKind;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 

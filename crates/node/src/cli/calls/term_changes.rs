@@ -1,6 +1,6 @@
 //! The differences between two versions of a policy's terms, such as a pending change, as lines of text.
 
-use fasti_core::command::{ChangedTerm, DatedPolicy};
+use fasti_model::command::{ChangedTerm, DatedPolicy};
 
 /// One line for each term that a pending change alters.
 pub(super) fn pending_changes(dated: &DatedPolicy) -> Vec<String> {

@@ -1,7 +1,7 @@
 //! `fasti member tickets` and `fasti member revoke-ticket`. A ticket is a single-use code with which an office joins the network.
 
 use fasti_api::path_segment;
-use fasti_core::command::SignatureView;
+use fasti_model::command::SignatureView;
 use serde::Deserialize;
 use serde_json::json;
 

@@ -1,6 +1,6 @@
 //! `fasti undo`: reverts the edits that one user or system made at this office in a period.
 
-use fasti_core::command::UndoOutcome;
+use fasti_model::command::UndoOutcome;
 use serde::Deserialize;
 use serde_json::json;
 

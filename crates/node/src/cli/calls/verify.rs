@@ -8,8 +8,10 @@ use std::path::Path;
 use anyhow::{Context as _, bail};
 use fasti_api::{BundleReport, ScheduleOptions, bundle_schedule};
 use fasti_base::ids::NetworkId;
-use fasti_core::command::AsOf;
-use fasti_core::proof::{Question, ReceiptProof, Verified, VerifiedLog};
+use fasti_model::command::AsOf;
+use fasti_model::evidence::Question;
+use fasti_model::receipt_proof::ReceiptProof;
+use fasti_reports::proof::{Verified, VerifiedLog};
 use fasti_store::open_bundle;
 use serde_json::json;
 

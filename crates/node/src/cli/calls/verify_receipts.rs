@@ -6,8 +6,8 @@
 
 use std::io::Read;
 
-use fasti_core::command::SignatureView;
-use fasti_core::proof::{
+use fasti_model::command::SignatureView;
+use fasti_model::receipt_proof::{
     ClaimKind, ProvenEntry, ProvenReceipts, RECEIPT_PROOF_BYTES_MAX, ReceiptProof,
 };
 use serde_json::{Value, json};

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use fasti_api::{Duty, DutyKind, Ended};
 use fasti_calendar::Zone;
 use fasti_calendar::encoding::one_line;
-use fasti_core::command::{ConflictKind, ConflictView};
+use fasti_model::command::{ConflictKind, ConflictView};
 use jiff::Timestamp;
 use serde_json::Value;
 

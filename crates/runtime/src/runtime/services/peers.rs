@@ -13,7 +13,7 @@ use fasti_api::services::{
 };
 use fasti_base::disk::DiskError;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{OfficeView, Offices};
+use fasti_model::command::{OfficeView, Offices};
 use fasti_net::Multiaddr;
 use fasti_store::Store;
 use tokio::sync::Notify;
@@ -240,7 +240,7 @@ fn find(offices: &[OfficeView], name_or_id: &str) -> Vec<OfficeId> {
     if let Ok(office) = name_or_id.parse() {
         return vec![office];
     }
-    fasti_core::names::offices(
+    fasti_state::rules::names::offices(
         offices.iter().filter(|office| office.member).map(|office| (office.key, &*office.name)),
         name_or_id,
     )

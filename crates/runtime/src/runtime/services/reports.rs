@@ -4,8 +4,9 @@ use std::io;
 use std::sync::Arc;
 
 use fasti_api::services::{ByteStream, Reports, ServiceError};
-use fasti_core::command::ReportView;
-use fasti_core::proof::Evidence;
+use fasti_model::command::ReportView;
+use fasti_model::evidence::Evidence;
+use fasti_reports::past;
 use fasti_store::{Store, stream_bundle};
 use tokio::sync::Mutex;
 
@@ -29,7 +30,7 @@ impl Reports for ReportService {
     fn report(&self, evidence: &Evidence) -> io::Result<ReportView> {
         let _guard = self.reporting.blocking_lock();
         let snapshot = self.store.snapshot().map_err(io::Error::other)?;
-        evidence.report(Arc::new(snapshot)).map_err(io::Error::other)
+        past::report(evidence, Arc::new(snapshot)).map_err(io::Error::other)
     }
 
     fn bundle(&self, evidence: Box<Evidence>) -> Result<ByteStream, ServiceError> {

@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use fasti_api::services::{AccessStore, Storage};
 use fasti_base::disk::{Disk, DiskError};
-use fasti_core::query::Reader;
-use fasti_core::step::Appended;
+use fasti_model::Appended;
+use fasti_query::Reader;
 use fasti_store::Store;
 
 use super::health::Monitor;

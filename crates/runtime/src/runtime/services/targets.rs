@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use fasti_api::services::{CheckStep, InvalidTarget, Pending, RejectedTest, ServiceError, Targets};
-use fasti_core::command::SyncPreview;
-use fasti_core::outbox::{
-    AttemptRecord, Delivery, Subscription, SubscriptionId, Target, TargetKind,
-};
 use fasti_delivery::Deliverer;
+use fasti_model::command::SyncPreview;
+use fasti_model::systems::attempt::AttemptRecord;
+use fasti_model::systems::{Delivery, Subscription, SubscriptionId, Target, TargetKind};
 use serde_json::Value;
 use tokio::sync::mpsc;
 

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use fasti_api::internal::HeadsReport;
 use fasti_api::{Client, NetworkDocument, NetworkState, NetworkStatus};
-use fasti_core::command::StatusWithoutConflicts;
+use fasti_model::command::StatusWithoutConflicts;
 use fasti_net::Key;
 
 use super::message::Message;

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use fasti_api::DocumentInventory;
 use fasti_api::services::Storage;
-use fasti_core::query::{DocumentReference, Reader};
 use fasti_net::{self as net, Key};
+use fasti_query::{DocumentReference, Reader};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
 

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use fasti_base::disk::{DiskError, Memory, Table, Write};
 use fasti_base::ids::NetworkId;
 use fasti_base::time::{Instant, Now};
-use fasti_core::backup;
-use fasti_core::proof::{Check, Evidence, ProofError, Record};
 use fasti_core::repair::Repair;
+use fasti_model::evidence::Evidence;
+use fasti_reports::proof::{self, Check, ProofError, Record};
+use fasti_state::backup;
 use serde::{Deserialize, Serialize};
 
 use super::{Storage, config};
@@ -79,7 +80,7 @@ impl Bundle {
             records.push(record);
             Ok(())
         };
-        evidence.entries(&**rows, add).unwrap();
+        proof::entries(evidence, &**rows, add).unwrap();
         records.extend(evidence.notices.iter().cloned().map(Record::Notice));
 
         let mut check = Check::default();

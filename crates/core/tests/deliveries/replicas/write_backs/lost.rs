@@ -1,9 +1,10 @@
 //! Queued write-backs whose node has no record of their delivery.
 
 use fasti_base::error::CommandError;
-use fasti_core::command::{EditSubscription, Erase, Unsubscribe};
-use fasti_core::outbox::{Delivery, Filter, SubscriptionEdit, Target};
+use fasti_model::command::{EditSubscription, Erase, Unsubscribe};
+use fasti_model::systems::{Delivery, SubscriptionEdit, Target};
 use fasti_policy::PolicyEvent;
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 

@@ -1,10 +1,11 @@
 //! A publisher token's changes while another office's change is pending.
 
-use fasti_base::error::CommandError;
-use fasti_core::Command;
-use fasti_core::command::{Call, Person, PersonRole, Request as _, Written};
-use fasti_core::outbox::{Delivery, Filter};
+use fasti_base::error::{CommandError, Written};
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::{Call, Command, Request as _};
+use fasti_model::systems::Delivery;
 use fasti_policy::PolicyEvent;
+use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
 use super::{Network, TWO_WAY, WEBHOOK, approve, publish, update};

@@ -1,6 +1,7 @@
 //! Records that return to an earlier value, although nobody edited it.
 
-use fasti_core::command::{Call, Person, PersonRole};
+use fasti_base::person::{Person, PersonRole};
+use fasti_model::command::Call;
 use fasti_policy::PolicyEvent;
 use serde_json::json;
 

@@ -1,8 +1,9 @@
 //! The sender's time, and the outcome of each change.
 
 use fasti_base::disk::{Disk as _, Table};
-use fasti_core::command::{Erase, Outcome, Written};
-use fasti_core::outbox::Delivery;
+use fasti_base::error::Written;
+use fasti_model::command::{Erase, Outcome};
+use fasti_model::systems::Delivery;
 use fasti_policy::PolicyEvent;
 use jiff::Timestamp;
 use serde_json::{Value, json};

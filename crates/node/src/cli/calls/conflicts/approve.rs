@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 
 use anyhow::Context as _;
 use fasti_api::path_segment;
-use fasti_core::command::ApprovedSide;
+use fasti_model::command::ApprovedSide;
 use serde_json::json;
 
 use super::{chosen_value, find_card};

@@ -7,7 +7,8 @@ use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use fasti_calendar::Zone;
-use fasti_core::command::{CardChoice, CardDays, CardTime, ConflictCard, Passage};
+use fasti_events::merge::Passage;
+use fasti_model::command::{CardChoice, CardDays, CardTime, ConflictCard};
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime};
 use serde::Deserialize;

@@ -1,6 +1,6 @@
 //! A conflict as `GET /v1/conflicts` lists it: a merge result that needs a user's decision.
 
-use fasti_core::command::{ConflictCard, ConflictKind, ConflictView, SignatureView};
+use fasti_model::command::{ConflictCard, ConflictKind, ConflictView, SignatureView};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

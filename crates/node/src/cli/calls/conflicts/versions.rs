@@ -4,7 +4,8 @@
 use std::collections::BTreeSet;
 
 use fasti_api::path_segment;
-use fasti_core::command::{ConflictKind, DatedPolicy, Object, PolicyView};
+use fasti_base::error::Object;
+use fasti_model::command::{ConflictKind, DatedPolicy, PolicyView};
 use fasti_policy::differences;
 
 use super::card::marked;

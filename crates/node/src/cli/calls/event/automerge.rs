@@ -6,7 +6,8 @@ use std::collections::HashMap;
 use anyhow::Context as _;
 use automerge::transaction::Transactable as _;
 use automerge::{ActorId, AutoCommit, ObjId, ROOT, ReadDoc as _, ScalarValue, hydrate};
-use fasti_core::command::{ConflictKind, Object};
+use fasti_base::error::Object;
+use fasti_model::command::ConflictKind;
 use serde_json::Value;
 
 use crate::cli::calls::conflicts::{Conflict, Side};

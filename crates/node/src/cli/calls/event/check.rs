@@ -6,8 +6,8 @@
 use std::fmt::Write as _;
 
 use anyhow::bail;
+use fasti_base::error::Object;
 use fasti_calendar::{Diagnostic, Zone, diagnose, repair};
-use fasti_core::command::Object;
 use fasti_events::participant::Participant;
 use fasti_events::scheduling::INVITE;
 use fasti_events::status::Status;

@@ -4,7 +4,7 @@
 //! no end. The missing parts come from the stored event.
 
 use anyhow::{anyhow, bail};
-use fasti_core::command::Object;
+use fasti_base::error::Object;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 

@@ -3,7 +3,7 @@
 //! An erasure remains pending until every office has received it. Its text can then stay on a disk until the next compaction.
 
 use fasti_api::path_segment;
-use fasti_core::command::{ErasurePlan, ErasureState, ErasureView, PersonErasureView};
+use fasti_model::command::{ErasurePlan, ErasureState, ErasureView, PersonErasureView};
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::json;

@@ -2,7 +2,7 @@
 //! Other offices are asked to do the same for their own private events.
 
 use anyhow::bail;
-use fasti_core::command::{ErasureAction, KeepReason, PersonErasureView, UserErasurePlan};
+use fasti_model::command::{ErasureAction, KeepReason, PersonErasureView, UserErasurePlan};
 use serde::Deserialize;
 use serde_json::json;
 

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::io::IsTerminal as _;
 
 use anyhow::Context as _;
+use fasti_base::error::Object;
 use fasti_calendar::ical;
-use fasti_core::command::Object;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -1,7 +1,7 @@
 //! `fasti event history` and `fasti event restore`: list an event's edits, and restore an earlier version.
 
 use fasti_api::path_segment;
-use fasti_core::command::{HistoryEntry, PolicyView};
+use fasti_model::command::{HistoryEntry, PolicyView};
 use serde::Deserialize;
 use serde_json::{Value, json};
 

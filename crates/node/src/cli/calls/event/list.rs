@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::sync::Arc;
 
+use fasti_base::error::Object;
 use fasti_calendar::Series;
-use fasti_core::command::{Object, Version};
+use fasti_model::command::Version;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use fasti_api::path_segment;
-use fasti_core::command::{DatedPolicy, PolicyStage};
+use fasti_model::command::{DatedPolicy, PolicyStage};
 use fasti_policy::Standing;
 
 use crate::cli::calls::member::counted;

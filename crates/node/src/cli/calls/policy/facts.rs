@@ -2,7 +2,7 @@
 //!
 //! The facts include its stage, its standing at this office, and any pending change.
 
-use fasti_core::command::{
+use fasti_model::command::{
     DatedPolicy, PolicyStage, PolicyView, SignatureView, StageView, TermsView,
 };
 use fasti_policy::Standing;

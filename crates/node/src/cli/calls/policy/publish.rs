@@ -2,7 +2,7 @@
 //!
 //! Terms that the payload omits, such as the policy's days or its audience, stay as they are.
 
-use fasti_core::command::Object;
+use fasti_base::error::Object;
 use fasti_policy::{Term, fields};
 use jiff::civil::Date;
 use serde::Deserialize;

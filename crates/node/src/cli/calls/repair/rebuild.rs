@@ -11,8 +11,8 @@ use std::sync::Arc;
 use fasti_base::disk::{DiskError, Table};
 use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_base::time::{Instant, Now};
+use fasti_core::Config;
 use fasti_core::repair::Repair;
-use fasti_core::{Config, outbox};
 use fasti_replication::log;
 use fasti_replication::log::entry::Signer;
 use fasti_runtime::folder::documents::Verified;
@@ -103,7 +103,7 @@ fn note_local_losses(salvaged: &Salvaged, report: &mut Report) -> anyhow::Result
     }
     if is_damaged(Table::Subscriptions) {
         report.add(Loss::Subscriptions, None);
-        let remaining = outbox::subscriptions(&salvaged.store)?.into_iter();
+        let remaining = fasti_outbox::subscriptions(&salvaged.store)?.into_iter();
         report.add_all(Loss::Subscriptions, remaining.map(|subscription| subscription.name));
     }
     if salvaged.lost_settings {

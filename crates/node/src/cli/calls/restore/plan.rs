@@ -9,7 +9,6 @@ use anyhow::Context as _;
 use fasti_api::Record;
 use fasti_base::ids::OfficeId;
 use fasti_base::person::PersonRole;
-use fasti_core::outbox;
 use fasti_runtime::folder::settings;
 use fasti_store::{Contents, Store};
 use jiff::Timestamp;
@@ -48,7 +47,7 @@ pub(super) struct BackupContents([Group; 5]);
 
 impl BackupContents {
     pub(super) fn of(store: &Store, offices: Vec<(String, OfficeId)>) -> anyhow::Result<Self> {
-        let subscriptions = outbox::subscriptions(store)?
+        let subscriptions = fasti_outbox::subscriptions(store)?
             .into_iter()
             .map(|system| ListedItem::active(system.name, system.target.scheme().to_owned()));
         let offices =

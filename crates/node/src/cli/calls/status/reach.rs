@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 
 use fasti_api::path_segment;
 use fasti_base::ids::OfficeId;
-use fasti_core::command::{DatedPolicy, MissingSystem, SkippedSystem, SystemStatus};
+use fasti_model::command::{DatedPolicy, MissingSystem, SkippedSystem, SystemStatus};
 use serde::Deserialize;
 
 use super::isolation;

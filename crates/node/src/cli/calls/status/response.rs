@@ -1,7 +1,7 @@
 //! The response of `GET /v1/status`.
 
 use fasti_api::Backups;
-use fasti_core::command::StatusView;
+use fasti_model::command::StatusView;
 use serde::Deserialize;
 use serde_json::{Value, json};
 

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use fasti_api::path_segment;
 use fasti_base::ids::OfficeId;
-use fasti_core::outbox::SystemState;
+use fasti_replication::notice::systems::SystemState;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value, json};

@@ -3,7 +3,7 @@
 //! A delivery counts as pending until it is confirmed or dead.
 
 use fasti_base::ids::OfficeId;
-use fasti_core::outbox::SystemState;
+use fasti_replication::notice::systems::SystemState;
 use jiff::Timestamp;
 use serde::Deserialize;
 

@@ -2,7 +2,8 @@
 
 use std::fmt::Write as _;
 
-use fasti_core::outbox::{Filter, SystemState, Target, TargetKind};
+use fasti_model::systems::{Target, TargetKind};
+use fasti_replication::notice::systems::{Filter, SystemState};
 use serde::Deserialize;
 use serde_json::Value;
 

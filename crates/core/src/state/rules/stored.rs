@@ -1,3 +1,0 @@
-//! Rules for data that only earlier releases wrote. They stay, because a log keeps its entries and their meaning.
-
-pub(crate) mod hold_aliases;

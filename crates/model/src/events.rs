@@ -1,0 +1,282 @@
+//! Requests that read and edit events, and their responses.
+
+use fasti_base::error::{Condition, Object};
+use fasti_base::ids::OfficeId;
+use fasti_events::participant::Response;
+use schemars::JsonSchema;
+use serde::ser::Error as _;
+use serde::{Deserialize, Serialize, Serializer};
+use serde_json::value::RawValue;
+
+use crate::AsOf;
+
+requests! {
+    /// Create or replace an event; only differences are written.
+    Put {
+        /// The event's UID. If `event` has a `uid`, it must match.
+        uid: String,
+        /// The whole event.
+        event: Object,
+        /// The precondition.
+        condition: Condition,
+    } for Office;
+    /// Change an event with a JSON Merge Patch (RFC 7396).
+    Patch {
+        /// The event's UID.
+        uid: String,
+        /// The fields to set. Null removes a field.
+        patch: Object,
+        /// The precondition.
+        condition: Condition,
+    } for Office;
+    /// Restore an earlier version of an event or of some fields; only differences are written.
+    Restore {
+        /// The event's UID.
+        uid: String,
+        /// The point in history to restore. Times refer to the authors' clocks.
+        as_of: AsOf,
+        /// The subtrees to restore, as JSON Pointers without the leading slash. Empty for the whole event.
+        fields: Vec<String>,
+        /// The precondition.
+        condition: Condition,
+    } for Office;
+    /// Set an event's status to cancelled.
+    Cancel {
+        /// The event's UID.
+        uid: String,
+        /// The precondition.
+        condition: Condition,
+    } for Office;
+    /// Cancel an event and remove it from its calendar.
+    Discard {
+        /// The event's UID.
+        uid: String,
+        /// The precondition.
+        condition: Condition,
+    } for Office;
+    /// Record an attendee's response to a meeting or to one occurrence.
+    Respond {
+        /// The meeting.
+        uid: String,
+        /// The attendee's address. A user may give only their own, which is the default.
+        attendee: Option<String>,
+        /// The occurrence. The default is the whole series.
+        recurrence_id: Option<jiff::civil::DateTime>,
+        /// The response.
+        response: Response,
+        /// The precondition.
+        condition: Condition,
+    } for Office;
+    /// Change an occurrence and all that follow it, by splitting the series in two.
+    Split {
+        /// The series.
+        uid: String,
+        /// The first occurrence of the new series.
+        recurrence_id: jiff::civil::DateTime,
+        /// The UID of the new series.
+        new_uid: String,
+        /// A JSON Merge Patch for the new series.
+        patch: Object,
+        /// The precondition on the series.
+        condition: Condition,
+        /// Whether to return the result without writing it.
+        dry_run: bool,
+    } for Office;
+    /// Set a calendar's name, color and other properties.
+    EditCalendar {
+        /// Its id.
+        calendar: String,
+        /// A JSON Merge Patch of a Group (RFC 8984, 5.3). `None` deletes the calendar.
+        patch: Option<Object>,
+    } for Office;
+    /// One event.
+    Event {
+        /// The event's UID.
+        uid: String,
+    } for Anyone, query = true;
+    /// A page of events, by uid.
+    Events(EventsQuery) for Anyone, query = true;
+    /// The occurrences of all events in a range.
+    Agenda(AgendaQuery) for Anyone, query = true;
+    /// Choose who sees the details of private events at this office.
+    SetPrivateVisibility {
+        /// The new setting.
+        visibility: PrivateVisibility,
+    } for Anyone;
+}
+
+/// Which events to list.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct EventsQuery {
+    /// The last UID of the previous page.
+    pub after: Option<String>,
+    /// Only events that end after this local date-time (`2024-04-01T00:00:00`), or start at it. For a series, the range
+    /// applies to its first occurrence.
+    pub from: Option<String>,
+    /// Only events that start before this local date-time.
+    pub to: Option<String>,
+    /// The maximum number of results.
+    pub limit: usize,
+}
+
+/// Which occurrences to list.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AgendaQuery {
+    /// Only occurrences that end after this local date-time (`2024-04-01T00:00:00`) in `zone`, or start at it.
+    pub from: String,
+    /// Only occurrences that start before this one.
+    pub to: String,
+    /// The reader's time zone, such as `America/Denver`: of the range, and of events without one.
+    pub zone: String,
+    /// The maximum number of results.
+    pub limit: usize,
+}
+
+/// The current state of an event at this node.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "EventView")]
+pub struct EventView<E = Object> {
+    /// The event's UID.
+    pub uid: String,
+    /// The entity tag, without quotes. It is equal on all nodes that show the same event.
+    pub etag: String,
+    /// The office that created the event. Absent until a new node has verified the event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "OfficeId")]
+    pub office: Option<OfficeId>,
+    /// The approval state. Absent unless the event was proposed or decided on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "ApprovalStatus")]
+    pub approval: Option<ApprovalStatus>,
+    /// The event in JSCalendar format.
+    #[schemars(with = "EventText")]
+    pub event: E,
+}
+
+impl EventView<EventText> {
+    /// Parses the event's JSON.
+    pub fn read(self) -> EventView {
+        let Self { uid, etag, office, approval, event } = self;
+        EventView { uid, etag, office, approval, event: event.object() }
+    }
+}
+
+/// An event as stored JSON text. It takes about a tenth of the memory of an [`Object`], which matters in long lists.
+#[derive(Clone, Debug, PartialEq)]
+pub struct EventText(pub String);
+
+impl EventText {
+    /// Parses the JSON.
+    pub fn object(&self) -> Object {
+        serde_json::from_str(&self.0).unwrap_or_default()
+    }
+
+    /// The JSON.
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl From<Object> for EventText {
+    fn from(event: Object) -> Self {
+        Self(serde_json::Value::Object(event).to_string())
+    }
+}
+
+impl Serialize for EventText {
+    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
+        serde_json::from_str::<&RawValue>(&self.0).map_err(S::Error::custom)?.serialize(to)
+    }
+}
+
+/// The events in a time range, and their occurrences.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, JsonSchema)]
+#[schemars(rename = "Agenda")]
+pub struct AgendaView {
+    /// Each event once, sorted by UID.
+    pub events: Vec<EventView<EventText>>,
+    /// Sorted by start.
+    pub occurrences: Vec<OccurrenceView>,
+    /// Whether occurrences may have been omitted. If so, each event gets a fair share.
+    pub more: bool,
+}
+
+/// One occurrence of an event.
+#[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
+#[schemars(rename = "Occurrence")]
+pub struct OccurrenceView {
+    /// The event's UID.
+    pub uid: String,
+    /// The occurrence's original local start. Null if the event does not recur.
+    pub recurrence_id: Option<String>,
+    /// The local start in the requested time zone. All-day events are not converted.
+    pub start: String,
+    /// The local end.
+    pub end: String,
+    /// The start in UTC.
+    #[schemars(extend("format" = "date-time"))]
+    pub starts_at: String,
+    /// The end in UTC.
+    #[schemars(extend("format" = "date-time"))]
+    pub ends_at: String,
+    /// The event with this occurrence's overrides applied. Absent if there are none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "EventText")]
+    pub event: Option<EventText>,
+}
+
+/// A version of a policy. Other events are the same in both.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(rename = "EventVersion")]
+pub enum Version {
+    /// The working copy, which includes unapproved edits.
+    #[default]
+    Working,
+    /// The version that this office's calendars show.
+    Effective,
+}
+
+/// Who sees the details of a user's private events at their own office. The node's token always does.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum PrivateVisibility {
+    /// All users and subscriptions. Nodes that were upgraded from release 0.1 begin with this.
+    #[default]
+    Office,
+    /// The user, and the users whom the event invites. New nodes begin with this.
+    User,
+}
+
+/// A summary of an event's approval.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ApprovalStatus {
+    /// The approval state.
+    pub state: PolicyState,
+    /// Whether a change awaits approval.
+    pub changed: bool,
+    /// Whether approvers made conflicting concurrent decisions.
+    pub disputed: bool,
+}
+
+/// Whether a policy is adopted, and how. A proposal or a rejection of a change to an adopted policy leaves it as it is.
+// Rows store a variant by its position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum PolicyState {
+    /// Not adopted, and never proposed.
+    Draft,
+    /// Waiting for approval.
+    Proposed,
+    /// Signed by an approver.
+    Approved,
+    /// A successor has started. The standing says at which offices it applies.
+    Superseded,
+    /// The policy was revoked, or its first proposal was retracted.
+    Withdrawn,
+    /// An approver rejected the first proposal.
+    Rejected,
+    /// Adopted by its publication, without approval.
+    Published,
+}

@@ -1,0 +1,62 @@
+//! The responses to queries. They are functions of the log, the calendar state and the connected peers, so nodes with the same
+//! entries give the same responses.
+//!
+//! This file shows a single event. Each module has the responses about one other subject.
+
+pub mod adopted;
+pub mod bookings;
+pub mod cards;
+mod choices;
+pub mod conflicts;
+pub mod erasures;
+mod event_history;
+pub mod levels;
+mod network;
+pub mod offices;
+pub mod overruled;
+pub mod policies;
+pub mod reasons;
+pub mod room_zones;
+pub mod systems;
+pub mod terms;
+
+use fasti_base::actor::Actor;
+use fasti_base::error::CommandError;
+use fasti_events::parsed::Event;
+use fasti_model::EventView;
+use fasti_state::State;
+use fasti_state::present::{Outlet, Presented, present};
+use fasti_state::rules::{effective, meetings};
+
+use self::event_history::decision;
+pub use self::event_history::{author_times, history, withdrawal};
+pub use self::network::{
+    former_members, links, members, own_removal, status, unused_tickets, was_removed,
+};
+
+/// The maximum number of items on one page.
+pub(crate) const PAGE_MAX: usize = 1000;
+
+/// The number of conflicts or erasures that one step describes. Each takes up to about 0.5 ms.
+const ITEMS_PER_STEP: usize = 2;
+
+/// An event as an actor sees it, including the writes of this step.
+pub fn event(state: State<'_>, actor: &Actor, uid: &str) -> Result<EventView, CommandError> {
+    let presented = state.event(uid).and_then(|copy| {
+        let user = meetings::user_input(state, actor, uid);
+        present(effective::versions(state, copy).with_user(user), Outlet::Office)
+    });
+    presented.map(Presented::into_view).ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))
+}
+
+/// An event's title, or an empty string.
+pub fn title(state: State<'_>, actor: &Actor, uid: &str) -> String {
+    // Unlike `event`, this needs no approval state, which reads a policy's history.
+    let presented = state.event(uid).and_then(|copy| {
+        let user = meetings::user_input(state, actor, uid);
+        present(copy.into_versions().with_user(user), Outlet::Office)
+    });
+    presented
+        .map(|found| Event::new(found.into_view().event).title().to_owned())
+        .unwrap_or_default()
+}

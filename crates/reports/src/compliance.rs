@@ -1,0 +1,183 @@
+//! Builds a policy's [`Compliance`]: where it binds on the report's day, and which sign-offs are due.
+//!
+//! The *stated* content is the one that the report describes: the adopted version if there is one, and else the proposal or draft.
+//!
+//! The [`ReportDetail`] selects the parts, because each has a cost:
+//!
+//! | Part | Overview | Schedule | Full |
+//! |---|---|---|---|
+//! | Standing, conflicts, and the current offices' [`duties`] | yes | yes | yes |
+//! | Periods, the day's terms, and former offices | | yes | yes |
+//! | The other [`warnings`] | yes | | yes |
+//! | History: each version's terms, the reasons, and the [`decisions`] to audit | | | yes |
+
+mod decisions;
+mod duties;
+mod warnings;
+
+use std::collections::BTreeMap;
+
+use fasti_base::error::Object;
+use fasti_events::policy_terms::Policy;
+use fasti_model::{ChangedTerm, Compliance, ReportDetail};
+use fasti_policy::fields::{AMENDMENTS, DEADLINES, END, MEETING, START, TITLE, Term};
+use fasti_policy::{amendments, text};
+use fasti_query::views::{reasons, terms};
+use fasti_state::rules::history::signature;
+use fasti_state::rules::lifecycle::released;
+use fasti_state::rules::record::PolicyRecord;
+use fasti_state::rules::record::adopted::Adopted;
+use jiff::civil::Date;
+use serde_json::Value;
+
+use crate::offices::{Office, Offices};
+
+/// The caller adds the parts that need the versions' evidence, and those that older bundles lack.
+pub(crate) fn of(
+    record: &PolicyRecord<'_>,
+    offices: &Offices<'_>,
+    day: Date,
+    detail: ReportDetail,
+) -> Compliance {
+    let scope = record.scope;
+    let content = terms::stated(record);
+    let edits = scope.edits(&record.uid);
+
+    // A policy that was entered after an office closed never bound it.
+    let was_open = |office: &&Office| match (office.removal, edits.first()) {
+        (Some(removal), Some(first_edit)) => !scope.precedes(removal, *first_edit),
+        _ => true,
+    };
+    let open_offices = || offices.counted().filter(was_open);
+    let members = Vec::from_iter(open_offices().map(|office| office.origin));
+
+    let table = duties::Builder::new(record, offices, &members, day, detail).table(open_offices());
+    let stage = scope.rules.has_stages.then(|| record.stage_view());
+    let mut compliance = Compliance {
+        day: day.to_string(),
+        time_zone: terms::zone_name(scope),
+        title: record.title_in(content, day).unwrap_or_default().to_owned(),
+        stage: stage.map(|view| view.stage),
+        change_pending: stage.is_some_and(|view| view.pending),
+        standing: record.timeline().standing_among(&members, day),
+        latest: record.versions().latest,
+        content: match detail {
+            ReportDetail::Full => amendments::on(content, day),
+            ReportDetail::Overview | ReportDetail::Schedule => brief_content(content, day),
+        },
+        amendments: amendments::all(content).keys().map(Date::to_string).collect(),
+        offices: table.current,
+        former_offices: table.former,
+        next_due: table.next_due,
+        conflicts: warnings::conflicts(record, &edits),
+        always_counts_sign_offs: !scope.rules.has_office_notes,
+
+        // Set below, if the detail includes them.
+        fields: Vec::new(),
+        timeline: Vec::new(),
+        version_numbers: Vec::new(),
+        flags: Vec::new(),
+        key_replacements: Vec::new(),
+        version_terms: Vec::new(),
+        changed_terms: Vec::new(),
+        refusals: Vec::new(),
+        reasons: Vec::new(),
+        without_four_eyes: Vec::new(),
+
+        // Set by the caller.
+        basis: None,
+        adopted_version: None,
+        revoked: None,
+        confirmations: Vec::new(),
+        unapproved_at: Vec::new(),
+        version_effects: Vec::new(),
+        evidence_keys: BTreeMap::new(),
+    };
+
+    if detail != ReportDetail::Overview {
+        compliance.fields = terms::fields_on(record, day, &terms::payload(record, day));
+        compliance.timeline = terms::timeline(record, &members);
+        compliance.version_numbers = record.versions().numbers(scope);
+    }
+    if detail != ReportDetail::Schedule {
+        compliance.flags = warnings::flags(record, &edits);
+        compliance.key_replacements = warnings::key_replacements(scope);
+    }
+    if detail == ReportDetail::Full {
+        add_history(&mut compliance, record, day);
+    }
+    compliance
+}
+
+/// Adds the facts that bundles of release 0.5 and earlier lack.
+pub(crate) fn add_adoption(compliance: &mut Compliance, record: &PolicyRecord<'_>) {
+    compliance.basis = Some(released::basis(&record.lifecycle));
+    let version = record.adopted().and_then(Adopted::version);
+    compliance.adopted_version = version.map(|version| version.digest.clone());
+    compliance.revoked =
+        record.revocations().first().map(|at| signature(record.scope.state.log, *at));
+}
+
+fn add_history(compliance: &mut Compliance, record: &PolicyRecord<'_>, day: Date) {
+    let versions = record.versions().listed.iter();
+    compliance.version_terms =
+        versions.map(|version| version_terms(&version.content, day)).collect();
+    compliance.changed_terms = changed_terms(record);
+    compliance.refusals = decisions::refusals(record);
+    compliance.reasons = reasons::all(record);
+    compliance.without_four_eyes = decisions::without_four_eyes(record);
+}
+
+/// A version's title, days, meeting and deadlines on a day, in the form of an event.
+fn version_terms(content: &Object, day: Date) -> Object {
+    let begun = amendments::begun(content, day);
+    let value_on_day = |term: &Term| {
+        let amended = begun.values().rev().find_map(|fields| fields.get(term.name));
+        let value = amended.or_else(|| term.value(content))?;
+        // An amendment clears a term with null.
+        (!value.is_null()).then(|| value.clone())
+    };
+
+    let mut terms = Object::new();
+    for term in &[START, END, MEETING, DEADLINES] {
+        if let Some(value) = value_on_day(term) {
+            terms.insert(term.member.to_owned(), value);
+        }
+    }
+    Object::from_iter([
+        (TITLE.name.to_owned(), value_on_day(&TITLE).unwrap_or_default()),
+        (Policy::FIELD.to_owned(), Value::Object(terms)),
+    ])
+}
+
+/// The terms in which the working copy differs from the approved version.
+fn changed_terms(record: &PolicyRecord<'_>) -> Vec<ChangedTerm> {
+    let view = record.view();
+    match view.approved.first() {
+        Some(old) if view.changed => terms::changes(record.scope, &old.content, &view.content),
+        _ => Vec::new(),
+    }
+}
+
+/// The status, the original terms and a day's text, without the cost of copying amendments and documents.
+fn brief_content(content: &Object, day: Date) -> Object {
+    let mut brief = copy_members(content, |name| ["@type", "status", "progress"].contains(&name));
+    if let Some(Value::Object(terms)) = content.get(Policy::FIELD) {
+        let original = copy_members(terms, |name| name != AMENDMENTS.member);
+        brief.insert(Policy::FIELD.into(), Value::Object(original));
+    }
+
+    let begun = amendments::begun(content, day);
+    let amended_text = begun.into_values().rev().find_map(|fields| fields.get(text::FIELD));
+    let text_on_day = match amended_text {
+        Some(amended) => amended.as_str(),
+        None => text::of(content),
+    };
+    brief.insert(text::FIELD.into(), text_on_day.into());
+    brief
+}
+
+fn copy_members(object: &Object, is_wanted: impl Fn(&str) -> bool) -> Object {
+    let wanted = object.iter().filter(|(name, _)| is_wanted(name));
+    wanted.map(|(name, value)| (name.clone(), value.clone())).collect()
+}

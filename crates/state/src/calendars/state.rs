@@ -1,0 +1,35 @@
+//! [`State`]: the log and the calendars, as one read-only value.
+
+use fasti_replication::replica::Replica;
+
+use super::CalendarState;
+use super::working_copy::WorkingCopy;
+
+/// A node's log, and the calendars that it derives from that log. Rules and queries read both through this value.
+///
+/// It only borrows them, so pass it by value. Code that changes either one takes the two as separate arguments.
+#[derive(Clone, Copy)]
+pub struct State<'a> {
+    /// The entries of all offices, and the membership that follows from them.
+    pub log: &'a Replica,
+    /// The events, policies and bookings that the entries produce.
+    pub calendars: &'a CalendarState,
+}
+
+impl<'a> State<'a> {
+    /// Pairs a log with the calendars that were derived from it.
+    pub fn new(log: &'a Replica, calendars: &'a CalendarState) -> Self {
+        Self { log, calendars }
+    }
+
+    /// An event's working copy, including the writes of this step.
+    pub fn event(self, uid: &str) -> Option<WorkingCopy> {
+        let Self { log, calendars } = self;
+        let is_changed = calendars.documents.is_changed(uid) || calendars.private.is_changed(uid);
+        if is_changed || calendars.awaits_merge(log, uid) {
+            calendars.build_event(log, uid)
+        } else {
+            calendars.projection.working_copy(uid)
+        }
+    }
+}

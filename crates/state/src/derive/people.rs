@@ -1,0 +1,130 @@
+//! Keeps the record of whom each event concerns up to date.
+//!
+//! The record has the event's author, its owner and its invitees, each as a hashed [`Tag`]. It decides which of this office's users
+//! see a private event.
+
+use std::collections::BTreeSet;
+
+use fasti_base::actor::is_user_name;
+use fasti_base::person::Tag;
+use fasti_events::address;
+use fasti_events::meeting::Meeting;
+use fasti_events::parsed::Event;
+use fasti_events::place::{CALENDAR_UIDS, is_calendar};
+use fasti_events::privacy::Privacy;
+use fasti_replication::replica::Replica;
+
+use crate::rules::history;
+use crate::{CalendarState, State};
+
+/// The events of an older store that one step adds rows for.
+const BACKFILL_BATCH: usize = 500;
+/// The limit on the former invitees of one event.
+const FORMER_MAX: usize = 2000;
+
+/// Updates an event's record. With `finds_author`, this reads the event's first entry, which is slow for an old event.
+pub(super) fn update(
+    log: &Replica,
+    calendars: &mut CalendarState,
+    uid: &str,
+    event: &Event,
+    finds_author: bool,
+) {
+    let meeting = Meeting::of(event.object());
+    let invited: BTreeSet<Tag> =
+        meeting.attendees().chain(meeting.organizer()).map(Tag::of).collect();
+    // `None` for a public event.
+    let is_secret = calendars.private().get(uid).map(|overlay| overlay.is_secret());
+    let is_public = is_secret.is_none();
+
+    let state = State::new(log, calendars);
+    // After an erasure, the first entry is the admin's.
+    let updates_author = finds_author
+        && is_secret != Some(true)
+        && event.policy().is_none()
+        && !history::was_erased(state, uid);
+    let new_author = if updates_author { author(state, uid) } else { None };
+
+    // A private calendar concerns the invitees of all its events.
+    let calendar = format!("{CALENDAR_UIDS}{}", event.calendar());
+    if !is_public && !invited.is_empty() && calendars.private().contains(&calendar) {
+        calendars.people_mut().update(&calendar, |people| people.invited.extend(&invited));
+    }
+
+    calendars.people_mut().update(uid, |people| {
+        if updates_author {
+            people.author = new_author;
+        }
+
+        let becomes_secret = people.is_secret == Some(false) && is_secret == Some(true);
+        people.was_public |= becomes_secret;
+        people.is_secret = is_secret;
+        if is_public {
+            people.owner = None;
+            people.was_public = false;
+        }
+
+        if !is_calendar(uid) {
+            let room = FORMER_MAX.saturating_sub(people.former.len());
+            people.former.extend(people.invited.difference(&invited).take(room));
+            people.invited = invited;
+        }
+    });
+}
+
+/// Removes what users keep of an event that is gone, unless a hold or a removal can still bring it back.
+pub(super) fn purge_if_final(log: &Replica, calendars: &mut CalendarState, uid: &str) {
+    let erasures = history::erasures(State::new(log, calendars), uid);
+    if erasures.iter().all(|at| !log.erasures().open().contains(at)) {
+        calendars.people_mut().purge(uid);
+        calendars.imports_mut().purge(uid);
+    }
+}
+
+/// Adds the rows for some of the events that release 0.1 stored.
+pub(super) fn backfill(log: &Replica, calendars: &mut CalendarState) {
+    let Some(after) = calendars.people().backfill() else { return };
+    let mut uids = Vec::new();
+    calendars.projection().each_uid(after, |uid| {
+        if uid != after {
+            uids.push(uid);
+        }
+        uids.len() < BACKFILL_BATCH
+    });
+
+    for uid in &uids {
+        let Some(copy) = calendars.projection().working_copy(uid) else { continue };
+        update(log, calendars, uid, &copy.event, true);
+        calendars.projection_mut().complete_index(uid);
+        if calendars.private().contains(uid) {
+            backfill_owner(log, calendars, uid);
+        }
+    }
+
+    let is_done = uids.len() < BACKFILL_BATCH;
+    let resume_after = if is_done { None } else { uids.pop() };
+    calendars.people_mut().set_backfill(resume_after);
+}
+
+/// The owner of an older private event is the local user who last wrote its privacy.
+fn backfill_owner(log: &Replica, calendars: &mut CalendarState, uid: &str) {
+    let privacy_edit =
+        history::last_writer(State::new(log, calendars), uid, |path| path == Privacy::FIELD);
+    let local_edit = privacy_edit.filter(|at| log.origin_of(*at) == log.origin());
+    let user = local_edit.and_then(|at| log.person_of(at)).filter(|name| is_user_name(name));
+    let owner = user.as_deref().map(Tag::of);
+
+    calendars.people_mut().update(uid, |people| {
+        people.owner = people.owner.or(owner);
+        // Until the operator switches to visibility per user, all users see it.
+        people.was_public |= privacy_edit.is_some();
+    });
+}
+
+/// The address of the user who created an event. `None` if no user did.
+fn author(state: State<'_>, uid: &str) -> Option<Tag> {
+    let graph = state.log.graph();
+    let first = graph.index_by_prefix(&state.calendars.documents().created(graph, uid)?)?;
+    let name = state.log.person_of(first).filter(|name| is_user_name(name))?;
+    Some(Tag::of(&address::of_person(&name, &state.log.address_name_of(&graph.author(first)))))
+}

@@ -1,0 +1,133 @@
+//! How much of a private event or a draft policy an actor sees, and who may change a private event.
+//!
+//! The actor can be a user, a program's named token, a synced system or the node itself. Its [`Access`] is to the full event, to
+//! its time only ("Busy"), or to nothing. An office can share its private events among all its users. With
+//! [`PrivateVisibility::User`], each is *restricted* to its own people instead, whom [`EventPeople`] lists.
+//!
+//! A calendar's properties are stored like an event, so the same rules cover private calendars.
+
+use fasti_base::actor::Actor;
+use fasti_base::error::CommandError;
+use fasti_base::person::{PUBLIC, PersonRole, User};
+use fasti_events::meeting::Meeting;
+use fasti_events::place::CALENDAR_UIDS;
+use fasti_events::privacy::Privacy;
+use fasti_model::PrivateVisibility;
+use fasti_replication::replica::Replica;
+
+use super::user;
+use crate::State;
+use crate::calendars::people::EventPeople;
+use crate::calendars::working_copy::WorkingCopy;
+use crate::present::{Access, UserInput};
+use crate::rules::policies;
+use crate::rules::privacy::other_owners;
+
+/// An event's people, if this office hides its details from those whom it does not concern.
+pub fn people_if_restricted(state: State<'_>, uid: &str) -> Option<EventPeople> {
+    let is_hidden = state.calendars.people().visibility() == PrivateVisibility::User
+        && state.calendars.private().contains(uid);
+    if !is_hidden {
+        return None;
+    }
+
+    let people = state.calendars.people().of(uid);
+    people.is_restricted().then_some(people)
+}
+
+/// How much of an event or a calendar an actor sees.
+pub fn access(state: State<'_>, actor: &Actor, uid: &str) -> Access {
+    if hides_draft(state, actor, uid) {
+        return Access::None;
+    }
+
+    // Sharing private events among an office's users does not share them with its programs.
+    if actor.is_named_token() && state.calendars.private().contains(uid) {
+        return state.calendars.people().of(uid).access(&User::public());
+    }
+
+    if is_limited(actor)
+        && let Some(people) = people_if_restricted(state, uid)
+        && let Some(viewer) = viewer(state.log, actor)
+    {
+        return people.access(&viewer);
+    }
+    Access::Full
+}
+
+/// Whether an event is a draft policy and the actor is not an editor.
+pub fn hides_draft(state: State<'_>, actor: &Actor, uid: &str) -> bool {
+    !actor.has_role(PersonRole::Editor) && state.calendars.projection().is_draft(uid)
+}
+
+/// Whether other users' private events are hidden from an actor.
+pub fn is_limited(actor: &Actor) -> bool {
+    actor.user_name().is_some() || actor.name() == Some(PUBLIC) || actor.is_named_token()
+}
+
+/// The user whose access an actor has. `None` if the actor sees everything.
+pub fn viewer(log: &Replica, actor: &Actor) -> Option<User> {
+    is_limited(actor).then(|| user(log, actor).unwrap_or_else(User::public))
+}
+
+/// What [`crate::present::present`] needs to show an event to an actor who is a user.
+pub fn user_input(state: State<'_>, actor: &Actor, uid: &str) -> Option<UserInput> {
+    let user = viewer(state.log, actor)?;
+    Some(UserInput {
+        access: access(state, actor, uid),
+        personal: state.calendars.people().personal(uid, &user),
+        addresses: user.addresses,
+    })
+}
+
+/// Refuses any request about an event whose details the actor must not see.
+pub fn check_visible(state: State<'_>, actor: &Actor, uid: &str) -> Result<(), CommandError> {
+    match access(state, actor, uid) {
+        Access::Full => Ok(()),
+        Access::Busy => Err(private_to_another_user(uid)),
+        Access::None => Err(CommandError::UnknownEvent(uid.to_owned())),
+    }
+}
+
+/// Finds a policy whose details the actor may see. A hidden one gets the same error as an unknown ID.
+pub fn find_policy(state: State<'_>, actor: &Actor, id: &str) -> Result<WorkingCopy, CommandError> {
+    let copy = policies::find(state, id)?;
+    match access(state, actor, &copy.uid) {
+        Access::Full => Ok(copy),
+        Access::Busy => Err(private_to_another_user(&copy.uid)),
+        Access::None => Err(CommandError::UnknownPolicy(id.to_owned())),
+    }
+}
+
+/// Refuses to change another user's private event or calendar, at any office. Personal data such as reminders is not checked here.
+pub fn check_editable(state: State<'_>, actor: &Actor, uid: &str) -> Result<(), CommandError> {
+    if state.calendars.people().visibility() != PrivateVisibility::User {
+        return Ok(());
+    }
+    let Some(user) = user(state.log, actor) else { return Ok(()) };
+    check_visible(state, actor, uid)?;
+
+    let Some(copy) = state.event(uid) else { return Ok(()) };
+    let is_foreign = match people_if_restricted(state, uid) {
+        Some(people) => {
+            !people.belongs_to(&user) && !Meeting::of(copy.event.object()).is_organized_by(&user)
+        }
+        // It is not restricted here, but another office may have its details. Policies are exempt.
+        None => {
+            copy.event.privacy() != Privacy::Public
+                && copy.event.policy().is_none()
+                && !state.calendars.private().contains(uid)
+                && !state.calendars.people().of(uid).belongs_to(&user)
+                && !other_owners(state, uid).is_empty()
+        }
+    };
+    if is_foreign { Err(private_to_another_user(uid)) } else { Ok(()) }
+}
+
+/// The error for a change to another user's private event or calendar.
+pub fn private_to_another_user(uid: &str) -> CommandError {
+    CommandError::NotAllowed(match uid.strip_prefix(CALENDAR_UIDS) {
+        Some(calendar) => format!("calendar {calendar:?} is private to another user"),
+        None => format!("event {uid:?} is private to another user, and only they can change it"),
+    })
+}

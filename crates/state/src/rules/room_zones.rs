@@ -1,0 +1,113 @@
+//! The time zone in which an all-day or floating event holds its rooms.
+//!
+//! A room's day is that of its office. An event's first booking records that zone in the event, so that all offices
+//! compute the same times, even after the office changes its zone or hands the room over.
+
+use fasti_base::ids::ResourceId;
+use fasti_booking::ResourceBookings;
+use fasti_events::overrides;
+use fasti_events::parsed::Event;
+use fasti_events::schedule::ZONE;
+use fasti_events::time_fields::{START, TIME_ZONE};
+use fasti_replication::bodies::resource::ResourceKind;
+use serde_json::Value;
+
+use super::bookings::Times;
+use super::invitations::Invited;
+use crate::{CalendarState, State};
+
+/// The zone of a resource's office, if that has announced one.
+pub fn of_room<'a>(calendars: &'a CalendarState, room: ResourceBookings<'_>) -> Option<&'a str> {
+    calendars.directory().zone_of(&room.owner())
+}
+
+/// Whether the event or one of its occurrences has no time zone.
+pub fn has_floating_time(event: &Event) -> bool {
+    let mut patches = overrides::all(event.object());
+    let has_floating_occurrence =
+        patches.any(|(_, patch)| patch.get(TIME_ZONE).is_some_and(Value::is_null));
+    let is_floating = event.schedule().is_floating() || has_floating_occurrence;
+    event.schedule().has_start() && is_floating
+}
+
+/// Whether an event must stay without a zone because it is already booked in UTC, as releases up to 0.6 did.
+///
+/// A zone would shift its claims, perhaps into another event's hours. A move needs new hours anyway.
+pub fn keeps_legacy_utc_booking(
+    calendars: &CalendarState,
+    uid: &str,
+    before: Option<&Event>,
+    after: &Event,
+) -> bool {
+    let Some(before) = before else { return false };
+    let was_in_utc = has_floating_time(before) && before.schedule().booking_zone().is_none();
+    let is_moved = before.object().get(START) != after.object().get(START);
+    was_in_utc && !is_moved && !booked(calendars, uid).is_empty()
+}
+
+/// The resource whose zone an event gets: one that it has booked, or else one that it invites.
+/// Among several, rooms come before people and vehicles, and then names decide.
+pub fn first_room<'a>(
+    calendars: &'a CalendarState,
+    uid: &str,
+    event: &Event,
+) -> Option<ResourceBookings<'a>> {
+    let mut ids = booked(calendars, uid);
+    if ids.is_empty() {
+        ids.extend(Invited::of(calendars, uid, event).ids());
+    }
+    let resources = ids.iter().filter_map(|id| calendars.bookings().register(id));
+    resources.min_by_key(|resource| {
+        let description = resource.description();
+        (description.kind != ResourceKind::Room, &description.name)
+    })
+}
+
+/// Says why an event's booking may miss the room's day. `now` is a Unix time in milliseconds.
+pub fn warning(
+    state: State<'_>,
+    room: ResourceBookings<'_>,
+    event: &Event,
+    now: i64,
+) -> Option<String> {
+    if !has_floating_time(event) {
+        return None;
+    }
+    let name = &room.description().name;
+    let used = event.schedule().booking_zone().unwrap_or("UTC");
+    let Some(local) = of_room(state.calendars, room) else {
+        return Some(format!(
+            "{name} is booked in {used}, because its office has not announced a time zone"
+        ));
+    };
+
+    // Two names, such as America/Toronto and America/New_York, can give the same hours.
+    let differs_in = |zone: &str| {
+        zone != used && Times::live(event, now).ok() != Times::live(&in_zone(event, zone), now).ok()
+    };
+    if differs_in(local) {
+        return Some(format!("{name} is booked in {used}, but its office is in {local}"));
+    }
+
+    // A server on UTC says nothing about its office. If the network's days begin elsewhere, the room's probably do too.
+    let network = state.calendars.settings().zone(state.log.graph(), &|_| true);
+    let is_doubtful = state.calendars.directory().is_zone_unset(&room.owner()) && !network.is_utc();
+    is_doubtful.then(|| {
+        format!(
+            "{name} is booked in {used}, because its office has not set a time zone, although the network's is {}",
+            network.name()
+        )
+    })
+}
+
+/// The event with this zone for its bookings.
+pub fn in_zone(event: &Event, zone: &str) -> Event {
+    let mut object = event.object().clone();
+    object.insert(ZONE.into(), zone.into());
+    Event::new(object)
+}
+
+fn booked(calendars: &CalendarState, uid: &str) -> Vec<ResourceId> {
+    let bookings = calendars.bookings();
+    bookings.of_event(uid).filter(|resource| bookings.is_booked(resource, uid)).collect()
+}

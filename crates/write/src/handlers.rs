@@ -1,0 +1,19 @@
+//! The commands that write, as functions over a [`Transaction`](crate::transaction::Transaction).
+//!
+//! `events` writes one event, with the steps in `adoption` and `rooms`. Most other commands build on it.
+
+mod adoption;
+pub mod bookings;
+pub mod conflicts;
+pub mod ended_conflicts;
+pub mod erasure;
+pub mod events;
+pub mod external;
+pub mod meetings;
+pub mod network;
+pub mod policies;
+pub mod publications;
+pub mod rooms;
+pub mod side_approval;
+mod stored;
+pub mod undo;

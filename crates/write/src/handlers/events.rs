@@ -1,0 +1,238 @@
+//! Commands that write one event or calendar.
+//!
+//! Each command describes a [`Change`]. The transaction *interprets* it as an edit, and [`apply`] commits that edit and updates the
+//! event's bookings. An edit of a policy changes its working copy. If the policy has an adopted version, the edit can be held back
+//! until it is approved.
+//!
+//! A calendar app's copy of an event needs more steps (`uploads`).
+
+mod uploads;
+
+use fasti_base::error::{CommandError, Condition, Object, Written, invalid};
+use fasti_events::address;
+use fasti_events::meeting::Meeting;
+use fasti_events::place::{CALENDAR, CALENDAR_UIDS, Place};
+use fasti_events::privacy::Privacy;
+use fasti_model::PolicyStage;
+use fasti_model::command::Respond;
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::annotation::Cause;
+use fasti_state::rules::record::PolicyRecord;
+use fasti_state::rules::{history, holds, meetings, names, policies};
+use serde_json::Value;
+
+pub(crate) use self::uploads::save;
+pub use self::uploads::warn_app;
+pub(super) use self::uploads::{show_note, upload};
+use super::adoption::{carry, submission};
+use super::rooms::claims;
+use crate::interpret::{Change, EditImpact, Interpretation, Reply, STAYS_PRIVATE};
+use crate::transaction::Transaction;
+
+/// Interprets a change and applies it.
+pub fn write(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    change: Change<'_>,
+    condition: &Condition,
+) -> Result<Written, CommandError> {
+    let interpretation = tx.interpret(uid, change, condition)?;
+    apply(tx, uid, interpretation)
+}
+
+/// Resolves the calendar of an event or a patch in advance, for a command whose response is no [`Written`].
+pub(super) fn resolve_calendar(
+    tx: &mut Transaction<'_>,
+    event: &mut Object,
+) -> Result<(), CommandError> {
+    let Some(Value::String(name)) = event.get_mut(CALENDAR) else { return Ok(()) };
+    let (id, warning) = names::event_calendar(tx.state(), tx.actor(), name)?;
+    *name = id;
+    if let Some(warning) = warning {
+        tx.warn(warning);
+    }
+    Ok(())
+}
+
+/// Records an attendee's response. A user responds for themselves, and the node's token for anyone.
+pub fn respond(tx: &mut Transaction<'_>, request: Respond) -> Result<Written, CommandError> {
+    let Respond { uid, attendee, recurrence_id, response, condition } = request;
+    let attendee = attendee.as_deref().map(address::in_uri);
+    let address = match (meetings::user(tx.log(), tx.actor()), attendee) {
+        (Some(user), Some(other)) if !user.has_address(&other) => {
+            let problem = format!("you can respond only for yourself, as {}", user.address());
+            return Err(CommandError::NotAllowed(problem));
+        }
+        (Some(user), None) => {
+            Meeting::of(tx.event(&uid)?.event.object()).address_among(&user.addresses).to_owned()
+        }
+        (_, Some(address)) => address,
+        (None, None) => {
+            return Err(invalid(
+                "attendee",
+                "expected an address, because the token is not a user",
+            ));
+        }
+    };
+
+    let occurrence = recurrence_id.map(|id| id.to_string());
+    write(tx, &uid, Change::Respond(Reply { address, occurrence, response }), &condition)
+}
+
+/// Changes a calendar's properties, which are stored and merged like an event. `None` deletes it.
+pub fn edit_calendar(
+    tx: &mut Transaction<'_>,
+    calendar: &str,
+    patch: Option<Object>,
+) -> Result<Written, CommandError> {
+    // A place is a calendar and an event's name in it. Only the calendar's name needs the check.
+    Place { calendar: calendar.to_owned(), name: "_".into() }.check()?;
+    if patch.is_none() {
+        holds::check_calendar(&holds::rules(tx.state()), calendar)?;
+    }
+
+    let sets_privacy = patch.as_ref().is_some_and(|patch| patch.contains_key(Privacy::FIELD));
+    let uid = format!("{CALENDAR_UIDS}{calendar}");
+    let written = write(tx, &uid, Change::Calendar(patch), &Condition::Always)?;
+
+    if sets_privacy {
+        reclassify_private_events(tx, calendar)?;
+    }
+    Ok(written)
+}
+
+/// An event's privacy also depends on its calendar's, so this office's private events there are interpreted again.
+fn reclassify_private_events(tx: &mut Transaction<'_>, calendar: &str) -> Result<(), CommandError> {
+    let mut uids = tx.calendars().projection().events_in(calendar, usize::MAX);
+    uids.retain(|uid| tx.calendars().private().contains(uid));
+
+    for uid in uids {
+        let interpretation = tx.interpret(&uid, Change::Reclassify, &Condition::Always)?;
+        if let Interpretation::Edit(edit) = interpretation {
+            tx.commit(*edit)?;
+        }
+    }
+    Ok(())
+}
+
+/// Commits an edit, if there is one, and makes the event's bookings follow it.
+pub(super) fn apply(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    interpretation: Interpretation,
+) -> Result<Written, CommandError> {
+    let edit = match interpretation {
+        Interpretation::Edit(edit) => edit,
+        Interpretation::Unchanged(Some(copy)) => {
+            let entry = history::last_entry(tx.state(), uid);
+            let written = Written::new(uid, entry, own_etag(tx, uid, copy.etag), false);
+            return Ok(note_pending(tx, written, None));
+        }
+        Interpretation::Unchanged(None) | Interpretation::Outdated(_) => {
+            return Err(CommandError::UnknownEvent(uid.to_owned()));
+        }
+    };
+
+    // If the edit withdraws a change to a policy, this also takes that change out of later amendments.
+    let (entry, effect) = carry::commit(tx, *edit)?;
+    let EditImpact { before, after, etag, warnings, outcomes, is_own_part, cause, .. } = effect;
+
+    // A user's own part is their response and personal data, which affect no booking and need no approval.
+    if !is_own_part {
+        claims::follow_edit(tx, uid, before.as_ref(), &after)?;
+        // Choosing one of a conflict's values proposes nothing.
+        if cause != Cause::Chosen {
+            submission::submit_if_required(tx, uid);
+        }
+    }
+
+    // The effect lacks the ETag if only merging can tell it.
+    let etag = etag.or_else(|| Some(tx.event(uid).ok()?.etag)).unwrap_or_default();
+    let is_new = before.is_none();
+    let mut written = Written::new(uid, entry, own_etag(tx, uid, etag), is_new);
+    if !is_own_part {
+        let edit = tx.log().graph().index(&entry);
+        // A publication that changed nothing but its type counts as repeating the working copy.
+        let edit = edit.filter(|at| is_new || !history::only_sets_type(tx.log(), *at));
+        written = note_pending(tx, Written { warnings, ..written }, edit);
+    }
+    if is_new && let Some(id) = policies::id_of(tx.state(), uid) {
+        written.warnings.extend(spelling_warning(tx, id));
+    }
+    tx.report(outcomes, written.pending, &mut written.warnings);
+    Ok(written)
+}
+
+/// Warns if a new policy's ID differs from another's only in letter case. An imported file's reader has the same text for two
+/// such rows, so its report lists it once.
+pub(super) fn spelling_warning(tx: &Transaction<'_>, id: &str) -> Option<String> {
+    let state = tx.state();
+    state.calendars.projection().policy_spellings(id).iter().find_map(|uid| {
+        let other = policies::id_of(state, uid).filter(|other| *other != id)?;
+        meetings::check_visible(state, tx.actor(), uid).ok()?;
+        Some(format!("{id:?} and {other:?} differ only in letter case, and are two policies"))
+    })
+}
+
+/// Logs the schedule values that have no effect, for an input that cannot show a warning.
+pub(super) fn log_diagnostics(tx: &mut Transaction<'_>, written: &Written) {
+    if written.warnings.is_empty() {
+        return;
+    }
+    if written.warnings.iter().any(|warning| warning == STAYS_PRIVATE) {
+        tx.alarm(format!("event {:?}: {STAYS_PRIVATE}", written.uid));
+    }
+
+    let Ok(copy) = tx.event(&written.uid) else { return };
+    for diagnostic in fasti_calendar::diagnose(copy.event.object()) {
+        tx.alarm(format!("event {:?}: {diagnostic}; see `fasti event check`", written.uid));
+    }
+}
+
+/// The ETag that the actor gets with the event. A user's also covers their personal data.
+pub(super) fn own_etag(tx: &Transaction<'_>, uid: &str, shared: String) -> String {
+    match meetings::user(tx.log(), tx.actor()) {
+        Some(user) => tx.calendars().people().personal(uid, &user).etag(&shared),
+        None => shared,
+    }
+}
+
+/// Tells the writer if a change does not take effect. `edit` is its entry, unless it repeats the working copy.
+fn note_pending(tx: &Transaction<'_>, mut written: Written, edit: Option<Index>) -> Written {
+    let record = tx.policy(&written.uid);
+    let Some(effect) = pending_effect(&record) else { return written };
+    let id = policies::label(tx.state(), &written.uid);
+
+    // Only a policy that was published without an approval can take an edit while other changes wait.
+    let is_published = record.stage() == PolicyStage::Published;
+    written.pending = !is_published || edit.is_none_or(|at| record.lifecycle.holds_back(at));
+    written.warnings.push(match written.pending {
+        true => format!("this change to {id:?} is pending; {effect} until it is approved"),
+        false => format!("this change applies; other changes to {id:?} still await approval"),
+    });
+    written
+}
+
+/// What holds until the working copy is approved. `None` if it is in effect.
+fn pending_effect(record: &PolicyRecord<'_>) -> Option<&'static str> {
+    let lifecycle = &record.lifecycle;
+    if lifecycle.is_hidden() {
+        return Some("the policy is a draft, which reaches no calendar or subscriber");
+    }
+    if lifecycle.is_refused() {
+        return Some("an approver has revoked or rejected the policy, so it binds no office");
+    }
+
+    match record.stage() {
+        PolicyStage::Draft | PolicyStage::Proposed if !lifecycle.held_back().is_empty() => {
+            Some("calendars show the policy as a proposal")
+        }
+        PolicyStage::Approved if record.awaits_approval() => {
+            Some("calendars show the approved version")
+        }
+        PolicyStage::Published if record.awaits_approval() => {
+            Some("calendars show the published version")
+        }
+        _ => None,
+    }
+}

@@ -1,0 +1,210 @@
+//! Imports one event from a file.
+//!
+//! 1. [`Placement`] finds the stored event that it is, or chooses the UID of a new one.
+//! 2. The file's version is merged with the stored one.
+//! 3. The event is skipped if it belongs to another office or user, if the merge rejects it, or if it has expired.
+//! 4. The result is written, and the row is recorded for the next import.
+//!
+//! This node records a [`SourceRow`] for each event of a source, under its row key, which can differ from the stored UID. A row is
+//! *foreign* if it matched another office's or user's event.
+
+use fasti_base::error::{CommandError, Object};
+use fasti_calendar::merge::{self, Incoming, Note};
+use fasti_events::place::{CALENDAR, KNOWN_AS};
+use fasti_events::privacy::Privacy;
+use fasti_model::SourceOutcome;
+use fasti_policy as policy;
+use fasti_state::calendars::imports::SourceRow;
+use serde_json::json;
+
+use super::notes::Notes;
+use super::placement::{Destination, Placement};
+use super::source::Source;
+use super::{changed_ids, destroyed, store};
+use crate::interpret::booked_room;
+use crate::transaction::Transaction;
+
+const STAYS_PRIVATE: &str = "stays private, because the file does not say that it is public; to publish it, set Private to No or CLASS to PUBLIC";
+const BY_POSITION: &str = "changes an earlier import's event with the same title and start; without a UID or a source, such rows match by position, so give each list a source name";
+
+pub(super) fn import(
+    tx: &mut Transaction<'_>,
+    placement: &Placement<'_>,
+    notes: &mut Notes,
+) -> Result<SourceOutcome, CommandError> {
+    let Placement { source, calendar, overwrite, .. } = *placement;
+    let mut incoming = placement.incoming.clone();
+    let is_list_row = is_list_row(&incoming);
+    let destination = if is_list_row {
+        find_list_row(tx, placement, notes)?
+    } else {
+        placement.find(tx, &mut notes.warnings)?
+    };
+    let Destination { uid, known_as, inherited_privacy } = destination;
+
+    // Give the file's event its stored UID. Its own UID is the row's key.
+    let archive = booked_room::InputKind::Archive;
+    booked_room::remove(tx.state(), &uid, &mut incoming.event, archive);
+    let uid_in_file = incoming.event.insert("uid".into(), json!(uid)).unwrap_or_default();
+    let key = uid_in_file.as_str().unwrap_or_default();
+    if let Some(known_as) = known_as {
+        incoming.event.insert(KNOWN_AS.to_owned(), json!(known_as));
+    }
+
+    let stored = store::view(tx, &uid);
+    let recorded = source.row(tx, key).filter(|row| row.uid == uid);
+    let is_matched_by_position =
+        recorded.is_some() && source.context.source.name.is_empty() && placement.lacks_uid();
+
+    // A new event must not disclose the private event that it may duplicate.
+    let is_privacy_omitted = !incoming.event.contains_key(Privacy::FIELD);
+    if is_privacy_omitted && stored.is_none() && inherited_privacy != Privacy::Public {
+        incoming.event.insert(Privacy::FIELD.into(), json!(inherited_privacy.as_str()));
+    }
+
+    // Merge it with the stored event. If that was canceled because its row had left the file, the row's return undoes this.
+    let mut current = stored.clone();
+    let has_returned = recorded.as_ref().is_some_and(|row| row.is_canceled);
+    if has_returned && let Some(current) = &mut current {
+        copy_status(&incoming.event, current);
+    }
+    let merged = merge::merge(current.as_ref(), &incoming, overwrite);
+
+    // Leave another owner's event alone, unless the file clearly means it.
+    let may_be_foreign = stored.is_some() && recorded.is_none_or(|row| row.is_foreign);
+    let other_owner = if may_be_foreign { source.other_owner(tx, &uid) } else { None };
+    if let Some(owner) = &other_owner
+        && merged.event.is_some()
+        && !overwrite
+        && !stored.as_ref().is_some_and(|stored| refers_to(&incoming, stored))
+    {
+        let reason = format!(
+            "skipped: the event with this UID belongs to {owner}; add --overwrite, or import into another --calendar"
+        );
+        return Ok(notes.skip(reason));
+    }
+
+    // A merge that changes nothing has no `event`. Its notes then explain a rejection, unless they report kept edits.
+    notes.kept_edits = merged.notes.iter().any(|note| matches!(note, Note::Kept(_)));
+    notes.warnings.extend(merged.notes.iter().map(Note::to_string));
+    let is_rejected = merged.event.is_none() && !merged.notes.is_empty() && !notes.kept_edits;
+    if is_rejected {
+        return Ok(SourceOutcome::Skipped);
+    }
+    let Some(mut event) = merged.event.or(current) else { return Ok(SourceOutcome::Skipped) };
+
+    // The calendar comes first, because its retention period decides whether the event has expired.
+    if let Some(calendar) = calendar {
+        set_calendar(tx, source, &uid, &mut event, calendar, &mut notes.warnings);
+    }
+    if let Some(reason) = destroyed::event_refusal(tx, &uid, &event, overwrite) {
+        notes.warnings.clear();
+        notes.kept_edits = false;
+        return Ok(notes.skip(reason.into()));
+    }
+    notes.warnings.extend(destroyed::warning(tx, &uid));
+
+    let privacy = Privacy::of(&event);
+    if is_privacy_omitted && is_whole_event(&incoming) && privacy != Privacy::Public {
+        notes.warnings.push(STAYS_PRIVATE.into());
+    }
+    if let Some(stored) = &stored {
+        notes.warnings.extend(disclosure_warning(stored, privacy));
+    }
+
+    // Write the event, and record its row.
+    let outcome = if stored.as_ref() == Some(&event) {
+        SourceOutcome::Unchanged
+    } else {
+        store::write_event(tx, &uid, event, stored, &mut notes.warnings)?
+    };
+    if is_matched_by_position && matches!(outcome, SourceOutcome::Changed(_)) {
+        notes.warnings.push(BY_POSITION.into());
+    }
+
+    let is_foreign = other_owner.is_some();
+    if !is_foreign && let Some(owner) = &source.context.owner {
+        tx.set_owner(&uid, owner);
+    }
+    if is_list_row {
+        let baseline = SourceRow::match_hashes(&incoming.event);
+        let row = SourceRow { uid, is_foreign, baseline, ..SourceRow::default() };
+        source.record(tx, key, row);
+    }
+    Ok(outcome)
+}
+
+/// Invitations, replies and policies are not rows of a list of events.
+fn is_list_row(incoming: &Incoming) -> bool {
+    matches!(incoming.method.as_deref(), None | Some("PUBLISH"))
+        && policy::published(&incoming.event).is_none()
+}
+
+/// Decides where a list's event is stored. A row that looks new may be an earlier one whose UID has changed.
+fn find_list_row(
+    tx: &Transaction<'_>,
+    placement: &Placement<'_>,
+    notes: &mut Notes,
+) -> Result<Destination, CommandError> {
+    let found = placement.find(tx, &mut notes.warnings)?;
+    if tx.working_copy(&found.uid).is_some() {
+        return Ok(found);
+    }
+
+    let event = &placement.incoming.event;
+    if let Some(former) = changed_ids::of_event(tx, placement.source, event, placement.calendar)? {
+        notes.former_key = former.key_fingerprint;
+        // The warnings so far were about adding a new event.
+        notes.warnings.clear();
+        return Ok(Destination { uid: former.uid, known_as: None, ..found });
+    }
+
+    if found.known_as.is_none() {
+        notes.warnings.extend(placement.duplicate_warning(tx));
+    }
+    Ok(found)
+}
+
+/// Whether the file's item is a scheduling message about the stored event, or an export of it.
+fn refers_to(incoming: &Incoming, stored: &Object) -> bool {
+    merge::is_addressed_to(stored, incoming) || merge::is_export_of(stored, incoming)
+}
+
+fn copy_status(from: &Object, to: &mut Object) {
+    for name in ["status", "progress"] {
+        to.shift_remove(name);
+        to.extend(from.get(name).map(|value| (name.to_owned(), value.clone())));
+    }
+}
+
+/// Puts an event into the calendar that the import names. A stored event moves only on request.
+fn set_calendar(
+    tx: &Transaction<'_>,
+    source: &Source<'_>,
+    uid: &str,
+    event: &mut Object,
+    calendar: &str,
+    warnings: &mut Vec<String>,
+) {
+    if let Some(stored) = tx.working_copy(uid)
+        && stored.calendar() != calendar
+        && !source.context.moves
+    {
+        let current = stored.calendar();
+        warnings.push(format!("stays in the calendar {current:?}, because no move was requested"));
+    } else {
+        event.insert(CALENDAR.into(), json!(calendar));
+    }
+}
+
+/// Whether an item is a complete event, and not one occurrence, a reply or a cancellation.
+fn is_whole_event(incoming: &Incoming) -> bool {
+    !incoming.event.contains_key("recurrenceId")
+        && matches!(incoming.method.as_deref(), None | Some("PUBLISH" | "REQUEST"))
+}
+
+/// The warning for a file that makes a stored event less private.
+fn disclosure_warning(stored: &Object, new: Privacy) -> Option<String> {
+    let old = Privacy::of(stored);
+    (old > new).then(|| format!("the file changes it from {} to {}", old.as_str(), new.as_str()))
+}

@@ -1,0 +1,32 @@
+//! Collects the warnings and other details that the import of one item reports, besides its outcome.
+
+use fasti_model::SourceOutcome;
+use fasti_policy::timeline::Standing;
+
+/// The warning for a write that awaits approval. The response's `is_pending` is derived from its presence.
+pub(super) const PENDING: &str = "this change is pending; it takes effect when it is approved";
+
+#[derive(Default)]
+pub(super) struct Notes {
+    pub(super) warnings: Vec<String>,
+    /// Whether later edits in Fasti were kept against the file.
+    pub(super) kept_edits: bool,
+    pub(super) policy: Option<AffectedPolicy>,
+    /// The fingerprint of the key that the row had in an earlier import, if its UID or policy ID has changed.
+    pub(super) former_key: Option<String>,
+}
+
+/// The policy that an item is about.
+pub(super) struct AffectedPolicy {
+    pub(super) uid: String,
+    /// Whether it bound an office before the item was imported. `None` if it did not exist.
+    pub(super) standing_before: Option<Standing>,
+}
+
+impl Notes {
+    /// Reports why the item is skipped, and returns that outcome.
+    pub(super) fn skip(&mut self, warning: String) -> SourceOutcome {
+        self.warnings.push(warning);
+        SourceOutcome::Skipped
+    }
+}

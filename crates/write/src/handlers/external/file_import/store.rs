@@ -1,0 +1,147 @@
+//! Reads and writes the stored event or policy for a file's row, and reports which of its fields changed.
+//!
+//! Importing the same file twice must not add log entries, so a change without a visible effect is not written.
+
+use std::collections::BTreeSet;
+
+use fasti_base::error::{CommandError, Condition, Object};
+use fasti_calendar::ical::KEPT;
+use fasti_events::attachments;
+use fasti_events::meeting::has_participants;
+use fasti_events::origin::INVITE;
+use fasti_model::SourceOutcome;
+use fasti_policy::fields::AMENDMENTS;
+use fasti_policy::{self as policy, PolicyEvent, PolicyKind, outcomes};
+use fasti_query::views;
+use fasti_state::calendars::imports::SourceRow;
+use serde_json::{Value, json};
+
+use super::notes::PENDING;
+use super::source::Source;
+use crate::handlers::events;
+use crate::interpret::{Change, Interpretation};
+use crate::transaction::Transaction;
+
+/// The event as the importing user sees it. An earlier import put the file's alarms into their personal data.
+pub(super) fn view(tx: &Transaction<'_>, uid: &str) -> Option<Object> {
+    Some(views::event(tx.state(), tx.actor(), uid).ok()?.event)
+}
+
+/// A policy's original terms, as in a payload. `None` if there is no such policy.
+pub(super) fn original_terms(tx: &Transaction<'_>, uid: &str) -> Option<Object> {
+    policy::published(tx.working_copy(uid)?.object())
+}
+
+/// Writes an event, without its new attachments if it is too large with them.
+pub(super) fn write_event(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    mut event: Object,
+    stored: Option<Object>,
+    warnings: &mut Vec<String>,
+) -> Result<SourceOutcome, CommandError> {
+    // A file import sends no invitations.
+    if has_participants(&event) {
+        event.insert(INVITE.into(), json!(false));
+    }
+
+    let smaller = attachments::without_new(&event, || stored);
+    let mut attempt = |event, warnings: &mut Vec<String>| {
+        write(tx, uid, Change::ReplaceFromFile(event), Object::clone, warnings)
+    };
+    let earlier_warnings = warnings.len();
+    match (attempt(event, warnings), smaller) {
+        (Err(CommandError::TooLarge { .. }), Some(smaller)) => {
+            warnings.truncate(earlier_warnings);
+            warnings.push(attachments::WARNING.into());
+            attempt(smaller, warnings)
+        }
+        (result, _) => result,
+    }
+}
+
+/// Cancels a row's policy or removes its amendment, unless another office or user created the policy. Returns whether it did.
+pub(super) fn cancel_policy(
+    tx: &mut Transaction<'_>,
+    source: &Source<'_>,
+    row: &SourceRow,
+    id: Value,
+    warnings: &mut Vec<String>,
+) -> Result<bool, CommandError> {
+    if let Some(owner) = source.other_owner(tx, &row.uid) {
+        warnings.push(format!("not canceled, because {owner} created it"));
+        return Ok(false);
+    }
+
+    let mut payload = Object::from_iter([("policy_id".to_owned(), id)]);
+    let kind = match &row.amendment {
+        Some(day) => {
+            payload.insert(AMENDMENTS.name.to_owned(), json!({ day: null }));
+            PolicyKind::Update
+        }
+        None => PolicyKind::Cancel,
+    };
+    let publication = PolicyEvent::new(kind, payload)?;
+    write(tx, &row.uid, Change::Publish(&publication), Object::clone, warnings)?;
+    Ok(true)
+}
+
+/// Writes a change if it creates the event or alters one of its fields. `fields_of` returns an event's fields under the names
+/// that the report uses.
+pub(super) fn write(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    change: Change<'_>,
+    fields_of: fn(&Object) -> Object,
+    warnings: &mut Vec<String>,
+) -> Result<SourceOutcome, CommandError> {
+    let Interpretation::Edit(edit) = tx.interpret(uid, change, &Condition::Always)? else {
+        return Ok(SourceOutcome::Unchanged);
+    };
+
+    let effect = edit.effect();
+    let outcome = match &effect.before {
+        None => SourceOutcome::Created,
+        Some(before) => {
+            let old = fields_of(before.object());
+            let new = fields_of(effect.after.object());
+            let names = changed_fields(&old, &new);
+            if names.is_empty() {
+                return Ok(SourceOutcome::Unchanged);
+            }
+            SourceOutcome::Changed(names)
+        }
+    };
+
+    // The file's reader has already reported the diagnostics.
+    let mut diagnosed = Vec::new();
+    if !effect.warnings.is_empty() {
+        let diagnostics = fasti_calendar::diagnose(effect.after.object());
+        diagnosed.extend(diagnostics.iter().map(ToString::to_string));
+    }
+    warnings.extend(effect.warnings.iter().filter(|warning| !diagnosed.contains(warning)).cloned());
+    warnings.extend(outcomes::warnings(&effect.outcomes));
+
+    let earlier_conflicts = tx.ended_conflicts().len();
+    let written = events::apply(tx, uid, Interpretation::Edit(edit))?;
+    if written.pending {
+        warnings.push(PENDING.into());
+    }
+    let newly_ended = &tx.ended_conflicts()[earlier_conflicts..];
+    warnings.extend(newly_ended.iter().map(|conflict| conflict.warning.clone()));
+    Ok(outcome)
+}
+
+/// The names of the changed fields, to show to the user. They omit the fields that every import sets.
+fn changed_fields(before: &Object, after: &Object) -> Vec<String> {
+    let mut names: BTreeSet<&str> = before.keys().chain(after.keys()).map(String::as_str).collect();
+    names.remove("updated");
+    names.remove(INVITE);
+    names.retain(|name| before.get(*name) != after.get(*name));
+
+    // The preserved iCalendar lines repeat other fields, so they are named only if nothing else changed.
+    if names.len() > 1 {
+        names.remove(KEPT);
+    }
+    names.into_iter().map(str::to_owned).collect()
+}

@@ -1,0 +1,108 @@
+//! Keeps a read-only source, such as a feed or a mailbox, from bringing back text that was erased in Fasti.
+//!
+//! Other systems receive the redacted event, which becomes their new common version. Fasti cannot write to a read-only
+//! source, so that source still has everything that was erased. For example, an admin erases a name from a description, and
+//! the feed later fixes a typo in it. Importing that change would bring the name back, so it is ignored.
+
+use std::collections::BTreeSet;
+
+use fasti_base::error::CommandError;
+use fasti_events::event::{self, Flat};
+use fasti_events::overrides::OVERRIDES;
+use fasti_events::place::says_when;
+use fasti_events::responses::is_response;
+use fasti_model::ImportEdit;
+use fasti_state::rules::history;
+
+use crate::transaction::Transaction;
+
+/// Removes the source's changes to text and participants that may have been erased in Fasti. If an erasure removed the
+/// edits that the source knew, this also bases the edit on the remaining history.
+pub fn keep_redactions(
+    tx: &mut Transaction<'_>,
+    edit: &mut ImportEdit,
+    is_feed: bool,
+) -> Result<(), CommandError> {
+    let state = tx.state();
+    let uid = &edit.uid;
+    let Some((before, known_heads)) = &mut edit.before else { return Ok(()) };
+
+    let was_erased = history::was_erased(state, uid);
+    // Private details have no history that shows an erasure, and a feed can make them public afterward.
+    let is_private = edit.owner.invitee().is_none() && state.calendars.private().contains(uid);
+    let keeps_text = was_erased || is_private;
+    let needs_check = keeps_text || is_feed;
+    if !needs_check || state.event(uid).is_none() {
+        return Ok(());
+    }
+    if let Some(first) = history::restart_after(state, uid, known_heads) {
+        *known_heads = vec![first];
+    }
+
+    // `old` and `new` are the source's versions, and `stored` is Fasti's.
+    let Some(after) = &mut edit.event else { return Ok(()) };
+    let old = event::flatten(before)?;
+    let mut new = event::flatten(after)?;
+    let stored = state.calendars.local_fields(state.log.graph(), uid);
+
+    let removed_guests = &guests(&old) - &guests(&stored);
+    let has_lost_content = was_erased || !removed_guests.is_empty();
+    let may_be_erased = |path: &String| {
+        // The original iCalendar lines repeat all participants and text.
+        let may_repeat_it = has_lost_content && event::is_kept(path);
+        let is_of_removed_guest =
+            guest_field(path).is_some_and(|field| removed_guests.contains(&field.guest_id));
+        let was_edited_here = old.get(path).is_some_and(|leaf| stored.get(path) != Some(leaf));
+        let is_edited_text = keeps_text && was_edited_here && may_have_text(path);
+        may_repeat_it || is_of_removed_guest || is_edited_text
+    };
+
+    // Put the old values back in place of such changes. `withheld` is sorted, because it comes from a sorted map.
+    let withheld =
+        new.extract_if(.., |path, leaf| old.get(path) != Some(leaf) && may_be_erased(path));
+    let mut withheld = Vec::from_iter(withheld.map(|(path, _)| path));
+    if withheld.is_empty() {
+        return Ok(());
+    }
+    new.extend(old.into_iter().filter(|(path, _)| withheld.binary_search(path).is_ok()));
+    *after = event::unflatten(&new);
+
+    withheld.retain(|path| !event::is_kept(path));
+    if let Some(path) = withheld.first() {
+        let member = path.split('/').next().unwrap_or_default();
+        tx.alarm(format!(
+            "event {uid:?}: ignored its source's change to {member:?}, which may have erased text"
+        ));
+    }
+    Ok(())
+}
+
+/// False for the series' times, its revision and responses, which no erasure removes.
+fn may_have_text(path: &str) -> bool {
+    let is_series_time = says_when(path) && !path.starts_with(OVERRIDES);
+    !is_series_time && !matches!(path, "updated" | "sequence") && !is_response(path)
+}
+
+/// The IDs of the participants that the series or any occurrence names.
+fn guests(fields: &Flat) -> BTreeSet<String> {
+    let all = fields.keys().filter_map(|path| guest_field(path));
+    let identifying =
+        all.filter(|field| ["name", "email", "sendTo"].contains(&field.name.as_str()));
+    identifying.map(|field| field.guest_id).collect()
+}
+
+/// The part of a participant that a path leads to.
+struct GuestField {
+    guest_id: String,
+    /// Empty for the whole participant.
+    name: String,
+}
+
+fn guest_field(path: &str) -> Option<GuestField> {
+    // An override has a participant's path in one escaped key.
+    let path = path.replace("~1", "/");
+    let mut keys = path.split('/').skip_while(|key| *key != "participants").skip(1);
+    let guest_id = keys.next()?.into();
+    let name = keys.next().unwrap_or_default().into();
+    Some(GuestField { guest_id, name })
+}

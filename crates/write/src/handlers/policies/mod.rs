@@ -1,0 +1,7 @@
+//! Decisions about policies: proposals, approvals and sign-offs, and the settings for them.
+
+pub mod approvals;
+pub mod reinstate;
+pub(crate) mod selection;
+pub mod settings;
+pub mod sign_off;

@@ -1,0 +1,126 @@
+//! Validates edits to a policy's terms and amendments, and resolves the names in them.
+//!
+//! A value's *stored form* is the validated and normalized one that goes into the log. For example, the office name "Denver" is
+//! stored with that office's first key.
+
+mod values;
+
+use std::collections::BTreeSet;
+
+use fasti_base::error::{CommandError, invalid};
+use fasti_base::level::Level;
+use fasti_events::event::{self, FieldEdits, Flat, Leaf, LeafExt as _};
+use fasti_policy::amendments::AMENDMENTS_MAX;
+use fasti_policy::fields::{AMENDMENTS, DEADLINES, Kind, MOVES, Term};
+use fasti_policy::marks;
+use fasti_policy::parts::{DEADLINES_MAX, MOVES_MAX};
+use fasti_replication::replica::Replica;
+use fasti_replication::statement::Role;
+use fasti_state::State;
+use fasti_state::rules::{adoption, office_names};
+use serde_json::Value;
+
+pub(super) use self::values::stay;
+use self::values::validate;
+use super::target::EditTarget;
+
+/// Validates the edits and returns them in their stored form, without those that only repeat a stored value. `fields` is
+/// the event before them.
+pub(super) fn resolve(
+    state: State<'_>,
+    fields: &Flat,
+    mut edits: FieldEdits,
+) -> Result<FieldEdits, CommandError> {
+    // Another spelling of the same value is no change.
+    edits.retain(|path, new| match (fields.get(path), new) {
+        (Some(old), Some(new)) => !old.means(new),
+        _ => true,
+    });
+
+    let mut written = Vec::new();
+    for (path, leaf) in &edits {
+        if has_stored_form(path)
+            && let Some(leaf) = leaf
+        {
+            written.push((path.clone(), leaf.clone()));
+        }
+    }
+    if written.is_empty() {
+        return Ok(edits);
+    }
+
+    for (path, leaf) in written {
+        let stored = validate(state, &path, leaf)?;
+        if is_unchanged(state.log, &path, fields.get(&path), stored.as_ref()) {
+            edits.remove(&path);
+        } else {
+            edits.insert(path, stored);
+        }
+    }
+
+    check_counts(fields, &event::edited(fields.clone(), &edits))?;
+    Ok(edits)
+}
+
+/// Returns the stored form of a value from a payload, or null if the value removes the field. `None` if it is invalid.
+pub(crate) fn stored_form(state: State<'_>, path: &str, leaf: Leaf) -> Option<Value> {
+    let stored = validate(state, path, leaf).ok()?;
+    Some(stored.map_or(Value::Null, |leaf| leaf.to_json()))
+}
+
+/// Refuses a change to a stay, unless this office created the policy or is an approver.
+pub(super) fn check_stay(
+    state: State<'_>,
+    target: &EditTarget<'_>,
+    edits: &FieldEdits,
+) -> Result<(), CommandError> {
+    let is_stay = |path: &String| Term::at(path).is_some_and(|term| term.kind == Kind::Stay);
+    if !edits.keys().any(is_stay) || state.log.has_role(Role::Approver) {
+        return Ok(());
+    }
+    match adoption::Scope::now(state).creator(target.uid()) {
+        Some(creator) if creator != state.log.origin() => Err(CommandError::NotAllowed(format!(
+            "only {}, which created this policy, or an approver office can begin or end a stay",
+            state.log.current_name(&creator.first_key())
+        ))),
+        _ => Ok(()),
+    }
+}
+
+/// Whether a path's values are validated and converted. The terms of feature level 1 are stored as they are.
+fn has_stored_form(path: &str) -> bool {
+    path.starts_with(event::AMENDMENTS)
+        || marks::is_mark(path)
+        || Term::at(path).is_some_and(|term| term.level > Level::BASE)
+}
+
+/// Whether two stored forms mean the same. Two lists of offices can name the same offices differently, as after a renaming.
+fn is_unchanged(log: &Replica, path: &str, old: Option<&Leaf>, new: Option<&Leaf>) -> bool {
+    let names_offices =
+        Term::at(path).is_some_and(|term| matches!(term.kind, Kind::Offices | Kind::Stay));
+    match (old, new) {
+        _ if old == new => true,
+        (Some(old), Some(new)) if names_offices => {
+            office_names::is_repeat(log, &old.to_json(), &new.to_json())
+        }
+        _ => false,
+    }
+}
+
+/// Refuses too many deadlines, moves or amendments. A policy that is already over a limit, as after a merge, stays editable.
+fn check_counts(before: &Flat, after: &Flat) -> Result<(), CommandError> {
+    let limits = [(DEADLINES, DEADLINES_MAX), (MOVES, MOVES_MAX), (AMENDMENTS, AMENDMENTS_MAX)];
+    for (term, max) in limits {
+        if count_members(after, &term) > count_members(before, &term).max(max) {
+            let problem = format!("a policy has at most {max} {}", term.label.to_lowercase());
+            return Err(invalid(&term.path(), problem));
+        }
+    }
+    Ok(())
+}
+
+/// The number of deadlines, moves or amendments, each of which can have several fields.
+fn count_members(fields: &Flat, term: &Term) -> usize {
+    let keys = fields.keys().filter_map(|path| term.rest_of(path)?.split('/').nth(1));
+    BTreeSet::from_iter(keys).len()
+}
