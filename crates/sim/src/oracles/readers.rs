@@ -208,19 +208,37 @@ fn check_resource_rsvps(reader: Reader<'_>, view: &View) -> Result<(), Problem> 
         for (address, _) in address::participants(event) {
             let resource = view.resources.iter().find(|resource| resource.address == address);
             let Some((resource, item)) = resource.zip(reader.item_of(uid)?) else { continue };
-            let is_settled = view.bookings.iter().any(|booking| {
+            let settled = view.bookings.iter().find(|booking| {
                 (&booking.uid, booking.resource, booking.state)
                     == (uid, resource.id, BookingState::Settled)
                     && time == Some((booking.start.clone(), booking.end.clone()))
             });
+            let is_settled = settled.is_some();
             let rsvp = item.rsvps.iter().find(|rsvp| rsvp.address == address);
             let accepts = rsvp.map(|rsvp| rsvp.attendance == Attendance::Accepted);
+
+            // After a room for two shrinks to one, both bookings stay settled, and the room declines one of the meetings.
+            let capacity = resource.description.terms.capacity as usize;
+            let may_be_excess = settled.is_some_and(|own| settled_beside(own, view) >= capacity);
+            if may_be_excess && accepts == Some(false) {
+                continue;
+            }
             expect(accepts == Some(is_settled && !is_cancelled), || {
                 format!("{uid:?} is answered {rsvp:?}, and settled: {is_settled}")
             })?;
         }
     }
     Ok(())
+}
+
+/// The number of other settled bookings of the same resource that overlap this one, or whose buffers can.
+fn settled_beside(own: &BookingView, view: &View) -> usize {
+    let is_beside = |other: &&BookingView| {
+        let is_rival = other.resource == own.resource && other.id != own.id;
+        let touches = other.start <= own.end && own.start <= other.end;
+        is_rival && touches && other.state == BookingState::Settled
+    };
+    view.bookings.iter().filter(is_beside).count()
 }
 
 impl Follower {
