@@ -13,7 +13,7 @@ from urllib.request import ProxyHandler, Request, build_opener
 OPENER = build_opener(ProxyHandler({}))
 # Its days begin seven or six hours after those of UTC.
 ZONE = "America/Denver"
-SUBSCRIPTIONS = {"effective": {"options": {"effective": True}}, "approved": {"approved": True}, "working": {}}
+SUBSCRIPTIONS = {"effective": {}, "approved": {"approved": True}, "working": {"options": {"effective": False}}}
 
 
 class Network:

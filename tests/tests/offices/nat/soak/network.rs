@@ -116,7 +116,9 @@ impl Network {
     pub(super) fn set_up(&self) {
         self.hosts[0].call(&["policy", "require-approval", "on"]);
         let url = format!("http://127.0.0.1:{RECEIVER_PORT}/");
-        let subscription = json!({ "name": "SQLite", "kind": "webhook", "callback_url": url });
+        // The audit compares each receiver with its office's working copies, which include drafts and pending changes.
+        let options = json!({ "effective": false });
+        let subscription = json!({ "name": "SQLite", "callback_url": url, "options": options });
         for host in &self.hosts {
             wait_for("the receiver to listen", || Ok(host.receiver.get("/").is_ok())).unwrap();
             let response = host.api.request("POST", "/v1/subscriptions", &subscription.to_string());
