@@ -17,7 +17,7 @@ const BLOCK_BYTES: usize = 4096;
 /// As many inputs as share a commit in Fasti.
 const GROUP_MAX: usize = 2048;
 
-// As in crates/core/src/machine/receipt_queue.rs. Fasti names each policy by a hash, for which a padded ID stands here.
+// As in crates/core/src/receipt_queue.rs. Fasti names each policy by a hash, for which a padded ID stands here.
 const RECEIPT_DELAY_MS: u64 = 500;
 const JITTER_PER_NODE_MS: u64 = 100;
 const JITTER_MAX_MS: u64 = 4_000;
