@@ -83,8 +83,8 @@ test('the report and the evidence name the offices whose integrations lack a rev
   await core.go('compliance');
   await expect(cells(/Fees/)).toHaveText(['Confirmed by integrations', 'Not applicable', 'Confirmed by integrations']);
 
-  // A new integration writes nothing to the log, but the open view must notice it.
-  await denver.post('/v1/subscriptions', { name: 'Late', callback_url: `file://${denver.node.dir}/late` });
+  // An integration that skips the existing policies writes nothing to the log, but the open view must notice it.
+  await denver.post('/v1/subscriptions', { name: 'Late', callback_url: `file://${denver.node.dir}/late`, start: 'now' });
   await expect(page.getByRole('rowheader').filter({ hasText: 'Fees' })).toContainText('An integration may lack this version at Denver.');
   await expect(cells(/Fees/)).toHaveText(['Confirmed by integrations', 'Not applicable', 'Received']);
   await look(page, 'overview-missing');
@@ -128,7 +128,9 @@ test('5,000 policies and 40 offices are searched, paged and printed', async () =
       const late = number % 80 === 0 ? [number % 7] : [];
       const dates = { start: dayFromToday(-20), end: null, implement_by: dayFromToday(-5), deadlines: {} };
       const progress = { applies_to: all, received: all.filter((office) => office !== number % 900), confirmed: [], signed_off: all.filter((office) => !late.includes(office) && office !== number % 900), overdue: late };
-      return { policy: `P-${number}`, title: `Policy ${number}`, state: 'approved', standing: 'in_force', changed: false, disputed: false, canceled: false, ...dates, ...progress };
+      const duties = { open: [], late: [], missed: [], standings: [], signed_on: [], due_on: [], amendments: [], sign_off_days: [] };
+      const status = { state: 'approved', stage: 'approved', standing: 'in_force', proposed: false, change_pending: false, changed: false, disputed: false, canceled: false };
+      return { policy: `P-${number}`, title: `Policy ${number}`, ...status, ...dates, ...progress, ...duties };
     });
     return route.fulfill({ json: { offices, policies, next: first < 4500 ? String(first + 500) : null } });
   });
