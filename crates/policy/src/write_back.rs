@@ -157,6 +157,7 @@ pub fn merge(
     plan.settle_collisions();
     merger.merge_into_new_amendment(&mut plan);
     merger.drop_outdated(&mut plan, sender);
+    plan.drop_lone_unedited_day();
     merger.report(&mut plan, sender);
 
     if plan.is_empty() {
@@ -190,6 +191,8 @@ struct PlannedWrite {
     partly_outdated: Vec<String>,
     /// The fields of a new amendment that replace an unseen change to the earlier terms.
     replacing_earlier: Vec<String>,
+    /// The first or last day that is among the changes only because the other, edited one crosses Fasti's.
+    unedited_day: Option<&'static str>,
     merges: Vec<MergedValue>,
     outcomes: Vec<FieldOutcome>,
 }
@@ -222,6 +225,7 @@ impl PlannedWrite {
             undone,
             partly_outdated: Vec::new(),
             replacing_earlier: Vec::new(),
+            unedited_day: None,
             merges: Vec::new(),
             outcomes: Vec::new(),
         }
@@ -238,9 +242,25 @@ impl PlannedWrite {
             return;
         }
         for name in [START.name, END.name] {
-            if let Some(day) = record.get(name) {
-                self.changes.insert(name.to_owned(), day.clone());
+            let Some(day) = record.get(name) else { continue };
+            let was_edited = self.changes.insert(name.to_owned(), day.clone()).is_some();
+            if !was_edited {
+                self.unedited_day = Some(name);
             }
+        }
+    }
+
+    /// Drops the unedited day if the edited one is not written.
+    ///
+    /// Denver moves the first day to September. Boston's system, which still has January, ends the policy in June, but Fasti has a
+    /// newer last day. The first day then stays in September.
+    fn drop_lone_unedited_day(&mut self) {
+        let Some(unedited) = self.unedited_day else { return };
+        let has_both_days =
+            [START.name, END.name].iter().all(|day| self.changes.contains_key(*day));
+        if !has_both_days {
+            self.changes.remove(unedited);
+            self.collisions.remove(unedited);
         }
     }
 

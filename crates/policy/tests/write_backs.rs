@@ -116,6 +116,25 @@ fn a_changed_field_wins_and_conflicts_only_with_another_new_value() {
 }
 
 #[test]
+fn an_unedited_day_is_not_written_without_the_edited_day_that_crossed_it() {
+    let cases = [
+        // Fasti's days, the system's days, and the one that it edited.
+        (["2024-09-01", "2025-03-01"], ["2024-01-01", "2024-06-30"], "end_date"),
+        (["2023-01-01", "2024-06-30"], ["2024-09-01", "2024-12-31"], "start_date"),
+    ];
+    let days = |[first, last]: [&str; 2]| json!({ "start_date": first, "end_date": last });
+    for (in_fasti, in_system, edited) in cases {
+        let mut system = System::new();
+        system.change_in_fasti("policy_update", &days(in_fasti));
+        system.sender.time = Some(1);
+        system.sender.newer.insert(edited.into());
+
+        let found = summary(&system.write_back("policy_update", &days(in_system)));
+        assert_eq!(found, [json!(null), json!({ edited: "not_applied" })]);
+    }
+}
+
+#[test]
 fn null_clears_a_field_and_an_omission_does_not() {
     check(&json!([
         [{}, { "budget": null }, { "budget": null }, { "budget": "applied" }],
