@@ -131,8 +131,10 @@ fn a_booking_that_is_displaced_and_nobody_is_told_is_found() {
 #[test]
 #[ignore = "slow: .ci/test --slow runs it"]
 fn a_fetch_that_is_trusted_to_have_brought_all_is_found() {
-    let found = found("liars.toml", Mutation::TrustLast, 20);
-    assert_eq!(found, Some(Invariant::AllAgreeInTheEnd));
+    // An office then lacks entries for good. If a client got an answer for one of them, that shows first.
+    let found = found("liars.toml", Mutation::TrustLast, 20).unwrap();
+    let either = [Invariant::AllAgreeInTheEnd, Invariant::AnsweredIsKept];
+    assert!(either.contains(&found), "{found}");
 }
 
 #[test]
