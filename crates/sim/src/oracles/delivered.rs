@@ -244,15 +244,7 @@ impl Oracles {
         } else {
             vec![DeliveryState::Settled, DeliveryState::Tentative]
         };
-        let is_reviewed = |policy: &&PolicyView| match policy.state {
-            PolicyState::Draft => false,
-            PolicyState::Published => {
-                let has_requests = !policy.proposed.is_empty() || !policy.rejected.is_empty();
-                has_requests || policy.superseded_by.is_some()
-            }
-            _ => true,
-        };
-        let approval = policy.filter(is_reviewed).map(|policy| {
+        let approval = policy.filter(|policy| policy.state != PolicyState::Draft).map(|policy| {
             let mut approval = json!({ "state": policy.state, "changed": policy.changed });
             if policy.disputed {
                 approval["disputed"] = json!(true);
@@ -274,13 +266,18 @@ impl Expected {
     /// The name of the part in which a delivery differs.
     fn differing_part(&self, copy: &Delivery) -> Option<&'static str> {
         let approval = copy.approval.clone().unwrap_or(Value::Null);
+        // A published policy has an `approval` only from the first statement about it, such as a proposal that was retracted.
+        let plainly_published = json!({ "state": "published", "changed": false });
+        let is_expected = |expected: &Value| {
+            *expected == approval || (approval.is_null() && *expected == plainly_published)
+        };
         if !self.event.is_empty()
             && without_publication(&copy.event) != without_publication(&self.event)
         {
             Some("content")
         } else if !self.states.contains(&copy.state) {
             Some("state")
-        } else if self.approval.as_ref().is_some_and(|expected| *expected != approval) {
+        } else if self.approval.as_ref().is_some_and(|expected| !is_expected(expected)) {
             Some("approval")
         } else {
             None

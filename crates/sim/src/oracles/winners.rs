@@ -70,7 +70,10 @@ pub(super) fn check(
         for path in FIELDS {
             let values = live(path);
             let newest = values.iter().filter_map(|(time, _)| *time).max();
-            if !values.is_empty() && !values.contains(&(newest, shown(path))) {
+            let shows_newest = values.contains(&(newest, shown(path)));
+            // An approver rejects a term while another office changes it. The newer rejection shows, and the change is a conflict.
+            let shows_newer_removal = shown(path).is_null() && history.is_removed_last(uid, path);
+            if !values.is_empty() && !shows_newest && !shows_newer_removal {
                 return broken(path);
             }
             if values.len() > 1 {
@@ -126,6 +129,19 @@ impl<'a> History<'a> {
     }
 
     fn live_values(&self, uid: &str, path: &str) -> Vec<RankedValue> {
+        ranked(&self.live_writes(self.writes(uid, path).iter()))
+    }
+
+    /// Whether the newest of a field's concurrent writes removes it.
+    fn is_removed_last(&self, uid: &str, path: &str) -> bool {
+        let writes = self.writes(uid, path);
+        let latest = self.latest_writes(writes.iter());
+        let newest = latest.iter().max_by_key(|write| write.author_time);
+        newest.is_some_and(|write| write.value.is_none())
+    }
+
+    /// All writes of a field. Ancestors come first.
+    fn writes(&self, uid: &str, path: &str) -> Vec<Write<'a>> {
         let mut writes: Vec<Write<'_>> = Vec::new();
         for row in self.rows {
             if let Some(Statement::Edit(edit)) = &*row.statement
@@ -139,11 +155,21 @@ impl<'a> History<'a> {
                 writes.push(Write { row, level, author_time, value });
             }
         }
-        ranked(&self.live_writes(writes.iter()))
+        writes
     }
 
-    /// The writes that set a value, and that none of the others replaces. Ancestors come first in `writes`.
+    /// The [latest writes](Self::latest_writes) that set a value.
     fn live_writes<'b, 'c>(
+        &self,
+        writes: impl DoubleEndedIterator<Item = &'b Write<'c>>,
+    ) -> Vec<&'b Write<'c>> {
+        let mut latest = self.latest_writes(writes);
+        latest.retain(|write| write.value.is_some());
+        latest
+    }
+
+    /// The writes that none of the others replaces. Ancestors come first in `writes`.
+    fn latest_writes<'b, 'c>(
         &self,
         writes: impl DoubleEndedIterator<Item = &'b Write<'c>>,
     ) -> Vec<&'b Write<'c>> {
@@ -153,7 +179,6 @@ impl<'a> History<'a> {
                 latest.push(write);
             }
         }
-        latest.retain(|write| write.value.is_some());
         latest
     }
 }
