@@ -50,12 +50,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ),
     (
         "document",
-        &[
-            "ancestors error json paths",
-            "operations unfinished wire",
-            "check",
-            "draft network",
-        ],
+        &["ancestors error json paths", "operations unfinished wire", "check", "draft network"],
     ),
     ("webhook", &["delivery signature", "receiver"]),
     (
