@@ -9,6 +9,7 @@
 //! `receipts` calls [`was_held`] for each confirmation in a report. At the end of a run, `delivered` calls [`outdated`] for
 //! the callback of each plain subscription, which gets publications (`policy_start` and so on) instead of events.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use fasti_base::error::Object;
@@ -116,17 +117,26 @@ fn before_supersession(
     versions.into_iter().flat_map(with_either_status).collect()
 }
 
-/// The first days of the approved versions of a policy's successors.
+/// The first days of the approved versions of a policy's successors, direct and indirect.
 fn takeover_days(log: &[&Statement], uid: &str) -> impl Iterator<Item = Date> {
     let approvals = log.iter().filter_map(|statement| match statement {
         Statement::Approval(Approval::Approve(approval)) => Some(approval),
         _ => None,
     });
-    let superseding =
-        approvals.clone().filter(|approval| approval.supersedes.iter().any(|old| old == uid));
-    let successors = Vec::from_iter(superseding.map(|approval| &approval.uid));
+
+    let mut successors = BTreeSet::new();
+    let mut unvisited = vec![uid];
+    while let Some(predecessor) = unvisited.pop() {
+        for approval in approvals.clone() {
+            let supersedes = approval.supersedes.iter().any(|old| old == predecessor);
+            if supersedes && successors.insert(&approval.uid) {
+                unvisited.push(&approval.uid);
+            }
+        }
+    }
+
     approvals
-        .filter(move |approval| successors.contains(&&approval.uid))
+        .filter(move |approval| successors.contains(&approval.uid))
         .filter_map(|approval| day(&serde_json::from_slice(&approval.content).ok()?, "start"))
 }
 
