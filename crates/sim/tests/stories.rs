@@ -91,6 +91,8 @@ fn on_rings_every_office_gets_a_change_at_most_four_times() {
         about = "rings"
         offices = 100
         seconds = 10
+        # Three minutes, and the round in which receipts are acknowledged.
+        heal_seconds = 1680
         clients = { edit_every_ms = 100, from_second = 3, edits_max = 30, publish_only = true }
         "#,
         1,
