@@ -59,7 +59,8 @@ impl Expiring {
 pub(crate) async fn check(handle: &Handle) -> Check {
     const ID: &str = "tokens";
     const REMEDY: &str = "Give each program a new token from `fasti token add`, then run `fasti token remove NAME`. After an expiry, \
-                          have the program send its refused changes again.";
+                          add a token of the same name instead, which resumes its subscriptions, and have the program send its \
+                          refused changes again.";
     let mut tokens = match Expiring::all(handle).await {
         Ok(tokens) => tokens,
         Err(error) => {

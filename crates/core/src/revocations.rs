@@ -99,7 +99,7 @@ impl RevocationLog {
         is_catching_up: bool,
         now: Now,
     ) {
-        let SetAccess { granted, mut handled, suspensions } = request;
+        let SetAccess { granted, mut handled, suspensions, .. } = request;
         self.has_server = true;
         // The server's suspensions only repeat revocations that the log has, so they are not counted again.
         handled.retain(|id| self.take_missed(pages, *id));

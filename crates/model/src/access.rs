@@ -14,6 +14,8 @@ requests! {
         handled: BTreeSet<AccessId>,
         /// The suspensions that this took.
         suspensions: Vec<Suspension>,
+        /// The expiration time of each API token in Unix milliseconds, by its name. Its subscriptions pause at that time.
+        token_expiries: BTreeMap<String, i64>,
     } for Anyone;
     /// List the revocations that this node has lost in a restore.
     CheckAccess {} for Anyone, query = true;

@@ -29,7 +29,7 @@
 //! | Decide what a system needs | `compare`, `desired`, `plan`, `interest`, `concern`, `mailer` |
 //! | Build and send it | `queue`, `attempts`, `delivery`, `mailed_terms`, `results` |
 //! | Remember each copy | `row`, `rows`, `receipts`, `origin`, `remarks`, `bases`, `write_backs` |
-//! | Manage subscriptions | `subscribing`, `progress`, `failed_tests`, `refresh_tokens`, `former` |
+//! | Manage subscriptions | `subscribing`, `progress`, `failed_tests`, `refresh_tokens`, `token_expiry`, `former` |
 //! | Inform other offices | `status`, `notice`, `flags`, `confirmations`, `held_periods` |
 //! | Answer queries | `delivered`, `unconfirmed`, `missing`, `skipped`, `reach`, `readiness`, `preview` |
 //! | Resume after a restore or an upgrade | `restored`, `stored` |
@@ -83,6 +83,7 @@ pub mod status;
 mod step_cache;
 pub mod stored;
 mod subscribing;
+mod token_expiry;
 mod transitions;
 pub mod unconfirmed;
 mod watch;
@@ -112,6 +113,7 @@ use self::row::{Row, key};
 pub use self::rows::{agreed, all_agreed, confirmed, confirmed_after, owed, subscriptions};
 use self::step_cache::StepCache;
 use self::stored::Upgrade;
+use self::token_expiry::TokenExpiries;
 use self::watch::Watch;
 
 /// The key in [`Table::Meta`] of the highest version that a delivery was given.
@@ -165,6 +167,7 @@ pub struct Outbox {
     redirected: BTreeSet<SubscriptionId>,
     /// The day on which [`rooms::follow`] last checked all meetings.
     rooms_checked_on: Option<Date>,
+    token_expiries: TokenExpiries,
 }
 
 impl Outbox {
@@ -186,6 +189,7 @@ impl Outbox {
             upgrade: Upgrade::default(),
             redirected: BTreeSet::new(),
             rooms_checked_on: None,
+            token_expiries: TokenExpiries::load(disk)?,
             exchanged: BTreeSet::new(),
             confirmations_to_check: BTreeSet::new(),
             pages,
@@ -254,6 +258,7 @@ impl Outbox {
             return Vec::new();
         }
 
+        self.follow_tokens(now);
         if self.subscriptions_changed {
             self.begin_progress(first_new, now);
         }

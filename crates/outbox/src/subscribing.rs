@@ -21,11 +21,15 @@ use fasti_state::calendars::copies;
 use crate::progress::{self, Extent};
 use crate::refresh_tokens::RefreshTokens;
 use crate::row::key;
+use crate::token_expiry::TokenState;
 use crate::{Outbox, Queue, former, origin, reconcile, restored};
 
 /// The problem of a subscription with [`Pause::UnknownKind`].
 const NEEDS_KIND: &str =
     "this URL may be a webhook or a feed; edit the subscription with --kind webhook or --kind feed";
+/// The problem of a subscription with [`Pause::TokenExpired`].
+const NEEDS_TOKEN: &str =
+    "its API token has expired; to resume it, add a token of the same name with fasti token add";
 
 impl Outbox {
     /// Finds a subscription by its name or its ID.
@@ -126,6 +130,10 @@ impl Outbox {
         let target = edit.target.unwrap_or_else(|| before.target.clone());
         let filter = filter_with_defaults(filter, &target);
         let pause = pause_after_edit(&before, &target, edit.paused)?;
+        let has_expired_token = self.token_expiries.state(&target, now) == TokenState::Expired;
+        if has_expired_token && edit.paused == Some(false) {
+            return Err(invalid("paused", NEEDS_TOKEN));
+        }
         let gets_other_events = self.adapt_deliveries(&before, &target, &filter, now);
 
         self.change(id, |subscription| {
@@ -145,11 +153,18 @@ impl Outbox {
         if gets_other_events {
             self.restart(id, edit.start);
         }
-        if retries_now && let Some(queue) = self.queues.get_mut(&id) {
+        if retries_now {
+            self.retry_at_once(id, now);
+        }
+        Ok(view(&self.queues[&id]))
+    }
+
+    /// Makes all of a subscription's deliveries due.
+    pub(crate) fn retry_at_once(&mut self, id: SubscriptionId, now: Now) {
+        if let Some(queue) = self.queues.get_mut(&id) {
             queue.retry_now(now);
             self.end_backoff(id);
         }
-        Ok(view(&self.queues[&id]))
     }
 
     /// Sends the existing events that a subscription needs after it got another recipient, filter or version.
@@ -256,6 +271,7 @@ fn view(queue: &Queue) -> SubscriptionView {
     let problem = match pause {
         Some(Pause::Gone(reason)) => reason.clone(),
         Some(Pause::UnknownKind) => NEEDS_KIND.to_owned(),
+        Some(Pause::TokenExpired) => NEEDS_TOKEN.to_owned(),
         _ if queue.problem.is_empty() => queue.failed_test.clone().unwrap_or_default(),
         _ => queue.problem.clone(),
     };

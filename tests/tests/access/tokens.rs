@@ -96,6 +96,70 @@ fn an_integration_manages_only_its_own_subscriptions_which_get_no_private_events
     assert!(!audit.contains(&token) && !audit.contains("s3cret"));
 }
 
+/// Adds a webhook that belongs to the token with its name.
+fn subscribe_for_token(node: &Node, name: &str) -> System {
+    let system = System::start(0).unwrap();
+    let body = json!({ "name": name, "callback_url": system.url, "secret": system.secret(), "options": { "token": name } });
+    node.api().send("POST", "/v1/subscriptions", &body).unwrap();
+    system
+}
+
+fn is_paused(node: &Node, name: &str) -> bool {
+    node.api().get(&format!("/v1/subscriptions/{name}")).unwrap()["state"] == "paused"
+}
+
+/// Adds a token, and waits until its expiry has paused the subscription with its name.
+fn expire_token(node: &Node, name: &str) {
+    run(node, &format!("token add {name} --scope integration --ttl 1s"));
+    wait_for("the pause", || Ok(is_paused(node, name))).unwrap();
+}
+
+#[test]
+fn an_expired_tokens_subscription_pauses_until_a_new_token_has_its_name() {
+    let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &mut cluster.nodes[0];
+    let systems = ["crm", "erp", "bank"].map(|name| subscribe_for_token(node, name));
+    let [crm, erp, bank] = &systems;
+    run(node, "token add bank --scope integration");
+    expire_token(node, "crm");
+    expire_token(node, "erp");
+    node.stop().unwrap();
+    node.start().unwrap();
+
+    let refusal = node.call(&["subscription", "resume", "crm"]).unwrap_err();
+    assert!(format!("{refusal:#}").contains("token has expired"), "{refusal:#}");
+    node.api().publish("LATER", "2090-04-01", "After the expiry").unwrap();
+    wait_for("the valid token's delivery", || Ok(bank.has("policy-LATER"))).unwrap();
+    assert!(!crm.has("policy-LATER") && !erp.has("policy-LATER"));
+
+    run(node, "token add crm --scope integration");
+    wait_for("the missed policy", || Ok(crm.has("policy-LATER"))).unwrap();
+
+    run(node, "token remove erp");
+    assert!(is_paused(node, "erp"));
+    run(node, "token add erp --scope integration");
+    wait_for("the missed policy", || Ok(erp.has("policy-LATER"))).unwrap();
+}
+
+#[test]
+fn a_new_token_resumes_no_subscription_that_an_operator_stopped() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let names = ["leaked", "held", "expired"];
+    let _systems = names.map(|name| subscribe_for_token(node, name));
+    run(node, "token add leaked --scope integration");
+    run(node, "token remove leaked");
+    expire_token(node, "held");
+    run(node, "subscription pause held");
+    expire_token(node, "expired");
+
+    for name in names {
+        run(node, &format!("token add {name} --scope integration"));
+    }
+    wait_for("the last token to count", || Ok(!is_paused(node, "expired"))).unwrap();
+    assert!(is_paused(node, "leaked") && is_paused(node, "held"));
+}
+
 #[test]
 #[ignore = "needs Python"]
 fn the_python_client_adopts_with_a_publisher_token_of_an_approving_admin() {

@@ -50,6 +50,16 @@ impl Token {
         self.milliseconds_left() <= 0
     }
 
+    /// Whether a removal has begun, and has yet to pause the token's subscriptions.
+    pub(crate) fn is_being_removed(&self) -> bool {
+        self.hash.is_empty()
+    }
+
+    /// Whether the token ran out by itself, so that a new one may take over its name and subscriptions.
+    pub(crate) fn is_renewable(&self) -> bool {
+        self.is_expired() && !self.is_being_removed()
+    }
+
     /// The author that the token with this name acts as.
     fn person(&self, name: &str) -> Person {
         let role = match self.scope {

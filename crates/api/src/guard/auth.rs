@@ -260,7 +260,7 @@ fn by_token(app: &ServerState, secret: &str, source: ClientNetwork) -> Result<Kn
     };
 
     if token.is_expired() {
-        let detail = "this token has expired; an operator can replace it with fasti token remove and fasti token add";
+        let detail = "this token has expired; an operator can replace it with fasti token add";
         return Err(Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail));
     }
     Ok(Known { token: Some(token), ..Known::new(person.into(), By::Token, None) })

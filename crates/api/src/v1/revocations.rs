@@ -93,8 +93,12 @@ impl Reconciler {
         let salt = status.salt;
         let granted = self.app.node.aside(move || granted(&app, &salt)).await?;
         if !is_settled || self.recorded.as_ref() != Some(&granted) {
-            let request =
-                SetAccess { granted: granted.clone(), handled: status.revoked, suspensions };
+            let request = SetAccess {
+                granted: granted.clone(),
+                handled: status.revoked,
+                suspensions,
+                token_expiries: token_expiries(&self.app),
+            };
             self.app.handle.ask(request).await?;
         }
 
@@ -133,11 +137,16 @@ async fn possible_revocation(entries: &mut Receiver<Arc<[Appended]>>) {
 /// All current access, each with its extent, such as a token's expiry time.
 fn granted(app: &AppState, salt: &str) -> BTreeMap<AccessId, i64> {
     let mut granted = app.people.granted(salt);
-    // A token without a hash is being removed.
-    let tokens = app.tokens.list().into_values().filter(|token| !token.hash.is_empty());
+    let tokens = app.tokens.list().into_values().filter(|token| !token.is_being_removed());
     granted.extend(tokens.map(|token| (token_id(&token), token.expires.unwrap_or(i64::MAX))));
     granted.extend(app.feeds.list().values().map(|feed| (feed_id(feed), 0)));
     granted
+}
+
+/// When each token expires, by its name.
+fn token_expiries(app: &AppState) -> BTreeMap<String, i64> {
+    let tokens = app.tokens.list().into_iter().filter(|(_, token)| !token.is_being_removed());
+    tokens.map(|(name, token)| (name, token.expires.unwrap_or(i64::MAX))).collect()
 }
 
 /// Takes the revoked access from users, removes the revoked tokens and feeds, and audits each action.

@@ -11,6 +11,7 @@ use fasti_model::command::{
     CheckAdmission, EditSubscription, StatusWithoutConflicts, Subscriptions,
 };
 use fasti_model::systems::SubscriptionEdit;
+use fasti_replication::notice::systems::SystemState;
 use fasti_replication::statement::Role;
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -109,7 +110,7 @@ pub(crate) struct AddedToken {
 }
 
 pub(crate) const ADD: Doc = Doc::new("addToken", "Create a named API token")
-    .details("The secret is shown only in this response. A publisher token needs feature level 3 and an office that is both admin and approver.");
+    .details("The secret is shown only in this response. It replaces an expired token of the same name, and resumes that token's subscriptions. A publisher token needs feature level 3 and an office that is both admin and approver.");
 
 pub(crate) async fn add(
     app: AppState,
@@ -148,6 +149,7 @@ pub(crate) async fn add(
         audit::did(format!("added token {name:?} with the scope {}{validity}", json!(scope)));
 
     let adding = app.tokens.change(&app.node, move |tokens| {
+        tokens.retain(|other, token| *other != name || !token.is_renewable());
         if tokens.contains_key(&name) {
             let detail =
                 format!("token {name:?} already exists; remove it first, or choose another name");
@@ -182,7 +184,7 @@ async fn check_publisher(app: &AppState) -> Result<(), CommandError> {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct RemovedToken {
     name: String,
-    /// The names of the token's subscriptions, which are now paused.
+    /// The names of the subscriptions that the removal paused.
     paused: Vec<String>,
 }
 
@@ -195,6 +197,8 @@ pub(crate) async fn remove(
     Id(name): Id,
 ) -> Result<(Extension<Did>, Json<RemovedToken>), Problem> {
     let name = Person::token_name(&name).unwrap_or(&name).to_owned();
+    let was_renewable = app.tokens.list().get(&name).is_some_and(Token::is_renewable);
+
     // The token expires first and is removed last, so that a request that fails in between can be repeated.
     let key = name.clone();
     let expiring = app.tokens.change(&app.node, move |tokens| {
@@ -210,7 +214,9 @@ pub(crate) async fn remove(
 
     let mut paused = Vec::new();
     for view in app.handle.ask(Subscriptions).await? {
-        if view.options.token() == Some(name.as_str()) {
+        // A new token ends the pause of an expiry. It does not end that of a revocation, because a thief may have set the URL.
+        let keeps_its_pause = was_renewable && view.state == SystemState::Paused;
+        if view.options.token() == Some(name.as_str()) && !keeps_its_pause {
             let edit = SubscriptionEdit { paused: Some(true), ..SubscriptionEdit::default() };
             app.handle.ask(EditSubscription { system: view.id.to_string(), edit }).await?;
             paused.push(view.name);

@@ -42,6 +42,7 @@ impl Handler<HandOver> for Dispatcher<'_> {
 
 impl Handler<SetAccess> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, request: SetAccess) -> Handled<SetAccess> {
+        self.outbox.set_token_expiries(request.token_expiries.clone());
         self.revocations.set_access(self.pages, request, self.recovery.is_catching_up(), self.now);
         Ok(())
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use fasti_replication::notice::systems::Filter;
 
 use super::kind::Direction;
-use super::subscription::{Subscription, Target};
+use super::subscription::{Pause, Subscription, Target};
 
 /// The options that, like the URL, decide who gets deliveries.
 const RECIPIENT_OPTIONS: [&str; 5] = ["to", "api", "name", "exchange", "routing_key"];
@@ -14,7 +14,7 @@ const GRANTING_OPTIONS: [&str; 4] = ["notices", "replies", "address", "token"];
 
 /// Whether `old` lets anyone read or write something that `new` does not.
 pub fn loses_access(old: &Subscription, new: &Subscription) -> bool {
-    let is_paused = old.pause.is_none() && new.pause.is_some();
+    let is_paused = !needs_resuming(old) && needs_resuming(new);
     let mut rights = rights(&old.target).into_iter().zip(rights(&new.target));
     is_paused
         || old.secrets.first() != new.secrets.first()
@@ -26,6 +26,11 @@ pub fn loses_access(old: &Subscription, new: &Subscription) -> bool {
 /// Whether deliveries may reach another system than before. A new password does not count.
 pub fn has_other_recipient(old: &Target, new: &Target) -> bool {
     recipient(old) != recipient(new)
+}
+
+/// Whether a subscription has a pause that a new API token does not end.
+fn needs_resuming(subscription: &Subscription) -> bool {
+    !matches!(subscription.pause, None | Some(Pause::TokenExpired))
 }
 
 /// The parts of a target that select its recipient.

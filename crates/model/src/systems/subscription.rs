@@ -287,6 +287,8 @@ pub enum Pause {
     Gone(String),
     /// Its URL may be a feed's: see [`Target::is_unchecked`].
     UnknownKind,
+    /// The API token in its option `token` has expired. A new token of that name ends the pause.
+    TokenExpired,
 }
 
 /// The settings for delivering to one external system.
