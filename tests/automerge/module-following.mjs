@@ -107,6 +107,7 @@ async function restoredToUnknownDocument(ohio, texas) {
 
   await control('stop Texas');
   await ohio.restore(resolve('ohio.backup'));
+  ohio.cli('restore', '--skip-catch-up');
   await hasPolicies(calendar, 'A', 'GONE');
   await control('start Texas');
   await hasPolicies(calendar, 'A');

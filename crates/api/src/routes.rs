@@ -17,7 +17,7 @@ use fasti_base::error::Object;
 use fasti_base::person::PersonRole;
 
 use crate::access::scopes;
-use crate::guard::{audit_log, auth, browser, private_access};
+use crate::guard::{audit_log, auth, browser, private_access, restored};
 use crate::http::json::JSON;
 use crate::http::operation::{Doc, Input as _, Operation, Output, Success, describer};
 use crate::http::problem::Problem;
@@ -310,6 +310,7 @@ pub(crate) fn router(app: ServerState) -> Router {
         .fallback(unknown_path)
         .method_not_allowed_fallback(method_not_allowed)
         .layer(from_fn(attachments::omit_on_request))
+        .layer(from_fn_with_state(app.clone(), restored::guard))
         .layer(from_fn_with_state(app.clone(), browser::guard))
         .layer(from_fn_with_state(app.clone(), audit_log::write))
         .layer(from_fn(browser::open_to_any_origin))

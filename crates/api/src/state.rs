@@ -164,9 +164,8 @@ pub(crate) struct Shared {
     pub(crate) overdue: OverdueCounts,
     /// The time and result of the last check of booking zones.
     pub(crate) booking_zones: Mutex<Option<(Instant, Check)>>,
-    /// Whether the node was catching up after a restore at the last check.
-    pub(crate) is_catching_up: AtomicBool,
-    pub(crate) started: Instant,
+    /// Set from the start of a restored node until a request finds that it has caught up.
+    pub(crate) may_be_catching_up: AtomicBool,
     /// Whether TLS ends here.
     pub(crate) https: bool,
     /// See [`crate::Guard::names`].
@@ -211,8 +210,7 @@ impl ServerState {
             duties: Duties::default(),
             overdue: OverdueCounts::default(),
             booking_zones: Mutex::default(),
-            is_catching_up: AtomicBool::new(false),
-            started: Instant::now(),
+            may_be_catching_up: AtomicBool::new(false),
             node: handle,
             token: Arc::clone(&guard.token),
             https: guard.tls.is_some(),

@@ -31,7 +31,6 @@ use fasti_model::systems::narrowing::loses_access;
 use fasti_model::systems::subscription::{Subscription, SubscriptionEdit};
 use fasti_outbox::Outbox;
 use fasti_replication::bodies::revocations::{AccessId, REVOCATIONS, REVOKED_MAX, Revocations};
-use fasti_replication::gossip::Gossip;
 use fasti_replication::replica::{Draft, Replica};
 use fasti_replication::statement::Statement;
 use fasti_state::CalendarState;
@@ -166,7 +165,6 @@ impl RevocationLog {
     pub(crate) fn status(
         &self,
         log: &Replica,
-        gossip: &Gossip,
         pages: &Pages,
         is_catching_up: bool,
         now: Now,
@@ -175,13 +173,11 @@ impl RevocationLog {
             recent_suspensions(pages, now).into_iter().map(|(_, suspension)| suspension).collect();
         let revoked = self.missed.keys().copied().collect();
         let salt = hex::encode(log.writer().signer.derive_secret("fasti access"));
-        let has_peer = gossip.peers().next().is_some();
         AccessStatus {
             revoked,
             suspensions,
             is_set: self.has_server,
             is_catching_up,
-            has_peer,
             salt,
             _non_exhaustive: (),
         }

@@ -32,8 +32,6 @@ pub struct AccessStatus {
     pub is_set: bool,
     /// Whether the node is catching up.
     pub is_catching_up: bool,
-    /// Whether a peer is connected.
-    pub has_peer: bool,
     /// A secret of this office, for the IDs of items that other offices could guess.
     pub salt: String,
     #[doc(hidden)]

@@ -567,7 +567,7 @@ pub struct RestoreArgs {
     /// Show the users, feeds and subscriptions that a restore would bring back, and change nothing
     #[arg(long, conflicts_with = "check")]
     pub dry_run: bool,
-    /// Let the running, restored node deliver and grant bookings although no other office is reachable
+    /// Let the running, restored node admit users, deliver and grant bookings although no other office is reachable
     #[arg(long, conflicts_with_all = ["file", "check", "dry_run"])]
     pub skip_catch_up: bool,
 }

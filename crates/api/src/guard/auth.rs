@@ -33,7 +33,7 @@ use crate::access::scopes::TokenScope;
 use crate::access::sessions::{SessionId, Whose};
 use crate::access::tokens::Token;
 use crate::guard::audit::{self, Claimed, RequiredRole};
-use crate::guard::{browser, cookie, restored};
+use crate::guard::{browser, cookie};
 use crate::http::body;
 use crate::http::problem::Problem;
 use crate::state::ServerState;
@@ -200,20 +200,7 @@ pub(crate) async fn identify(
     headers: &HeaderMap,
     source: ClientNetwork,
 ) -> Result<Known, Problem> {
-    // A restored backup may have credentials that were revoked after it. A write waits until the node knows, and is then
-    // authenticated again.
-    let must_wait = restored::is_write(method) && restored::may_have_revoked_access(app);
-    let mut known = authenticate(app, method, headers, source).await?;
-
-    // A restore replaces the node's own token, so that one cannot be outdated.
-    let has_node_token = known.caller.name.is_empty();
-    if must_wait && !has_node_token {
-        restored::wait(app).await?;
-        known = Known {
-            is_proxy_login: known.is_proxy_login,
-            ..authenticate(app, method, headers, source).await?
-        };
-    }
+    let known = authenticate(app, method, headers, source).await?;
 
     if let Some(token) = &known.token {
         app.tokens.note_use(token);
@@ -301,10 +288,24 @@ pub(crate) fn check_token(
     token: &str,
     source: ClientNetwork,
 ) -> Result<(), Problem> {
-    if token.as_bytes().ct_eq(app.token.as_bytes()).into() {
+    if is_node_token(app, token) {
         return Ok(());
     }
     Err(wrong(app, source, || refused("invalid token")))
+}
+
+/// Whether a request has the node's token, or a session that was begun with it. It counts no failed attempt.
+pub(super) fn has_node_token(app: &ServerState, headers: &HeaderMap) -> bool {
+    match credentials(headers) {
+        Some((scheme, secret)) => {
+            scheme.eq_ignore_ascii_case("bearer") && is_node_token(app, secret)
+        }
+        None => matches!(cookie::session(app, headers), Some((_, Whose::Operator))),
+    }
+}
+
+fn is_node_token(app: &ServerState, token: &str) -> bool {
+    token.as_bytes().ct_eq(app.token.as_bytes()).into()
 }
 
 /// Checks a password for the web UI: the user's chosen one, or an app password if there is none.

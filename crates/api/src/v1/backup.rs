@@ -1,6 +1,7 @@
 //! Streams a backup, in the format of `fasti-store`, and ends a restored node's wait for its peers.
 //!
-//! While a restored node is catching up, it delivers nothing and grants no bookings, because its data may be outdated.
+//! While a restored node is catching up, it answers only its own token, delivers nothing and grants no bookings, because
+//! its data may be outdated.
 
 use std::io;
 
@@ -36,8 +37,8 @@ pub(crate) struct CatchUpSkipped {
     skipped: bool,
 }
 
-pub(crate) const SKIP_CATCH_UP: Doc = Doc::new("skipCatchUp", "Let a restored node deliver and grant bookings without catching up")
-    .details("Use this when no other office is reachable. The node may resend erased text or double-book a resource. Fails while the log lacks this office's admission.");
+pub(crate) const SKIP_CATCH_UP: Doc = Doc::new("skipCatchUp", "Let a restored node resume without catching up")
+    .details("Use this when no other office is reachable. The node may admit revoked credentials, resend erased text or double-book a resource. Fails while the log lacks this office's admission.");
 
 pub(crate) async fn skip_catch_up(
     app: AppState,

@@ -24,7 +24,6 @@ use crate::access::places::ConnectionPermit;
 use crate::drafts::{self, Submission, SubmitError, Submitted};
 use crate::guard::audit::{self, Did};
 use crate::guard::auth::{self, Caller};
-use crate::guard::restored;
 use crate::http::body;
 use crate::http::extract::Query;
 use crate::http::operation::{Doc, Input, Operation};
@@ -161,8 +160,6 @@ async fn write(
     written: &mut Vec<String>,
 ) -> Result<Submitted, Problem> {
     let secret = query.token.as_deref().unwrap_or_default();
-    // A node that was restored from a backup may not know yet that this URL was revoked.
-    let may_be_revoked = restored::may_have_revoked_access(app);
     Url::editor(app, secret)?;
     let (Some(document), Some(draft)) = (&query.document, &query.draft) else {
         return Err(Problem::malformed(
@@ -173,9 +170,6 @@ async fn write(
     let sent_elsewhere = query.elsewhere.as_deref().map(parse_heads).transpose()?;
 
     let changes = body::read(content, MESSAGE_BYTES_MAX).await?;
-    if may_be_revoked {
-        restored::wait(app).await?;
-    }
     // The user can have lost access meanwhile.
     let user = Url::editor(app, secret)?;
 

@@ -25,8 +25,8 @@ use crate::access::attempts::ClientNetwork;
 use crate::access::sessions::{LINK_TTL, Whose};
 use crate::guard::audit::{self, Claimed, Did};
 use crate::guard::auth::{self, By, Caller, Known};
-use crate::guard::browser;
 use crate::guard::cookie::cookie_name;
+use crate::guard::{browser, restored};
 use crate::http::body;
 use crate::http::json::{JSON, JsonBody};
 use crate::http::operation::{Doc, Input, Operation};
@@ -206,6 +206,7 @@ async fn log_in(
 ) -> Result<LoggedIn, Problem> {
     let (caller, by, whose) = match credentials {
         Credentials::Password { name, password } => {
+            restored::check(app).await?;
             let name = app.people.author_signing_in(&name).unwrap_or_default();
             let (person, proof) = auth::check_sign_in(app, &name, password, source).await?;
             (person.into(), By::of_session(&proof), Whose::Person { name, proof })

@@ -78,7 +78,9 @@ impl Reconciler {
 
     async fn try_reconcile(&mut self, has_changed: bool) -> Result<(), Problem> {
         let status = self.app.handle.ask(CheckAccess).await?;
-        self.app.is_catching_up.store(status.is_catching_up, Ordering::Release);
+        if status.is_catching_up {
+            self.app.may_be_catching_up.store(true, Ordering::Release);
+        }
 
         // The core has this server's access on record, and knows of no revocation that has yet to be repeated.
         let is_settled = self.recorded.is_some() && status.is_set && status.revoked.is_empty();

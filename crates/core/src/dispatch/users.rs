@@ -50,13 +50,7 @@ impl Handler<SetAccess> for Dispatcher<'_> {
 
 impl Handler<CheckAccess> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, _: CheckAccess) -> Handled<CheckAccess> {
-        Ok(self.revocations.status(
-            self.log,
-            self.gossip,
-            self.pages,
-            self.recovery.is_catching_up(),
-            self.now,
-        ))
+        Ok(self.revocations.status(self.log, self.pages, self.recovery.is_catching_up(), self.now))
     }
 }
 

@@ -140,7 +140,7 @@ fn start_new_log_if_copied(store: &Store, dir: &Path) -> Result<(), StartError> 
 fn log_if_restored(store: &Store) -> Result<(), StartError> {
     if backup::is_catching_up(store)? {
         tracing::info!(
-            "deliveries and booking grants wait until this node has caught up; see `fasti status`"
+            "users, API tokens, deliveries and booking grants wait until this node has caught up; see `fasti status`"
         );
     }
     let Some(time) = store.setting(settings::RESTORED)? else { return Ok(()) };

@@ -41,6 +41,10 @@ fn the_data_directory_backup_and_bundle_open() {
     for name in ["denver", "restored"] {
         let mut node = Node::new(&fasti(), name, &path(name));
         node.start().unwrap();
+        if name == "restored" {
+            // Boston is not running.
+            node.call(&["restore", "--skip-catch-up"]).unwrap();
+        }
         assert_whole(&node, &passwords);
     }
 }

@@ -114,33 +114,95 @@ fn a_restore_revives_no_credential() {
     assert!(signs_in(denver, "disabled", &password));
 }
 
+/// The statuses of a user's read, write, calendar sync and login.
+fn statuses(node: &Node, name: &str, password: &str) -> [u16; 4] {
+    let event = json!({ "title": "Talk", "start": "2090-01-01T09:00:00" }).to_string();
+    let login = json!({ "name": name, "password": password }).to_string();
+    let headers =
+        [("content-type", "application/json"), ("sec-fetch-site", "same-origin"), ("depth", "0")];
+    let requests = [
+        ("GET", "/v1/events", ""),
+        ("POST", "/v1/events", event.as_str()),
+        ("PROPFIND", "/dav/", ""),
+        ("POST", "/v1/session", login.as_str()),
+    ];
+    let client = user(node, name, password);
+    requests
+        .map(|(method, path, body)| client.request(method, path, &headers, body).unwrap().status)
+}
+
+const ADMITTED: [u16; 4] = [200, 201, 207, 201];
+
 #[test]
-fn a_write_waits_for_the_catch_up_unless_the_node_is_alone() {
+fn a_restored_node_answers_only_its_own_token_until_it_has_caught_up() {
     let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
     let denver = &cluster.nodes[1];
-    let [kept, removed] =
-        ["kept", "removed"].map(|name| field(denver, &format!("user add {name}"), "password"));
+    let [kept, removed] = ["kept", "removed"]
+        .map(|name| field(denver, &format!("user add {name} --role editor"), "password"));
+    let [crm, prometheus] = ["crm --scope integration", "prometheus --scope metrics"]
+        .map(|token| field(denver, &format!("token add {token}"), "token"));
+    let feed = field(denver, "feed add default", "path");
     let file = back_up(denver);
+    let newer = field(denver, "token add newer --scope metrics", "token");
     revoke(denver, "user remove removed");
     cluster.wait_until_equal().unwrap();
 
-    let publish = |node: &Node, name: &str, password: &str, policy: &str| {
-        let body = json!({"type": "policy_start", "payload": {"policy_id": policy, "start_date": "2090-01-01"}});
-        let headers = [("content-type", "application/json")];
-        user(node, name, password)
-            .request("POST", "/v1/publish", &headers, &body.to_string())
-            .unwrap()
-            .status
-    };
     let [core, denver] = &mut cluster.nodes[..] else { unreachable!() };
-    start_from_backup(denver, &file);
-    assert_eq!(publish(denver, "removed", &removed, "A"), 401);
-    assert_eq!(publish(denver, "kept", &kept, "B"), 201);
-
     core.stop().unwrap();
     start_from_backup(denver, &file);
-    assert_eq!(publish(denver, "kept", &kept, "C"), 201);
-    assert_eq!(status(denver)["catching_up"], true);
+    let get = |path: &str, token: Option<&String>| {
+        let header = token.map(|token| format!("Bearer {token}"));
+        denver.api().without_token(path, header.as_deref()).unwrap()
+    };
+    for (name, password) in [("kept", &kept), ("removed", &removed), ("unknown", &kept)] {
+        assert_eq!(statuses(denver, name, password), [503; 4], "{name}");
+    }
+    for (path, token) in [
+        ("/v1/events", Some(&crm)),
+        ("/v1/events", None),
+        ("/metrics", Some(&newer)),
+        ("/automerge?token=unknown", None),
+        (feed.as_str(), None),
+    ] {
+        let refusal = get(path, token);
+        assert_eq!(refusal.status, 503, "{path}");
+        assert!(refusal.body.to_string().contains("--skip-catch-up"), "{}", refusal.body);
+    }
+    for (path, token) in [("/healthz", None), ("/readyz", None), ("/metrics", Some(&prometheus))] {
+        assert_eq!(get(path, token).status, 200, "{path}");
+    }
+    denver.api().publish("A", "2090-04-01", "By the operator").unwrap();
+
+    core.start().unwrap();
+    wait_for("the catch-up", || Ok(get("/v1/events", Some(&crm)).status == 200)).unwrap();
+    assert_eq!(statuses(denver, "removed", &removed), [401; 4]);
+    assert_eq!(statuses(denver, "kept", &kept), ADMITTED);
+    assert_eq!(get(&feed, None).status, 200);
+}
+
+#[test]
+fn users_return_if_the_office_is_the_only_one_or_skips_the_catch_up() {
+    for offices in [&["Denver"][..], &["Denver", "Boston"]] {
+        let mut cluster = Cluster::of(&fasti(), offices).unwrap();
+        cluster.nodes[1..].iter_mut().for_each(|peer| peer.stop().unwrap());
+        let denver = &mut cluster.nodes[0];
+        let password = field(denver, "user add ann --role editor", "password");
+        let file = back_up(denver);
+        denver.stop().unwrap();
+        std::fs::remove_dir_all(denver.dir()).unwrap();
+
+        let output = denver.call(&["restore", &file]).unwrap();
+        let has_peer = offices.len() > 1;
+        assert!(output.contains("ann (editor)"), "{output}");
+        assert_eq!(output.contains("--skip-catch-up"), has_peer, "{output}");
+
+        denver.start().unwrap();
+        if has_peer {
+            assert_eq!(statuses(denver, "ann", &password), [503; 4]);
+            run(denver, "restore --skip-catch-up");
+        }
+        assert_eq!(statuses(denver, "ann", &password), ADMITTED);
+    }
 }
 
 #[test]

@@ -41,6 +41,15 @@ const WARNINGS: [&str; 3] = [
      http.crt and http.key from the old directory before the start. Otherwise give Prometheus and other clients the new http.crt",
 ];
 
+/// The last step of a restore, for a network's only office.
+const ACCESS_RETURNS: &str = "the backup has no other office to catch up with, so all access listed above returns at the start; \
+     revoke again any that was revoked after the backup";
+/// The last step of a restore, for an office that has peers.
+const ACCESS_WAITS: &str = "once it has caught up, `fasti doctor` lists the access that it suspended; revoke again any other that \
+     was revoked after the backup\n\
+     until then, it answers only its own token, delivers nothing and grants no bookings; if no other office is reachable, run \
+     `fasti restore --skip-catch-up`";
+
 /// Verifies the backup, and restores it unless `--check` or `--dry-run` is given.
 pub(crate) fn restore(dir: &Path, args: &RestoreArgs, json: bool) -> anyhow::Result<String> {
     let name = args.file.display().to_string();
@@ -111,12 +120,12 @@ fn describe(
     if args.dry_run {
         return card + "dry run: nothing was restored\n";
     }
+    let access = if plan.has_one_office() { ACCESS_RETURNS } else { ACCESS_WAITS };
     format!(
         "{card}restored to {dir}; the node is not running yet\n\
          1. if the original node is still running, stop it permanently: two nodes cannot share a key\n\
          2. start this node: fasti run --dir {dir}\n\
-         3. once it has caught up, `fasti doctor` lists the access that it suspended; revoke again any other that was revoked after the backup\n\
-         the node delivers nothing and grants no bookings until it has caught up with the other offices, if any\n",
+         3. {access}\n",
         dir = dir.display()
     )
 }
@@ -200,7 +209,7 @@ pub(crate) fn skip_catch_up(client: &Client, json: bool) -> anyhow::Result<Strin
     let response = client.post("/v1/restore/skip-catch-up", &serde_json::json!({}))?;
     print::render(&response, json, |CatchUp { skipped }| {
         match skipped {
-        true => "deliveries and booking grants have resumed; the node may resend erased text or double-book a resource\n".into(),
+        true => "access, deliveries and booking grants have resumed; the node may admit revoked credentials, resend erased text or double-book a resource\n".into(),
         false => "the node is not waiting to catch up\n".into(),
     }
     })

@@ -145,7 +145,7 @@ fn catching_up(node: &StatusView, services: &Services) -> Vec<Fact> {
         let remedy =
             if has_admission { "fasti restore --skip-catch-up" } else { "restore a backup" };
         let text = format!(
-            "deliveries and booking grants wait for a sync with another office; if none is reachable: {remedy}"
+            "users, API tokens, deliveries and booking grants wait for a sync with another office; if none is reachable: {remedy}"
         );
         facts.push(("restored", styled(text, YELLOW)));
     }

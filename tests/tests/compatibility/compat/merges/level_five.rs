@@ -36,15 +36,15 @@ fn a_logged_revocation_reaches_an_earlier_backup() {
     let path = |name: &str| home.path().join(name);
     says(&path("erie"), &["restore", path("erie-backup").to_str().unwrap()]);
     let erie = start("Erie", &path("erie"));
-    let reads = |name: &str| {
+    let read_status = |name: &str| {
         let header = format!("Bearer {}", recorded["tokens"][name].as_str().unwrap());
-        erie.api().without_token("/v1/events", Some(&header)).unwrap().status == 200
+        erie.api().without_token("/v1/events", Some(&header)).unwrap().status
     };
-    assert!(reads("revoked"));
+    assert_eq!(["revoked", "kept"].map(read_status), [503, 503]);
     let hub = start("Hub", &path("hub"));
     does(&erie, &format!("member address Hub {}", NodeFile::read(hub.dir()).unwrap().listen[0]));
-    wait_for("the revocation", || Ok(!reads("revoked"))).unwrap();
-    assert!(reads("kept"));
+    wait_for("the catch-up", || Ok(read_status("revoked") != 503)).unwrap();
+    assert_eq!(["revoked", "kept"].map(read_status), [401, 200]);
 }
 
 #[test]

@@ -69,6 +69,12 @@ impl BackupContents {
         ]))
     }
 
+    /// Whether the restored office was its network's only one.
+    pub(super) fn has_one_office(&self) -> bool {
+        let [.., offices] = &self.0;
+        offices.items.len() == 1
+    }
+
     /// Adds a list for each group to the output of `--json`.
     pub(super) fn add_to(&self, facts: &mut Value) {
         for Group { label, fields, items } in &self.0 {
