@@ -132,8 +132,13 @@ impl<'a> MailPlan<'a> {
 
         // Another system that invites the guests neither tells a list of a policy, nor updates a copy that Fasti has mailed it.
         let is_owed_to_list = audience.is_list && (is_policy || receipt.has_recipients());
+        // Fasti withdraws its own invitations, even if an import has turned the event's mail off since.
+        let is_cancellation_owed =
+            delivery.state == DeliveryState::Cancelled && receipt.has_recipients();
+        let is_left_to_other_system =
+            is_invited_elsewhere(event) && !is_owed_to_list && !is_cancellation_owed;
 
-        let is_silent = (is_invited_elsewhere(event) && !is_owed_to_list)
+        let is_silent = is_left_to_other_system
             // The event is delivered again when its room's office has answered.
             || delivery.awaits_booking
             || Kind::of(event) == Kind::Journal
@@ -162,7 +167,7 @@ impl<'a> MailPlan<'a> {
     pub(super) fn messages(&self, receipt: &mut SentMail, names_organizer: bool) -> Vec<Message> {
         let has_times = self.delivery.event.contains_key("start");
         if self.is_canceled() && !has_times && !needs_correction(self.delivery, receipt, self.now) {
-            // An erased or withheld event has no times, so only the receipt shows that it is too late to cancel.
+            // A withheld or discarded event has no times, so only the receipt shows that it is too late to cancel.
             return Vec::new();
         }
 
@@ -451,11 +456,13 @@ fn needs_new_sequence(message: &Message, receipt: &SentMail) -> bool {
 /// Whether recipients who have an invitation get a change, even if the event is now in the past or has no times.
 ///
 /// A weekly meeting that is ended as of last week is over, but its guests' calendars still have next week. A policy's past days
-/// stay current too, because they say what was in force.
+/// stay current too, because they say what was in force. An erasure reaches every copy, however old.
 fn needs_correction(delivery: &Delivery, receipt: &SentMail, now: Timestamp) -> bool {
     // The cancellation of a withheld policy has nothing but its ID.
     let is_policy = Policy::of(&delivery.event).is_some() || delivery.policy.is_some();
-    is_policy || !receipt.has_ended(now)
+    // An event that lost only its history still has its times.
+    let is_erased = delivery.is_erased && !delivery.event.contains_key("start");
+    is_policy || is_erased || !receipt.has_ended(now)
 }
 
 pub(super) fn is_over(event: &Object, now: Timestamp) -> bool {

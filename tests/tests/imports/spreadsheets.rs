@@ -226,6 +226,30 @@ fn the_cancellation_of_an_approved_policy_counts_as_pending() {
 }
 
 #[test]
+fn importing_the_same_file_does_not_undo_an_erasure() {
+    let policies = "ID,Title,Start\nPAST,Zanzibar,2020-01-06\nNEXT,Zanzibar 2,2091-01-08\nKEPT,Parks,2020-01-06";
+    let events = "UID,Title,Date\ntrip-1,Zanzibar,2091-01-16\n,Zanzibar 2,2091-01-17\nvote-1,Vote,2091-01-18";
+    for (subject, list) in [("policy", policies), ("event", events)] {
+        let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+        let node = &cluster.nodes[0];
+        let listed = || node.api().get("/v1/events").unwrap()["events"].take();
+        assert_eq!(revise(&cluster, 0, subject, list, &[])["created"], 3);
+        for event in listed().as_array().unwrap() {
+            if event["title"].as_str().unwrap().contains("Zanzibar") {
+                node.call(&["event", "erase", event["uid"].as_str().unwrap(), "--yes"]).unwrap();
+            }
+        }
+
+        let report = revise(&cluster, 0, subject, list, &[]);
+        assert_eq!([&report["created"], &report["canceled"]], [0, 0], "{report}");
+        assert_eq!(report.to_string().matches("skipped: it was erased").count(), 2, "{report}");
+        assert!(!listed().to_string().contains("Zanzibar"));
+
+        assert_eq!(revise(&cluster, 0, subject, list, &["--overwrite"])["created"], 2);
+    }
+}
+
+#[test]
 fn a_source_survives_a_restore_and_keeps_nothing_of_erased_rows() {
     let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let (dir, backup) = (cluster.nodes[0].dir().to_owned(), path(&cluster, "backup"));

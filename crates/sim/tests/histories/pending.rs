@@ -6,7 +6,7 @@ use super::step::Office::Core;
 use super::step::{Row, Step, policy_uid};
 
 #[test]
-fn an_import_with_a_pending_row_also_brings_back_an_erased_policy() {
+fn an_import_with_a_pending_row_skips_an_erased_policy() {
     let row = |policy, title: &str| Row {
         policy,
         title: title.into(),
@@ -16,7 +16,6 @@ fn an_import_with_a_pending_row_also_brings_back_an_erased_policy() {
     let import =
         |title| Step::Import { by: bob(Core), rows: vec![row("A", title), row("B", "Gifts")] };
 
-    // With required approval, the oracle does not let B into force either.
     for requires_approval in [false, true] {
         let notes = last_notes(&[
             import("Travel"),
@@ -25,7 +24,7 @@ fn an_import_with_a_pending_row_also_brings_back_an_erased_policy() {
             Step::RequireApproval(requires_approval),
             import("Trips"),
         ]);
-        assert!(notes.contains("brings it back"), "{notes}");
+        assert!(notes.contains("skipped: it was erased"), "{notes}");
         assert!(notes.contains("is pending"), "{notes}");
     }
 }

@@ -142,32 +142,8 @@ pub(crate) fn edition(
 
 /// A change that awaits approval binds no office yet.
 pub(crate) fn nothing_in_force(before: &Snapshot, after: &Snapshot, findings: &mut Findings) {
-    nothing_in_force_of(&POLICIES, before, after, findings);
-}
-
-/// Like [`nothing_in_force`], for some of the policies.
-pub(crate) fn nothing_in_force_of(
-    policies: &[&str],
-    before: &Snapshot,
-    after: &Snapshot,
-    findings: &mut Findings,
-) {
-    let [before, after] = [before, after].map(|snapshot| summary(policies, snapshot));
+    let [before, after] = [before, after].map(|snapshot| summary(&POLICIES, snapshot));
     findings.compare_sets(fault("a pending change takes effect"), "The report", &before, &after);
-}
-
-/// Whether an import says that it brought back an erased policy, and that policy needs no approval (imports.md).
-pub(crate) fn is_published_again(
-    world: &mut World,
-    by: Actor,
-    policy: &str,
-    response: &Response,
-) -> bool {
-    let is_return = |warning: &Value| {
-        warning["item"] == policy && text(&warning["reason"]).contains("this import brings it back")
-    };
-    items(&response.json["warnings"]).iter().any(is_return)
-        && world.get(by, "/v1/policy-settings")["require_approval"] == false
 }
 
 pub(crate) fn cancellation(

@@ -536,13 +536,7 @@ impl Run {
                 &unexcused,
                 &mut self.findings,
             );
-            // Another row of an import can publish an erased policy, although that row is unchanged.
-            let mut unchanged = POLICIES.to_vec();
-            unchanged.retain(|&other| {
-                other == policy
-                    || !read_back::is_published_again(&mut self.world, change.by, other, &response)
-            });
-            read_back::nothing_in_force_of(&unchanged, &before, &after, &mut self.findings);
+            read_back::nothing_in_force(&before, &after, &mut self.findings);
             let entry = &response.json["entry"];
             self.requests.add(&mut self.world, change.by, policy, entry, &sentences);
             let sides = [outputs, Outputs::read(&mut self.world, office, policy, &after)];

@@ -1,7 +1,7 @@
-//! Keeps a running list from bringing back the records that retention destroyed.
+//! Keeps a running list from bringing back the records that an erasure or retention destroyed.
 //!
 //! A calendar's retention period makes its events *expire* some months after they end. A list that still has such a row would
-//! create the event again at each import, so the row is skipped. An item that a user erased comes back, with a warning.
+//! create the event again at each import, so the row is skipped. So is the row of an item that a user erased, whatever its dates.
 
 use fasti_base::error::Object;
 use fasti_events::parsed::Event;
@@ -15,7 +15,9 @@ use crate::transaction::Transaction;
 
 const EXPIRED: &str = "skipped: it has expired and was destroyed; --overwrite imports it again if no retention period forbids that";
 const PAST_PERIOD: &str = "skipped: its calendar's retention period has already passed";
-const ERASED: &str = "it was erased, and this import brings it back";
+const ERASED: &str =
+    "skipped: it was erased; remove it from the file, or give a new record another ID";
+const RETURNS: &str = "it was erased, and this import brings it back";
 
 /// The reason to skip an event, which the import would write under this UID.
 pub(super) fn event_refusal(
@@ -38,13 +40,17 @@ pub(super) fn event_refusal(
         return None;
     }
 
+    if is_erased_by_user(tx, uid) {
+        return Some(ERASED);
+    }
+
     // A list may reuse the UID for a later event.
     let expiry_second = expired_at? / 1000;
     let last_second = event.series().ok()?.last_second()?;
     (last_second <= expiry_second).then_some(EXPIRED)
 }
 
-/// The reason to skip a policy's row. A register may reuse the ID for a later policy.
+/// The reason to skip a policy's row. A register may reuse an expired policy's ID for a later one.
 pub(super) fn policy_refusal(
     tx: &Transaction<'_>,
     uid: &str,
@@ -55,6 +61,10 @@ pub(super) fn policy_refusal(
         return None;
     }
 
+    if is_erased_by_user(tx, uid) {
+        return Some(ERASED);
+    }
+
     let expired_at = expired_at(tx, uid)?;
     let day = tx.policy(uid).scope.day_at(expired_at);
     let start = cells.get(START.name).and_then(Value::as_str).and_then(parse_day);
@@ -63,7 +73,11 @@ pub(super) fn policy_refusal(
 
 /// The warning for a row that is imported although its item was erased.
 pub(super) fn warning(tx: &Transaction<'_>, uid: &str) -> Option<String> {
-    history::is_destroyed(tx.state(), uid).then(|| ERASED.into())
+    history::is_destroyed(tx.state(), uid).then(|| RETURNS.into())
+}
+
+fn is_erased_by_user(tx: &Transaction<'_>, uid: &str) -> bool {
+    history::is_destroyed(tx.state(), uid) && !history::has_expired(tx.state(), uid)
 }
 
 /// When an event expired, as a Unix time in milliseconds. A confidential event has no erasure that could tell it, so its time is now.
