@@ -234,9 +234,9 @@ fn importing_the_same_file_does_not_undo_an_erasure() {
         let node = &cluster.nodes[0];
         let listed = || node.api().get("/v1/events").unwrap()["events"].take();
         assert_eq!(revise(&cluster, 0, subject, list, &[])["created"], 3);
-        for event in listed().as_array().unwrap() {
-            if event["title"].as_str().unwrap().contains("Zanzibar") {
-                node.call(&["event", "erase", event["uid"].as_str().unwrap(), "--yes"]).unwrap();
+        for view in listed().as_array().unwrap() {
+            if view["event"]["title"].as_str().unwrap().contains("Zanzibar") {
+                node.call(&["event", "erase", view["uid"].as_str().unwrap(), "--yes"]).unwrap();
             }
         }
 
