@@ -108,7 +108,7 @@ impl Dav {
     /// # Errors
     /// If the node refuses that.
     pub fn of(node: &Node, person: &str) -> anyhow::Result<Self> {
-        let said = node.call(&["user", "add", person, "--json"])?;
+        let said = node.call(&["user", "add", person, "--role", "editor", "--json"])?;
         let said: serde_json::Value = serde_json::from_str(&said)?;
         let password = said["password"].as_str().context("a password")?;
         let base = format!("{}/dav/calendars/default/", node.api().address().0);

@@ -25,7 +25,7 @@ impl Office {
 
     fn in_zone(zone: &str) -> Self {
         let node = TestNode::start_with(|guard| guard.zone = zone.into());
-        let ann = common::json(&node, "POST /v1/users", r#"{"name":"ann"}"#).json();
+        let ann = common::json(&node, "POST /v1/users", r#"{"name":"ann","role":"editor"}"#).json();
         let base = format!("http://{}/dav/calendars/default/", node.address);
         let dav = Dav::new(&base, "ann", ann["password"].as_str().unwrap());
         Self { node, dav }

@@ -284,7 +284,7 @@ fn systems(tour: &mut Tour) {
 }
 
 fn duties(tour: &mut Tour) {
-    let user = tour.ask("POST /v1/users", json!({ "name": "lee" })).json();
+    let user = tour.ask("POST /v1/users", json!({ "name": "lee", "role": "editor" })).json();
     let login = format!("lee:{}", user["password"].as_str().unwrap());
     let basic = format!("Basic {}", data_encoding::BASE64.encode(login.as_bytes()));
     let as_lee = [("authorization", &*basic), ("content-type", "application/json")];
@@ -318,7 +318,10 @@ fn callers(tour: &mut Tour) {
     let changed = ask(&tour.node, "PUT /v1/me/password", &as_ann, &change);
     assert_eq!(changed.status, 204, "{}", changed.text);
     tour.seen.extend(check("PUT", "/v1/me/password", &changed));
-    tour.ask("POST /v1/users", json!({ "name": "bob", "addresses": ["bob@example.org"] }));
+    tour.ask(
+        "POST /v1/users",
+        json!({ "name": "bob", "role": "editor", "addresses": ["bob@example.org"] }),
+    );
     tour.ask("POST /v1/users/ann/hand-over", json!({ "to": "bob" }));
     let held = tour.ask("GET /v1/users/bob/credentials", Value::Null).json();
     tour.ask(

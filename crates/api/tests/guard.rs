@@ -21,7 +21,7 @@ const START: &str =
 const JSON: (&str, &str) = ("content-type", "application/json");
 
 fn add(node: &TestNode, name: &str) -> String {
-    let got = json(node, "POST /v1/users", &json!({ "name": name }).to_string());
+    let got = json(node, "POST /v1/users", &json!({ "name": name, "role": "editor" }).to_string());
     assert_eq!(got.status, 201, "{}", got.text);
     got.json()["password"].as_str().unwrap().to_owned()
 }
@@ -184,7 +184,7 @@ fn a_password_that_was_taken_back_ends_at_once() {
 fn names_that_cannot_be_sent_or_are_taken_are_refused() {
     let node = TestNode::start();
     add(&node, "ann");
-    json(&node, "POST /v1/users", r#"{"name":"ann"}"#).assert_problem(
+    json(&node, "POST /v1/users", r#"{"name":"ann","role":"editor"}"#).assert_problem(
         409,
         "exists",
         "reset-password",

@@ -311,7 +311,7 @@ fn a_second_user_gets_each_item_of_every_list_once_and_no_secrets() {
 fn a_page_continues_after_its_last_item_is_removed() {
     let node = TestNode::start();
     for name in ["ann", "bob", "cat"] {
-        write(&node, "POST /v1/users", &json!({ "name": name }));
+        write(&node, "POST /v1/users", &json!({ "name": name, "role": "editor" }));
     }
     let first = get(&node, "/v1/users?limit=1");
     write(&node, "DELETE /v1/users/ann", &json!({}));

@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 use crate::common::{self, Got};
 
 fn add_user(node: &TestNode, name: &str) -> Value {
-    common::json(node, "POST /v1/users", &json!({ "name": name }).to_string()).json()
+    common::json(node, "POST /v1/users", &json!({ "name": name, "role": "editor" }).to_string())
+        .json()
 }
 
 fn ask_as(node: &TestNode, user: &Value, request: &str, body: &str) -> Got {

@@ -31,7 +31,7 @@ fn log_in(node: &TestNode, shown: &serde_json::Value) -> String {
 }
 
 fn ann(node: &TestNode) -> serde_json::Value {
-    let got = json(node, "POST /v1/users", &json!({ "name": "ann" }).to_string());
+    let got = json(node, "POST /v1/users", &json!({ "name": "ann", "role": "editor" }).to_string());
     json!({ "name": "ann", "password": got.json()["password"] })
 }
 
@@ -43,7 +43,8 @@ fn as_whom(node: &TestNode, cookie: &str) -> serde_json::Value {
 fn a_name_signs_in_in_any_letter_case_unless_that_is_ambiguous() {
     let node = TestNode::start();
     let add = |name: &str| {
-        let added = json(&node, "POST /v1/users", &json!({ "name": name }).to_string());
+        let added =
+            json(&node, "POST /v1/users", &json!({ "name": name, "role": "editor" }).to_string());
         added.json()["password"].as_str().unwrap().to_owned()
     };
     // The web UI's form and a calendar app must agree.

@@ -197,7 +197,7 @@ fn a_name_is_one_person_s() {
     assert_eq!(refused.status, 409);
     assert!(refused.text.contains("fasti user rename"), "{}", refused.text);
     *who.lock().unwrap() = identity("2", "lee", &[]);
-    assert_eq!(role(&node, &sign_on(&node).1), "editor");
+    assert_eq!(role(&node, &sign_on(&node).1), "staff");
     *who.lock().unwrap() = identity("3", "lee", &[]);
     assert_eq!(sign_on(&node).0.status, 409, "another one of this name");
 }

@@ -102,6 +102,8 @@ fn a_lapse_ends_streams_and_feeds_and_so_does_a_password_reset() {
 fn another_spelling_evades_neither_four_eyes_nor_a_block_and_removal_raises_no_role() {
     let node = TestNode::start_with(|guard| guard.sign_on.proxy = Some("secret".into()));
     let policy = r#"{"type":"policy_start","payload":{"policy_id":"P","start_date":"2036-04-01"}}"#;
+    through_proxy(&node, "Kim", "GET /v1/me", "");
+    ok(&node, "PATCH /v1/users/Kim", r#"{"role":"editor"}"#);
     assert_eq!(through_proxy(&node, "Kim", "POST /v1/publish", policy).status, 201);
     for (name, status) in [("kim", 403), ("lee", 200)] {
         through_proxy(&node, name, "GET /v1/me", "");
@@ -117,9 +119,20 @@ fn another_spelling_evades_neither_four_eyes_nor_a_block_and_removal_raises_no_r
 }
 
 #[test]
+fn a_new_user_is_staff_and_cannot_publish() {
+    let node = TestNode::start_with(|guard| guard.sign_on.proxy = Some("secret".into()));
+    let added = ok(&node, "POST /v1/users", r#"{"name":"intern"}"#);
+    let signed_on = through_proxy(&node, "kim", "GET /v1/session", "").json();
+    assert_eq!([&added["role"], &signed_on["role"]], ["staff", "staff"]);
+
+    let policy = r#"{"type":"policy_start","payload":{"policy_id":"P","start_date":"2036-04-01"}}"#;
+    assert_eq!(through_proxy(&node, "kim", "POST /v1/publish", policy).status, 403);
+}
+
+#[test]
 fn a_refused_edit_changes_nothing() {
     let node = TestNode::start();
-    ok(&node, "POST /v1/users", r#"{"name":"ann","addresses":["ann@a.example"]}"#);
+    ok(&node, "POST /v1/users", r#"{"name":"ann","role":"editor","addresses":["ann@a.example"]}"#);
     ok(&node, "POST /v1/users", r#"{"name":"bob","role":"reader"}"#);
     let before = ok(&node, "GET /v1/users", "");
     for (body, status) in [

@@ -25,10 +25,10 @@ use sha2::{Digest as _, Sha256};
 pub enum PersonRole {
     /// Reads everything except drafts.
     Reader,
-    /// Books resources, and manages their own events and meetings.
+    /// Books resources, and manages their own events and meetings. A new user has this role.
+    #[default]
     Staff,
     /// Edits any event, and publishes and proposes policies.
-    #[default]
     Editor,
     /// Approves policies.
     Approver,

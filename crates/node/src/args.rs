@@ -690,9 +690,9 @@ pub enum UserCall {
     Add {
         /// The user name
         name: String,
-        /// The user's role; each role includes those before it. Staff book rooms and manage their own events, but change no policy
-        #[arg(long, value_name = "ROLE", value_parser = ROLES, default_value = "editor")]
-        role: String,
+        /// The user's role; each role includes those before it. Staff book rooms and manage their own events, but change no policy [default: staff]
+        #[arg(long, value_name = "ROLE", value_parser = ROLES)]
+        role: Option<String>,
         /// A mail address of the user (repeatable); the first is the primary one
         #[arg(long = "address", value_name = "ADDRESS")]
         addresses: Vec<String>,

@@ -96,7 +96,8 @@ fn no_secret_is_in_a_log_or_in_a_file_that_is_not_meant_for_it() {
     // What people send, right and wrong, and what a mistyped header has.
     let (mut passwords, mut wrong) = (Vec::new(), vec!["guessed-4f1c0d".to_owned()]);
     for node in &cluster.nodes {
-        let password = says(node.dir(), &["user", "add", "ann"]).out.trim().to_owned();
+        let password =
+            says(node.dir(), &["user", "add", "ann", "--role", "editor"]).out.trim().to_owned();
         let basic = |password: &str| BASE64.encode(format!("ann:{password}").as_bytes());
         for (authorization, status) in [
             (format!("Basic {}", basic(&password)), 200),
@@ -268,7 +269,7 @@ fn app_passwords_are_added_listed_and_taken_back_and_outlive_restarts() {
     let ann = call(&["user", "add", "ann"]);
     assert_eq!((ann.lines().count(), ann.split('-').count()), (1, 7), "{ann}");
     let bob: Value = serde_json::from_str(&call(&["user", "add", "Bob B", "--json"])).unwrap();
-    assert_eq!(bob["name"], "Bob B");
+    assert_eq!([&bob["name"], &bob["role"]], ["Bob B", "staff"]);
     let status = |cluster: &Cluster, name: &str, password: &str| {
         let basic = format!("Basic {}", BASE64.encode(format!("{name}:{password}").as_bytes()));
         cluster.nodes[0].api().without_token("/v1/events", Some(&basic)).unwrap().status

@@ -174,7 +174,7 @@ fn a_request_has_the_operators_parameters_and_no_unneeded_scope() {
         ),
     ] {
         let office = Office::start(options);
-        assert_eq!(office.sign_in("kim", json!({})), "editor");
+        assert_eq!(office.sign_in("kim", json!({})), "staff");
         let request = office.provider.take_requests().remove(0);
         assert!(
             expected.iter().all(|pair| request.split('&').any(|sent| sent == *pair)),

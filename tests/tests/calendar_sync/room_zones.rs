@@ -106,7 +106,8 @@ fn a_booking_from_before_the_zone_was_known_keeps_its_hours() {
     restart_in(node, BRISBANE);
     write(node, "PATCH", "course", json!({ "title": "First aid" }));
     book(node, "Hall", "course");
-    let user = node.api().send("POST", "/v1/users", &json!({ "name": "ann" })).unwrap();
+    let user =
+        node.api().send("POST", "/v1/users", &json!({ "name": "ann", "role": "editor" })).unwrap();
     let app = Dav::new(
         &format!("{}/dav/calendars/default/", node.api().address().0),
         "ann",

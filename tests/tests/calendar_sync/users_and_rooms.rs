@@ -24,7 +24,8 @@ fn office() -> Cluster {
 }
 
 fn app(node: &Node, name: &str) -> Dav {
-    let user = json!({ "name": name, "addresses": [format!("{name}@example.org")] });
+    let user =
+        json!({ "name": name, "role": "editor", "addresses": [format!("{name}@example.org")] });
     let added = node.api().send("POST", "/v1/users", &user).unwrap();
     let base = format!("{}/dav/calendars/default/", node.api().address().0);
     Dav::new(&base, name, added["password"].as_str().unwrap())

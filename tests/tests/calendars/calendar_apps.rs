@@ -29,7 +29,7 @@ fn said(output: &Output) -> String {
 
 /// A new person's.
 fn password_of(node: &Node, name: &str) -> String {
-    let said = fasti().prints(node.dir(), &["user", "add", name, "--json"]);
+    let said = fasti().prints(node.dir(), &["user", "add", name, "--role", "editor", "--json"]);
     let said: serde_json::Value = serde_json::from_str(&said).unwrap();
     said["password"].as_str().unwrap().to_owned()
 }

@@ -259,7 +259,8 @@ fn notices_omit_the_title_and_owner_of_a_private_event() {
     let api = world.core().api();
     api.send("POST", "/v1/resources", &json!({ "name": "Hall" })).unwrap();
     for (name, title, privacy) in [("dana", "Interview", "private"), ("kim", "Review", "public")] {
-        let added = api.send("POST", "/v1/users", &json!({ "name": name })).unwrap();
+        let added =
+            api.send("POST", "/v1/users", &json!({ "name": name, "role": "editor" })).unwrap();
         let user = Dav::new(api.address().0, name, added["password"].as_str().unwrap());
         let mut event = meeting(title);
         (event["start"], event["privacy"]) = (tomorrow(), json!(privacy));

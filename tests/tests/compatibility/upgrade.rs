@@ -182,7 +182,8 @@ fn alarms_and_private_events_of_an_older_release_keep_their_audience() {
     let node = &mut cluster.nodes[0];
     let passwords = ["ann", "cy"].map(|name| {
         let added: Value =
-            serde_json::from_str(&does(node, &format!("user add {name} --json"))).unwrap();
+            serde_json::from_str(&does(node, &format!("user add {name} --role editor --json")))
+                .unwrap();
         (name, added["password"].as_str().unwrap().to_owned())
     });
     let apps = |node: &Node| {
@@ -313,7 +314,8 @@ pub(crate) fn record(program: Fasti, archive: &Path) {
     let (program, receiver) = (program.with_env("FASTI_FAULTS", "1"), System::start(0).unwrap());
     let mut cluster = Cluster::of(&program, &["Denver", "Boston", "Austin"]).unwrap();
     let (denver, boston) = (&cluster.nodes[0], &cluster.nodes[1]);
-    let ann: Value = serde_json::from_str(&does(denver, "user add ann --json")).unwrap();
+    let ann: Value =
+        serde_json::from_str(&does(denver, "user add ann --role editor --json")).unwrap();
     does(denver, "resource add Hall");
     let calendar = receiver.url.replace("http:", "caldav:");
     does(denver, &format!("system add Hall {calendar}/hall/ --room Hall --option zone=UTC"));

@@ -47,7 +47,7 @@ fn schemathesis_finds_no_response_that_contradicts_the_description() {
     for (path, body) in [
         ("/v1/resources", json!({ "name": "Hall" })),
         ("/v1/bookings", json!({ "resource": "Hall", "event": event })),
-        ("/v1/users", json!({ "name": "ann" })),
+        ("/v1/users", json!({ "name": "ann", "role": "editor" })),
         ("/v1/subscriptions", json!({ "name": "HR", "callback_url": receiver.url })),
     ] {
         api.send("POST", path, &body).unwrap();

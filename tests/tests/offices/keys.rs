@@ -123,7 +123,7 @@ fn an_office_keeps_everything_when_its_stolen_key_is_replaced() {
     let [hub, erie] = &mut cluster.nodes[..] else { unreachable!() };
     let sink = WebhookSink::start().unwrap();
     call(erie, &format!("system add hr {} --kind webhook", sink.url()));
-    call(erie, "user add ann");
+    call(erie, "user add ann --role editor");
     call(erie, "resource add Lakeview");
     let secret = json!({ "title": "Review", "start": "2036-04-01T09:00:00", "privacy": "private" });
     erie.api().send("PUT", "/v1/events/review", &secret).unwrap();

@@ -27,7 +27,7 @@ fn displays_follow_a_renaming_and_payloads_do_not() {
     ] {
         run(core, line);
     }
-    run(erie, "user add ann");
+    run(erie, "user add ann --role editor");
     let stored = || {
         let policy = core.api().get("/v1/policies/P").unwrap();
         json!([policy["etag"], policy["approved"][0]["version"], policy["terms"]["payload"]])

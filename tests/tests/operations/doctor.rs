@@ -115,7 +115,9 @@ fn findings_go_away_with_their_remedies() {
     says(dir, &["retention", "--event", "review", "--hold", "Audit"]);
     assert_every_check_is_a_metric(&cluster.nodes[0]);
 
-    let user: Value = serde_json::from_str(&says(dir, &["user", "add", "ann", "--json"])).unwrap();
+    let user: Value =
+        serde_json::from_str(&says(dir, &["user", "add", "ann", "--role", "editor", "--json"]))
+            .unwrap();
     let login = format!("ann:{}", user["password"].as_str().unwrap());
     let login = format!("Basic {}", data_encoding::BASE64.encode(login.as_bytes()));
     assert_eq!(

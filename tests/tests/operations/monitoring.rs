@@ -177,7 +177,7 @@ fn the_log_tells_who_gets_in_and_which_system_fails_in_a_line_each() {
     let core = &cluster.nodes[0];
     let api = core.api();
     let (_, token) = api.address();
-    let user = api.send("POST", "/v1/users", &json!({ "name": "ann" })).unwrap();
+    let user = api.send("POST", "/v1/users", &json!({ "name": "ann", "role": "editor" })).unwrap();
     api.send("POST", "/v1/session", &json!({ "token": token })).unwrap();
     let system =
         json!({ "name": "Scheduling", "callback_url": closed_origin(), "kind": "webhook" });

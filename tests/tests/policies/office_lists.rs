@@ -55,7 +55,10 @@ fn sign_offs_reach_the_agenda_feeds_and_apps_of_their_own_office() {
         node.api().text(added["path"].as_str().unwrap()).unwrap()
     };
     let denver = &cluster.nodes[1];
-    let ann = denver.api().send("POST", "/v1/users", &json!({ "name": "ann" })).unwrap();
+    let ann = denver
+        .api()
+        .send("POST", "/v1/users", &json!({ "name": "ann", "role": "editor" }))
+        .unwrap();
     let dav = |node: &Node| {
         let url = format!("{}/dav/calendars/policies/", node.api().address().0);
         Dav::new(&url, "ann", ann["password"].as_str().unwrap())

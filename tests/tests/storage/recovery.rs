@@ -31,7 +31,7 @@ fn recover_the_only_admin(peers: &Fasti) {
     let mut cluster = Cluster::of(peers, &["Core", "Denver", "Boston"]).unwrap();
     cluster.nodes[0].api().publish("A", "2090-04-01", "Before the loss").unwrap();
     cluster.nodes[0].call(&["resource", "add", "Room 1"]).unwrap();
-    cluster.nodes[0].call(&["user", "add", "ann"]).unwrap();
+    cluster.nodes[0].call(&["user", "add", "ann", "--role", "editor"]).unwrap();
     cluster.wait_until_equal().unwrap();
     let (saved, office) = (key(cluster.nodes[0].dir()), cluster.nodes[0].office.clone());
     cluster.nodes[0].kill().unwrap();

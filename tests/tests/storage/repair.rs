@@ -43,7 +43,10 @@ impl Office {
         let cluster = Cluster::of(&fasti(), names).unwrap();
         let (node, receiver) = (&cluster.nodes[0], System::start(0).unwrap());
         let passwords = ["ann", "bob"].map(|name| {
-            let user = node.api().send("POST", "/v1/users", &json!({ "name": name })).unwrap();
+            let user = node
+                .api()
+                .send("POST", "/v1/users", &json!({ "name": name, "role": "editor" }))
+                .unwrap();
             (name, user["password"].as_str().unwrap().to_owned())
         });
         node.call(&[

@@ -30,7 +30,8 @@ fn a_colleague_sees_no_delivery_of_a_confidential_event() {
     says(dir, &["system", "add", "Files", &url, "--option", "private=true"]);
     says(dir, &["system", "pause", "Files"]);
     let [owner, colleague] = ["dana", "kim"].map(|name| {
-        let added = api.send("POST", "/v1/users", &json!({ "name": name })).unwrap();
+        let added =
+            api.send("POST", "/v1/users", &json!({ "name": name, "role": "editor" })).unwrap();
         Dav::new(api.address().0, name, added["password"].as_str().unwrap())
     });
     let (all, public) = (["a", "b", "c", "d", "e", "f"], ["a", "e"]);

@@ -10,7 +10,8 @@ use crate::common::{Got, json, send};
 
 /// Adds a user, and returns a function that sends their requests.
 pub(super) fn user<'a>(node: &'a TestNode, name: &str) -> impl Fn(&str, &str) -> Got + use<'a> {
-    let added = json(node, "POST /v1/users", &json!({ "name": name }).to_string()).json();
+    let added =
+        json(node, "POST /v1/users", &json!({ "name": name, "role": "editor" }).to_string()).json();
     let basic = format!(
         "Basic {}",
         BASE64.encode(format!("{name}:{}", added["password"].as_str().unwrap()).as_bytes())

@@ -212,7 +212,7 @@ pub struct SignOnArgs {
     #[arg(long = "sign-on-proxy", env = "FASTI_SIGN_ON_PROXY", value_name = "FILE")]
     pub proxy: Option<PathBuf>,
     /// Map a group to a role: reader, staff, editor, approver or operator (repeatable). Users in no listed group are refused.
-    /// Without this option, users start as editors and `fasti user edit` changes their role
+    /// Without this option, users start as staff and `fasti user edit` changes their role
     #[arg(
         long = "sign-on-role",
         env = "FASTI_SIGN_ON_ROLE",

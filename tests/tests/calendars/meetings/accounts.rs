@@ -96,7 +96,7 @@ fn a_namesake_inherits_nothing() {
     let heir = sign_in(
         node,
         "kim2",
-        &run(node, "user add kim2 --address kim@a.example --reuse-addresses"),
+        &run(node, "user add kim2 --role editor --address kim@a.example --reuse-addresses"),
     );
     assert_eq!(
         ["private-3", "secret-3", "invited-3"].map(|uid| reads(&heir, uid)),
@@ -144,7 +144,7 @@ fn a_user_organizes_attends_and_approves_as_one_person_at_every_address() {
     let away = sign_in(
         network.boston(),
         "young",
-        &run(network.boston(), &format!("user add young --address {work}")),
+        &run(network.boston(), &format!("user add young --role editor --address {work}")),
     );
     let policy = json!({ "type": "policy_start", "payload": { "policy_id": "P", "start_date": "2036-04-01" } });
     assert_eq!(away.api("POST /v1/publish", &policy).0, 201);
@@ -269,7 +269,7 @@ fn a_reused_address_opens_no_appointment_that_names_it_as_organizer() {
         sign_in(
             node,
             name,
-            &run(node, &format!("user add {name} --address {ANN} --reuse-addresses")),
+            &run(node, &format!("user add {name} --role editor --address {ANN} --reuse-addresses")),
         )
     };
     let rae = add("rae");
@@ -294,7 +294,7 @@ fn a_reused_address_opens_no_appointment_that_names_it_as_organizer() {
 fn the_audit_log_follows_a_user_and_lists_the_private_events_of_a_report() {
     let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let node = &cluster.nodes[0];
-    let password = run(node, &format!("user add ann --address {ANN}"));
+    let password = run(node, &format!("user add ann --role editor --address {ANN}"));
     let ann = sign_in(node, "ann", &password);
     let id = ann.read("/v1/me")["id"].as_str().unwrap().to_owned();
     ann.save("alone", &event("alone", "alone", "CONFIDENTIAL"));
@@ -340,7 +340,7 @@ fn record_this_release_namesakes() {
         Cluster::found(&Fasti::new(std::env::var("FASTI_0_2").unwrap()), "Denver").unwrap();
     let (node, mut passwords) = (&cluster.nodes[0], json!({}));
     for name in SMITHS.into_iter().chain(["gone"]) {
-        let password = run(node, &format!("user add {name}"));
+        let password = run(node, &format!("user add {name} --role editor"));
         for class in ["PRIVATE", "CONFIDENTIAL"] {
             let uid = format!("{name}-{class}");
             sign_in(node, name, &password).save(&uid, &event("alone", &uid, class));

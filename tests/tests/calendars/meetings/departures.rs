@@ -136,7 +136,8 @@ fn a_report_and_an_erasure_cover_the_whole_account_and_spare_a_namesake() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let node = &cluster.nodes[0];
     let ann = User::add(node, ANN, "editor");
-    let dana = sign_in(node, "dana", &run(node, "user add dana --address d@denver.example"));
+    let dana =
+        sign_in(node, "dana", &run(node, "user add dana --role editor --address d@denver.example"));
     let id = dana.read("/v1/me")["id"].as_str().unwrap().to_owned();
     for (uid, class) in [("one", "PRIVATE"), ("two", "CONFIDENTIAL"), ("held", "PRIVATE")] {
         dana.save(uid, &event("alone", uid, class));
@@ -192,8 +193,11 @@ fn erase(network: &Network, person: &str) -> (String, Value) {
 fn a_users_own_office_destroys_their_appointments_and_then_their_account() {
     let network = Network::start();
     let (denver, boston) = (network.denver(), network.boston());
-    let user =
-        sign_in(boston, "quentin", &run(boston, "user add quentin --address q@boston.example"));
+    let user = sign_in(
+        boston,
+        "quentin",
+        &run(boston, "user add quentin --role editor --address q@boston.example"),
+    );
     user.save("one", &with(&event("alone", "one", "PRIVATE"), "RRULE:FREQ=WEEKLY"));
     user.save("two", &event("alone", "two", "CONFIDENTIAL"));
     network.bob.save("other", &event("alone", "other", "CONFIDENTIAL"));
@@ -330,7 +334,11 @@ fn a_private_meeting_loses_its_erased_creator_and_stays_private() {
         [(network.denver(), "wes", &network.cy, CY), (network.boston(), "ida", &network.bob, BOB)]
     {
         let own = format!("{name}@example.org");
-        let user = sign_in(node, name, &run(node, &format!("user add {name} --address {own}")));
+        let user = sign_in(
+            node,
+            name,
+            &run(node, &format!("user add {name} --role editor --address {own}")),
+        );
         let meeting = json!({ "title": "Topic", "start": "2036-04-01T09:00:00", "privacy": "private", "participants": {
             "1": { "sendTo": { "imip": format!("mailto:{address}") }, "roles": { "attendee": true } },
         }});

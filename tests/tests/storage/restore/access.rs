@@ -46,8 +46,9 @@ fn a_restore_revives_no_credential() {
     let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
     let denver = &cluster.nodes[1];
     let users =
-        ["kept", "demoted", "removed", "disabled", "reset", "revoked", "expiring", "chooser"]
-            .map(|name| (name, field(denver, &format!("user add {name}"), "password")));
+        ["kept", "demoted", "removed", "disabled", "reset", "revoked", "expiring", "chooser"].map(
+            |name| (name, field(denver, &format!("user add {name} --role editor"), "password")),
+        );
     let choice =
         json!({ "current": users[7].1, "new": "correct horse battery staple" }).to_string();
     let chosen = user(denver, "chooser", &users[7].1).request(
@@ -259,7 +260,7 @@ fn an_auditors_revocation_outlasts_a_restore() {
     audit.start().unwrap();
     cluster.nodes.push(audit);
     cluster.wait_until_equal().unwrap();
-    let password = field(&cluster.nodes[1], "user add ann", "password");
+    let password = field(&cluster.nodes[1], "user add ann --role editor", "password");
     let file = back_up(&cluster.nodes[1]);
     revoke(&cluster.nodes[1], "user remove ann");
     cluster.wait_until_equal().unwrap();
@@ -306,8 +307,8 @@ fn a_backup_of_an_older_release_revives_no_access() {
     let release = Release("c7d52bc9".into()).binary();
     let mut cluster = Cluster::of(&release, &["Core", "Denver"]).unwrap();
     let denver = &cluster.nodes[1];
-    let users =
-        ["ann", "bob"].map(|name| (name, field(denver, &format!("user add {name}"), "password")));
+    let users = ["ann", "bob"]
+        .map(|name| (name, field(denver, &format!("user add {name} --role editor"), "password")));
     let tokens = ["board", "old"]
         .map(|name| field(denver, &format!("token add {name} --scope read"), "token"));
     let feeds = [(); 2].map(|()| json_of(denver, "feed add default"));

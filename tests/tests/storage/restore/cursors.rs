@@ -11,7 +11,10 @@ use super::{back_up, restore};
 fn no_cursor_skips_a_change() {
     let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
     let [core, denver] = &mut cluster.nodes[..] else { unreachable!() };
-    let ann = denver.api().send("POST", "/v1/users", &json!({ "name": "ann" })).unwrap();
+    let ann = denver
+        .api()
+        .send("POST", "/v1/users", &json!({ "name": "ann", "role": "editor" }))
+        .unwrap();
     let sync = |origin: &str, token: &str| {
         let dav = Dav::new(
             &format!("{origin}/dav/calendars/policies/"),

@@ -51,7 +51,7 @@ impl People {
 
     /// Records a sign-on, and creates the user at their first. `role` is the one from their groups, if groups decide roles.
     ///
-    /// A new user is an editor by default, and gets their name from the provider. A later change of name at the provider does
+    /// A new user has the default role otherwise, and gets their name from the provider. A later change of name at the provider does
     /// not rename them, because histories have the old one.
     pub(crate) fn sign_on(
         &self,

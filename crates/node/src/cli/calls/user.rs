@@ -16,13 +16,16 @@ use crate::cli::response::Whole;
 pub(crate) fn call(client: &Client, call: UserCall, json: bool) -> anyhow::Result<String> {
     match call {
         UserCall::Add { name, role, addresses, reuse_addresses, expires } => {
-            let body = json!({
+            let mut body = json!({
                 "name": name,
-                "role": role,
                 "addresses": addresses,
                 "reuse_addresses": reuse_addresses,
                 "expires": expires.as_ref().map(milliseconds).transpose()?,
             });
+            // The node has the default.
+            if let Some(role) = role {
+                body["role"] = json!(role);
+            }
             render_write(&client.post("/v1/users", &body)?, json, NewPassword::text)
         }
         UserCall::Edit { name, role } => {
