@@ -90,7 +90,7 @@ fn messages(report: &Value) -> Vec<&str> {
 }
 
 fn events(node: &TestNode) -> Vec<Value> {
-    let page = json(node, "GET /v1/events", "").json();
+    let page = json(node, "GET /v1/events?version=working", "").json();
     page["events"].as_array().unwrap().iter().map(|view| view["event"].clone()).collect()
 }
 

@@ -382,8 +382,8 @@ fn search_finds_text_that_only_the_effective_version_has() {
     let count = |query: &str| {
         get(&node, &format!("/v1/search?{query}"))["events"].as_array().unwrap().len()
     };
-    assert_eq!(count("words=youth+sports&version=effective"), 1);
-    assert_eq!(count("words=chess&version=effective"), 0);
-    assert_eq!(count("words=youth+sports"), 0);
-    assert_eq!(count("words=chess"), 1);
+    assert_eq!(count("words=youth+sports"), 1);
+    assert_eq!(count("words=chess"), 0);
+    assert_eq!(count("words=youth+sports&version=working"), 0);
+    assert_eq!(count("words=chess&version=working"), 1);
 }

@@ -102,7 +102,7 @@ fn results_follow_a_policys_effective_version() {
         write(&node, "POST /v1/publish", &json!({ "type": "policy_start", "payload": payload }));
     };
     let counts = || {
-        ["soccer", "chess", "soccer&version=effective", "chess&version=effective"]
+        ["soccer&version=working", "chess&version=working", "soccer", "chess"]
             .map(|query| uids(&node, query).len())
     };
     publish("Soccer");

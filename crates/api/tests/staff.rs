@@ -42,7 +42,7 @@ fn dav(user: &User<'_>, request: &str, destination: &str, body: &str) -> Got {
 
 /// Every event, policy, booking and calendar.
 fn everything(office: &User<'_>) -> [Value; 4] {
-    ["events", "policies", "bookings", "calendars"]
+    ["events?version=working", "policies", "bookings", "calendars"]
         .map(|list| office.ok(&format!("GET /v1/{list}"), Value::Null))
 }
 
@@ -185,7 +185,13 @@ fn a_former_editor_undoes_only_their_own_events_and_sees_no_draft() {
     assert!(shared["problem"].as_str().unwrap().contains("only editors"), "{shared}");
     assert_eq!(office.ok("GET /v1/policies/D", Value::Null)["state"], "proposed");
 
-    for list in ["events", "policies", "search?words=Layoffs", "report", "export/policies"] {
+    for list in [
+        "events?version=working",
+        "policies",
+        "search?words=Layoffs&version=working",
+        "report",
+        "export/policies",
+    ] {
         let request = format!("GET /v1/{list}");
         let got = sam.send(&request, Value::Null);
         assert!(got.status == 200 && !got.text.contains("Layoffs"), "{list}: {}", got.text);

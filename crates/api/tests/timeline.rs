@@ -397,9 +397,9 @@ fn readers_see_a_draft_only_after_its_approval() {
     publish(&node, "LAYOFFS", draft);
     decide(&node, "LAYOFFS/propose");
     let lists = [
-        "events",
-        "events?from=2090-01-01&to=2090-01-03&expand=true",
-        "search?words=layoffs",
+        "events?version=working",
+        "events?from=2090-01-01&to=2090-01-03&expand=true&version=working",
+        "search?words=layoffs&version=working",
         "changes",
         "policies",
         "policies?proposed=true",

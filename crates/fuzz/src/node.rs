@@ -9,7 +9,7 @@ use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_base::time::{Instant, Now};
 use fasti_core::{Config, Core, Effect, Input, OpenError};
 use fasti_model::command::{
-    Call, ConflictsQuery, EventsQuery, FormerMembers, Reply, Request, Status,
+    Call, ConflictsQuery, EventsQuery, FormerMembers, Reply, Request, Status, Version,
 };
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{Bundle, Signer};
@@ -175,7 +175,7 @@ impl Node {
         // Let pending merges finish.
         self.pass(1);
         let status = self.ask(Status).expect("a status");
-        let query = EventsQuery { limit: 1000, ..Default::default() };
+        let query = EventsQuery { limit: 1000, version: Version::Working, ..Default::default() };
         let (events, _) = self.ask(query).expect("events");
         let conflicts = self.ask(ConflictsQuery::default()).expect("conflicts");
         let former = self.ask(FormerMembers).expect("former members");

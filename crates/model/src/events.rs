@@ -117,6 +117,8 @@ pub struct EventsQuery {
     pub to: Option<String>,
     /// The maximum number of results.
     pub limit: usize,
+    /// The version of policies.
+    pub version: Version,
 }
 
 /// Which occurrences to list.
@@ -130,6 +132,8 @@ pub struct AgendaQuery {
     pub zone: String,
     /// The maximum number of results.
     pub limit: usize,
+    /// The version of policies.
+    pub version: Version,
 }
 
 /// The current state of an event at this node.
@@ -231,9 +235,9 @@ pub struct OccurrenceView {
 #[schemars(rename = "EventVersion")]
 pub enum Version {
     /// The working copy, which includes unapproved edits.
-    #[default]
     Working,
     /// The version that this office's calendars show.
+    #[default]
     Effective,
 }
 

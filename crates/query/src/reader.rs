@@ -115,11 +115,8 @@ impl Reader<'_> {
     }
 
     /// A page of events, by UID.
-    pub fn events(
-        &self,
-        query: &EventsQuery,
-        version: Version,
-    ) -> Result<Page<EventView<EventText>>, DiskError> {
+    pub fn events(&self, query: &EventsQuery) -> Result<Page<EventView<EventText>>, DiskError> {
+        let version = query.version;
         let parse = |text: &Option<String>| text.as_ref().and_then(|text| text.parse().ok());
         let from: Option<DateTime> = parse(&query.from);
         let to: Option<DateTime> = parse(&query.to);
@@ -187,8 +184,9 @@ impl Reader<'_> {
         version: Version,
     ) -> Result<Option<EventView<EventText>>, DiskError> {
         let outlet = match version {
-            Version::Working if self.is_export => Outlet::Export,
+            Version::Working if self.is_export => Outlet::WorkingCopyExport,
             Version::Working => Outlet::Office,
+            Version::Effective if self.is_export => Outlet::Export,
             Version::Effective => Outlet::Agenda,
         };
         let presented = self.presented(uid, stored, self.effective_row(uid)?, outlet)?;

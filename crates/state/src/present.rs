@@ -23,11 +23,13 @@ pub use self::rooms::{BOOKED, ROOM_SEPARATOR, RoomNotes, has_location};
 /// Where an event goes, which decides its version and its fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outlet {
-    /// This office's programs and editors, who get the working copy.
+    /// This office's editors, and programs that read one event or ask for working copies.
     Office,
-    /// A file of this office's working copies, which people read.
+    /// A file of this office's events, which people read.
     Export,
-    /// This office's agenda, web UI, mail and synced calendars, and programs that ask for the effective version.
+    /// Like [`Self::Export`], for a user who asked for working copies.
+    WorkingCopyExport,
+    /// This office's lists, agendas, web UI, mail and synced calendars.
     Agenda,
     /// This office's CalDAV clients.
     CalendarApp,
@@ -56,8 +58,8 @@ impl Outlet {
     /// The version that the outlet gets.
     pub fn version(self) -> VersionKind {
         match self {
-            Self::Office | Self::Export | Self::Subscriber => VersionKind::Working,
-            Self::Agenda | Self::CalendarApp | Self::Feed => VersionKind::Effective,
+            Self::Office | Self::WorkingCopyExport | Self::Subscriber => VersionKind::Working,
+            Self::Agenda | Self::Export | Self::CalendarApp | Self::Feed => VersionKind::Effective,
             Self::ApprovedSubscriber => VersionKind::Approved,
             // It stores the preview as its working copy, so it gets only the events that pass `can_be_previewed`.
             Self::NewOffice => VersionKind::Working,
@@ -172,6 +174,7 @@ fn redact(event: Content, outlet: Outlet, local_privacy: Option<Privacy>) -> Opt
     match outlet {
         Outlet::Office
         | Outlet::Export
+        | Outlet::WorkingCopyExport
         | Outlet::Agenda
         | Outlet::Subscriber
         | Outlet::ApprovedSubscriber => Some(event),

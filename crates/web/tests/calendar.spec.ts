@@ -45,7 +45,7 @@ test('opening an event does not move the grid, so a double-click lands on its da
   await core.event('Standup').click();
   await core.button('Delete').click();
   await core.button('This event').click();
-  await expect.poll(async () => (await core.get('/v1/search?words=standup')).events[0].event.recurrenceOverrides).toEqual({ [`${DAY}T09:00:00`]: { excluded: true } });
+  await expect.poll(async () => (await core.get('/v1/search?words=standup&version=working')).events[0].event.recurrenceOverrides).toEqual({ [`${DAY}T09:00:00`]: { excluded: true } });
 });
 
 test('quick add reads American phrases', async () => {
@@ -97,7 +97,7 @@ test('quick add saves no line with a date that does not exist', async () => {
   await expect(line).toHaveValue('Stocktaking Feb 30, 2031 10am');
 
   await core.add('Stocktaking Feb 28, 2031 10am');
-  const starts = async () => (await core.get('/v1/search?words=stocktaking')).events.map(({ event }: { event: { start: string } }) => event.start);
+  const starts = async () => (await core.get('/v1/search?words=stocktaking&version=working')).events.map(({ event }: { event: { start: string } }) => event.start);
   await expect.poll(starts).toEqual(['2031-02-28T10:00:00']);
 });
 

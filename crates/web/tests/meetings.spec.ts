@@ -18,7 +18,7 @@ test.beforeAll(async ({ browser }) => {
 });
 test.afterAll(() => Promise.all([core, denver, ann, bob, carl].map((office) => office.close())));
 
-const stored = async (words: string) => (await core.get(`/v1/search?words=${words}`)).events[0];
+const stored = async (words: string) => (await core.get(`/v1/search?words=${words}&version=working`)).events[0];
 const attendees = (office: Office) => office.panel.getByRole('region', { name: 'Attendees' }).getByRole('listitem');
 
 async function draft(office: Office, line: string, ...people: string[]) {

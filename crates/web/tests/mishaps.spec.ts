@@ -15,7 +15,7 @@ test.beforeEach(async ({ browser }) => {
 test.afterEach(() => core.close());
 
 const saved = (uid: string) => expect.poll(() => core.get(`/v1/events/${uid}`));
-const found = async (words: string) => (await core.get(`/v1/search?words=${words}`)).events;
+const found = async (words: string) => (await core.get(`/v1/search?words=${words}&version=working`)).events;
 const daily = (count: number) => ({ recurrenceRules: [{ '@type': 'RecurrenceRule', frequency: 'daily', count }] });
 const publish = (policy_id: string, more = {}) =>
   core.post('/v1/publish', { type: 'policy_start', payload: { policy_id, title: policy_id, start_date: dayFromToday(-100), ...more } });

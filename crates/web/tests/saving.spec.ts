@@ -107,7 +107,7 @@ test('overnight events, HTML descriptions and pasted guest lists', async () => {
   });
   await core.save();
   await expect(core.panel.locator('.attendees li')).toHaveText([/^cy@/, /^di@/, /^Lee, Ann ann@/, /^Roe; Bo bo@/]);
-  expect((await core.get('/v1/search?words=count')).events[0].event.description).toBe(description);
+  expect((await core.get('/v1/search?words=count&version=working')).events[0].event.description).toBe(description);
 });
 
 test('twenty tabs load, save and stay current, also after the first one closes', async () => {

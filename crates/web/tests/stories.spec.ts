@@ -111,7 +111,7 @@ test('an event of several days is drawn in a month, dragged in a week, and given
   await core.edit(core.event('Fair'));
   await panel.getByLabel('All day').uncheck();
   await core.save();
-  await expect.poll(async () => (await core.get('/v1/search?words=fair')).events).toMatchObject([{ event: { start: '2020-01-07T09:00:00', duration: 'PT49H' } }]);
+  await expect.poll(async () => (await core.get('/v1/search?words=fair&version=working')).events).toMatchObject([{ event: { start: '2020-01-07T09:00:00', duration: 'PT49H' } }]);
 });
 
 test('every task works with the keyboard alone', async () => {
@@ -210,7 +210,7 @@ test('a series on some weekdays, every other week', { tag: '@slow' }, async () =
   await free.first().click();
   await panel.getByRole('button', { name: 'Save', exact: true }).click();
   await expect(core.page.getByText('“Patrol” was added.')).toBeVisible();
-  const { events } = await core.get('/v1/search?words=patrol');
+  const { events } = await core.get('/v1/search?words=patrol&version=working');
   const [rule] = events[0].event.recurrenceRules;
   expect([rule.frequency, rule.interval, rule.byDay.length]).toEqual(['weekly', 2, 2]);
 });
@@ -406,7 +406,7 @@ test('room availability is shown before saving; a time is found, and the room ch
 
   await core.calendar('Week');
   await core.add('Tea every other Friday at noon in a free room');
-  const { event: tea } = (await core.get('/v1/search?words=tea')).events[0];
+  const { event: tea } = (await core.get('/v1/search?words=tea&version=working')).events[0];
   expect(tea).toMatchObject({ title: 'Tea', recurrenceRules: [{ frequency: 'weekly', interval: 2 }] });
   expect(tea.start).toContain('T12:00');
   await expect.poll(async () => (await core.get('/v1/bookings')).bookings.some((it: any) => it.title === 'Tea')).toBe(true);

@@ -21,7 +21,8 @@ const OF_THE_NETWORK: [&str; 6] = [
     "/v1/bookings",
     "/v1/conflicts",
 ];
-const OF_THE_OFFICE: [&str; 2] = ["/v1/events", "/v1/subscriptions"];
+const WORKING_COPIES: &str = "/v1/events?version=working";
+const OF_THE_OFFICE: [&str; 2] = [WORKING_COPIES, "/v1/subscriptions"];
 pub(crate) const CONFIRMED: &str = "/v1/deliveries?system=CRM&uid=policy-CONFIRMED";
 
 /// Earlier releases sent working copies. In the adopted terms, one of these is canceled, and the other has a last day.
@@ -135,14 +136,19 @@ fn check_archive(archive: &Path) {
         node
     };
     let answers = |node: &Node, paths: &[&str]| {
-        paths.iter().for_each(|it| still_says(&then[it], &node.api().get(it).unwrap(), it));
+        for path in paths {
+            // Up to 0.8, a list had working copies by default.
+            let recorded =
+                then.get(path).unwrap_or(&then[path.trim_end_matches("?version=working")]);
+            still_says(recorded, &node.api().get(path).unwrap(), path);
+        }
         for (id, policy) in then["policies"].as_object().into_iter().flatten() {
             still_says(policy, &node.api().get(&format!("/v1/policies/{id}")).unwrap(), id);
         }
     };
     says(home.path(), &["report", "verify", &file("bundle")]);
     says(&home.path().join("restored"), &["restore", &file("backup")]);
-    answers(&start("restored"), &[&OF_THE_NETWORK[..], &["/v1/events"]].concat());
+    answers(&start("restored"), &[&OF_THE_NETWORK[..], &[WORKING_COPIES]].concat());
 
     let denver = start("denver");
     answers(&denver, &[&OF_THE_NETWORK[..], &OF_THE_OFFICE].concat());

@@ -63,5 +63,9 @@ fn text_from_word_keeps_its_tabs_and_line_breaks() {
             && shown.contains("meals.\n"),
         "{shown}"
     );
-    assert!(says(node.dir(), &["event", "export"]).replace("\r\n ", "").contains("meals.\\nKeep"));
+    assert!(
+        says(node.dir(), &["event", "export", "--working-copies"])
+            .replace("\r\n ", "")
+            .contains("meals.\\nKeep")
+    );
 }

@@ -111,7 +111,7 @@ fn both_offices_show_a_dispute() {
 }
 
 #[test]
-fn the_effective_export_has_no_unmarked_pending_date() {
+fn lists_and_exports_have_no_draft_or_pending_date() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
     publish(core, "CHANGED", json!({ "start_date": "2090-04-01" }));
@@ -119,7 +119,7 @@ fn the_effective_export_has_no_unmarked_pending_date() {
     publish(core, "DRAFT", json!({ "start_date": "2090-06-01", "fasti:review": "draft" }));
     publish(core, "FIRST", json!({ "start_date": "2090-07-01", "fasti:review": "proposal" }));
 
-    let effective = fasti().says(core.dir(), &words("event export --effective")).unwrap();
+    let effective = fasti().says(core.dir(), &words("event export")).unwrap();
     assert_eq!(effective.err, "");
     let events = Vec::from_iter(effective.out.split("BEGIN:VEVENT").skip(1));
     let [changed, first] = events[..] else { panic!("{events:?}") };
@@ -127,11 +127,31 @@ fn the_effective_export_has_no_unmarked_pending_date() {
     assert_has(first, "STATUS:TENTATIVE");
     assert_has(first, "SUMMARY:[Proposed]");
 
-    let working = fasti().says(core.dir(), &words("event export")).unwrap();
-    assert_has(&working.out, "DTSTART;VALUE=DATE:20900501");
-    assert_has(&working.err, "add --effective");
     let days = "--from 2090-04-01 --to 2090-07-01";
-    assert_eq!(run(core, &format!("event list {days}")).matches("not adopted").count(), 3);
+    let lists =
+        ["events", "events?expand=true&from=2090-04-01&to=2090-07-01", "search?words=changed"];
+    let commands = ["event list".to_owned(), format!("event list {days} --json")];
+    let from_api = lists.map(|path| core.api().text(&format!("/v1/{path}")).unwrap());
+    for list in from_api.into_iter().chain(commands.map(|command| run(core, &command))) {
+        assert_has(&list, "2090-04-01");
+        assert!(!list.contains("2090-05-01") && !list.contains("DRAFT"), "{list}");
+    }
+
+    // An editor reads the working copy, which importing the export does not change.
+    let working_copies = || run(core, "event export --working-copies");
+    let before = working_copies();
+    assert_has(&before, "DTSTART;VALUE=DATE:20900501");
+    assert_eq!(
+        core.api().get("/v1/events/policy-CHANGED").unwrap()["start"],
+        "2090-05-01T00:00:00"
+    );
+    let file = cluster.root().join("export.ics");
+    fs::write(&file, &effective.out).unwrap();
+    fasti().says(core.dir(), &["event", "import", file.to_str().unwrap()]).unwrap();
+    assert_eq!(working_copies(), before);
+
+    let marked = run(core, &format!("event list {days} --working-copies"));
+    assert_eq!(marked.matches("not adopted").count(), 3);
     assert_has(&run(core, &format!("agenda {days}")), "published, change pending");
 }
 
@@ -139,7 +159,7 @@ fn the_effective_export_has_no_unmarked_pending_date() {
 fn calendars_say_that_a_retracted_proposal_is_a_draft() {
     let cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
     let core = &cluster.nodes[0];
-    let calendar = || run(core, "event export --effective").replace("\r\n ", "");
+    let calendar = || run(core, "event export").replace("\r\n ", "");
     publish(core, "P", json!({ "start_date": "2090-07-01", "fasti:review": "proposal" }));
 
     run(core, "policy retract P");
@@ -226,12 +246,8 @@ fn check_policy(node: &Node, step @ Step { policy, stage, standing, .. }: &Step)
 
 fn check_events(node: &Node, Step { policy, event_status, .. }: &Step) {
     let uid = format!("policy-{policy}");
-    assert_eq!(cell(&run(node, "event list"), &uid, "STATUS"), event_status);
+    assert_eq!(cell(&run(node, "event list --working-copies"), &uid, "STATUS"), event_status);
     assert_has(&flat(&run(node, &format!("event show {uid}"))), &format!("status {event_status} "));
-
-    let warning = fasti().says(node.dir(), &words("event export")).unwrap().err;
-    let needs_warning = !["confirmed", "cancelled"].contains(&event_status.as_str());
-    assert_eq!(warning.contains(&format!(" {policy} (")), needs_warning, "{warning}");
 }
 
 fn check_workbook(node: &Node, step: &Step) {

@@ -93,8 +93,10 @@ impl Office {
     }
 
     fn events(&self) -> BTreeMap<String, Value> {
-        let list =
-            self.cluster.nodes[0].api().get("/v1/events?from=2090-03-01&to=2090-05-01").unwrap();
+        let list = self.cluster.nodes[0]
+            .api()
+            .get("/v1/events?from=2090-03-01&to=2090-05-01&version=working")
+            .unwrap();
         let events = list["events"].as_array().unwrap().iter();
         events.map(|event| (event["uid"].as_str().unwrap().into(), event.clone())).collect()
     }

@@ -1,7 +1,7 @@
 //! Lists, searches, reads and writes events: JSCalendar (RFC 8984) over HTTP, with entity tags against lost updates.
 //!
-//! A policy can be read as its working copy or as its effective version. The node's token can read every user's private
-//! events, so such reads go into the audit log.
+//! By default, a list has a policy's effective version, and a single event is its working copy, for editing. The node's token
+//! can read every user's private events, so such reads go into the audit log.
 
 mod bodies;
 
@@ -67,7 +67,7 @@ pub(crate) struct ListQuery {
     expand: bool,
     /// Only with `expand`: the time zone of the range and of events without one. The default is UTC.
     zone: Option<String>,
-    /// The version of policies. The default is the working copy.
+    /// The version of policies. The default is the effective version.
     version: Option<Version>,
     /// Only the events that you created, organize or are invited to, and your office's policies.
     #[serde(default)]
@@ -138,13 +138,14 @@ pub(crate) async fn list(
         from: params.from.map(|text| moment(Bound::From, &text)).transpose()?,
         to: params.to.map(|text| moment(Bound::To, &text)).transpose()?,
         limit,
+        version: params.version.unwrap_or_default(),
     };
 
     let is_audited = app.has_node_token();
     // The reader's thread also serializes the page, so that a long response delays no other request.
     let read = move |reader: Reader<'_>| {
         let reader = reader.with_only_mine(params.mine).with_export(params.export);
-        let Page { items, next } = reader.events(&query, params.version.unwrap_or_default())?;
+        let Page { items, next } = reader.events(&query)?;
 
         let mut events = Vec::new();
         let mut private = Vec::new();
@@ -196,8 +197,8 @@ async fn expanded(
         return Err(malformed());
     }
     let limit = Paging::new(params.limit, None).limit(OCCURRENCES_MAX)?.unwrap_or(PAGE_MAX);
-    let query = AgendaQuery { limit, ..range(&from, &to, params.zone)? };
     let version = params.version.unwrap_or_default();
+    let query = AgendaQuery { limit, version, ..range(&from, &to, params.zone)? };
 
     let is_audited = app.has_node_token();
     let is_staff = app.handle.viewer.role() == PersonRole::Staff;
@@ -206,7 +207,7 @@ async fn expanded(
     let read = move |reader: Reader<'_>| {
         let selected = reader.with_only_mine(params.mine);
         let (mut agenda, collision_queries) =
-            selected.agenda_with_collisions(&query, version, Timestamp::now())?;
+            selected.agenda_with_collisions(&query, Timestamp::now())?;
         let editable = is_staff.then(|| reader.own_events(&agenda.events)).transpose()?;
         if omits_documents {
             let events = agenda.events.iter_mut().map(|view| &mut view.event);
@@ -247,6 +248,7 @@ pub(crate) fn range(from: &str, to: &str, zone: Option<String>) -> Result<Agenda
         to: moment(Bound::To, to)?,
         zone: zone.unwrap_or_else(|| "UTC".into()),
         limit: OCCURRENCES_MAX,
+        version: Version::default(),
     })
 }
 
@@ -260,7 +262,7 @@ const WORDS_MAX: usize = 200;
 pub(crate) struct SearchQuery {
     /// The search terms, at most 200 bytes.
     words: String,
-    /// The version of policies. The default is the working copy.
+    /// The version of policies. The default is the effective version.
     version: Option<Version>,
     /// The maximum number of events.
     #[schemars(range(min = 1, max = FOUND_MAX), extend("default" = FOUND_MAX))]
@@ -389,7 +391,7 @@ pub(crate) async fn read(
     Query(ReadQuery { version, as_of }): Query<ReadQuery>,
     cached: IfNoneMatch,
 ) -> Result<(ETag, ReadResponse), Problem> {
-    let view = match (as_of, version.unwrap_or_default()) {
+    let view = match (as_of, version.unwrap_or(Version::Working)) {
         (None, version) => event(&app, uid, version).await?,
         (Some(as_of), Version::Working) => {
             let scope = ReadScope::One(uid);

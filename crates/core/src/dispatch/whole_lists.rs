@@ -10,7 +10,7 @@ use fasti_base::person::PersonRole;
 use fasti_model::command::{
     AgendaQuery, BookingsQuery, CONFLICTS_AT_ONCE, ConflictCursor, ConflictsQuery, DeliveriesQuery,
     Erasures, EventsQuery, Handled, Handler, History, POLICIES_AT_ONCE, Policies, PolicyRange,
-    PolicyView, ReadScope, Status, StatusWithoutConflicts, Version,
+    PolicyView, ReadScope, Status, StatusWithoutConflicts,
 };
 use fasti_model::lists::{
     Batch, List, ListBookings, ListConflicts, ListDeliveries, ListErasures, Page, PageRange,
@@ -26,7 +26,7 @@ use super::Dispatcher;
 impl Handler<EventsQuery> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: EventsQuery) -> Handled<EventsQuery> {
         let disk = self.pages.disk();
-        let page = snapshot(&*disk, actor)?.reader().events(&query, Version::Working)?;
+        let page = snapshot(&*disk, actor)?.reader().events(&query)?;
         Ok((page.items, page.next.is_some()))
     }
 }
@@ -34,7 +34,7 @@ impl Handler<EventsQuery> for Dispatcher<'_> {
 impl Handler<AgendaQuery> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: AgendaQuery) -> Handled<AgendaQuery> {
         let disk = self.pages.disk();
-        snapshot(&*disk, actor)?.reader().agenda(&query, Version::Working)
+        snapshot(&*disk, actor)?.reader().agenda(&query)
     }
 }
 

@@ -3,6 +3,7 @@
 
 use fasti_base::ids::{EntryHash, LogId, NetworkId, OfficeId};
 use fasti_core::Input;
+use fasti_model::Version;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log;
 use fasti_replication::log::entry::{About, Body, Entry, Link, Run, Signer};
@@ -150,7 +151,11 @@ impl Rng {
 /// Everything that two offices show: equal where they hold the same.
 pub fn shown(world: &mut World, id: OfficeId) -> Value {
     let status = world.status(id);
-    let query = fasti_model::command::EventsQuery { limit: 10_000, ..Default::default() };
+    let query = fasti_model::command::EventsQuery {
+        limit: 10_000,
+        version: Version::Working,
+        ..Default::default()
+    };
     let (events, _) = world.ask(id, query).unwrap();
     let conflicts = world.conflicts(id);
     json!({ "frontier": status.frontier, "entries": status.entries, "rejected": status.rejected,

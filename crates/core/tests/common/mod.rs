@@ -21,7 +21,7 @@ use fasti_base::time::{Instant, Now};
 use fasti_core::{Config, Core, Effect, Input};
 use fasti_model::command::{
     Call, Command, ConflictView, ConflictsQuery, Event, EventView, EventsQuery, Outcome, Patch,
-    Put, Reply, Request, Status, StatusView, Task, WriteOptions,
+    Put, Reply, Request, Status, StatusView, Task, Version, WriteOptions,
 };
 use fasti_model::systems::Attempt;
 use fasti_policy::PolicyEvent;
@@ -688,7 +688,17 @@ impl World {
             );
             assert_eq!(self.conflicts(*id), self.conflicts(ids[0]));
             let all = |world: &mut Self, id| {
-                world.ask(id, EventsQuery { limit: 1000, ..Default::default() }).unwrap().0
+                world
+                    .ask(
+                        id,
+                        EventsQuery {
+                            limit: 1000,
+                            version: Version::Working,
+                            ..Default::default()
+                        },
+                    )
+                    .unwrap()
+                    .0
             };
             assert_eq!(all(self, *id), all(self, ids[0]));
             for member in status.members {

@@ -4,14 +4,20 @@
 use common::World;
 use fasti_base::error::{CommandError, Object};
 use fasti_base::ids::OfficeId;
-use fasti_model::command::{AgendaQuery, AgendaView, OccurrenceView};
+use fasti_model::command::{AgendaQuery, AgendaView, OccurrenceView, Version};
 use serde_json::json;
 
 use crate::common;
 
 fn ask(world: &mut World, at: OfficeId, from: &str, to: &str) -> AgendaView {
     let (from, to) = (format!("{from}T00:00:00"), format!("{to}T00:00:00"));
-    let query = AgendaQuery { from, to, zone: "America/Denver".into(), limit: 1000 };
+    let query = AgendaQuery {
+        from,
+        to,
+        zone: "America/Denver".into(),
+        limit: 1000,
+        version: Version::Working,
+    };
     let view = world.ask(at, query).unwrap();
     assert!(!view.more, "{view:?}");
     view
@@ -85,7 +91,8 @@ fn a_range_that_makes_no_sense_is_refused() {
         [("2024-04-01T00:00:00", "Denver", "zone"), ("yesterday", "America/Denver", "from")]
     {
         let (from, to) = (from.to_owned(), "2024-04-02T00:00:00".to_owned());
-        let query = AgendaQuery { from, to, zone: zone.into(), limit: 10 };
+        let query =
+            AgendaQuery { from, to, zone: zone.into(), limit: 10, version: Version::Working };
         let error = world.ask(ids[0], query).unwrap_err();
         assert!(matches!(&error, CommandError::Invalid { path: at, .. } if at == path), "{error}");
     }

@@ -13,6 +13,7 @@ use fasti_calendar::ical;
 use fasti_events::collection::{Place, content, uid_beside};
 use fasti_model::command::{
     AgendaQuery, Call, Cancel, Command, Discard, EditCalendar, History, Patch, Put, Resolve, Save,
+    Version,
 };
 use fasti_query::{ItemHead, News, Reader};
 use fasti_replication::statement::Remove;
@@ -217,6 +218,7 @@ fn what_was_deleted_is_gone_from_its_calendar_and_cancelled_elsewhere() {
         to: "2031-01-01T00:00:00".into(),
         zone: "America/Denver".into(),
         limit: 10,
+        version: Version::Working,
     };
     assert_eq!(apps.world.ask(boston, query).unwrap().occurrences, []);
     assert_eq!(apps.reader(boston).items("default", "", 10).unwrap().items, []);
@@ -381,7 +383,11 @@ fn a_calendar_has_a_name_and_a_color_that_offices_change_apart() {
     assert_eq!(apps.world.conflicts(denver), []);
     // It is no event, in no list and no count.
     assert_eq!(apps.world.status(boston).events, 0);
-    let query = fasti_model::command::EventsQuery { limit: 10, ..Default::default() };
+    let query = fasti_model::command::EventsQuery {
+        limit: 10,
+        version: Version::Working,
+        ..Default::default()
+    };
     assert_eq!(apps.world.ask(boston, query).unwrap().0, []);
     let put = Put {
         uid: "fasti:calendar/other".into(),

@@ -8,7 +8,7 @@ use fasti_base::ids::OfficeId;
 use fasti_base::person::{Person, PersonRole};
 use fasti_events::collection::Place;
 use fasti_model::command::{
-    AgendaQuery, Call, Command, ConflictKind, Discard, Patch, Resolve, Save, Undo,
+    AgendaQuery, Call, Command, ConflictKind, Discard, Patch, Resolve, Save, Undo, Version,
 };
 use serde_json::{Value, json};
 
@@ -29,7 +29,7 @@ fn series(more: Value) -> Value {
 /// The starts in the week of that Monday.
 fn starts(world: &mut World, at: OfficeId) -> Vec<String> {
     let (from, to) = ("2027-01-11T00:00:00".into(), "2027-01-18T00:00:00".into());
-    let query = AgendaQuery { from, to, zone: "UTC".into(), limit: 10 };
+    let query = AgendaQuery { from, to, zone: "UTC".into(), limit: 10, version: Version::Working };
     world.ask(at, query).unwrap().occurrences.into_iter().map(|it| it.start).collect()
 }
 

@@ -4,7 +4,7 @@
 use fasti_base::disk::{Disk as _, Table, Write};
 use fasti_base::error::Condition;
 use fasti_base::ids::OfficeId;
-use fasti_model::command::{Discard, EventsQuery};
+use fasti_model::command::{Discard, EventsQuery, Version};
 use serde_json::json;
 
 use crate::common::World;
@@ -19,6 +19,7 @@ fn listed(world: &mut World, at: OfficeId, from: Option<&str>, to: Option<&str>)
             from: from.clone(),
             to: to.clone(),
             limit: 2,
+            version: Version::Working,
         };
         let (page, more) = world.ask(at, query).unwrap();
         uids.extend(page.into_iter().map(|view| view.uid));

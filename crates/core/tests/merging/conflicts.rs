@@ -11,7 +11,7 @@ use fasti_base::ids::OfficeId;
 use fasti_booking::BookingState;
 use fasti_model::command::{
     AgendaQuery, Approve, BookRequest, BookingView, BookingsQuery, Cancel, ConflictKind,
-    ConflictView, NewResource, Resolve, Revoke,
+    ConflictView, NewResource, Resolve, Revoke, Version,
 };
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use serde_json::{Value, json};
@@ -139,6 +139,7 @@ fn in_that_week(world: &mut World, at: OfficeId) -> Vec<String> {
         to: "2027-01-18T00:00:00".into(),
         zone: "UTC".into(),
         limit: 10,
+        version: Version::Working,
     };
     let found = world.ask(at, query).unwrap().occurrences;
     found.into_iter().map(|it| it.start).collect()

@@ -9,7 +9,7 @@ use fasti_base::ids::{OfficeId, TicketId};
 use fasti_model::command::{
     Approve, AsOf, BookRequest, BookingsQuery, Cancel, CancelBooking, Command, ConflictsQuery,
     EventsQuery, NewResource, Patch, Policies, Propose, Put, ReportQuery, Reported, Resolve,
-    Resources, RetractProposal, Revoke,
+    Resources, RetractProposal, Revoke, Version,
 };
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use fasti_replication::statement::{Invite, Role};
@@ -113,7 +113,7 @@ fn command(world: &mut World, rng: &mut Rng, at: OfficeId) -> Command {
 fn shown(world: &mut World, at: OfficeId) -> Vec<String> {
     let limit = 1000;
     let all = [
-        Command::Events(EventsQuery { limit, ..EventsQuery::default() }),
+        Command::Events(EventsQuery { limit, version: Version::Working, ..EventsQuery::default() }),
         Command::Conflicts(ConflictsQuery::default()),
         Command::Policies(Policies { after: String::new(), proposed: false, approved: false }),
         Command::Resources(Resources),

@@ -10,6 +10,7 @@ use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
 use fasti_model::command::{
     ActivateLevel, AgendaQuery, Approve, AsOf, ConflictKind, ConflictView, Resolve, Restore, Split,
+    Version,
 };
 use fasti_model::systems::{NewSubscription, Secret, Start, Target};
 use fasti_policy::PolicyEvent;
@@ -153,7 +154,13 @@ impl Offices {
     /// The days and times of the meetings in January, in Denver.
     fn meetings(&mut self) -> String {
         let (from, to) = ("2030-01-01T00:00:00".into(), "2030-02-01T00:00:00".into());
-        let query = AgendaQuery { from, to, zone: "America/Denver".into(), limit: 100 };
+        let query = AgendaQuery {
+            from,
+            to,
+            zone: "America/Denver".into(),
+            limit: 100,
+            version: Version::Working,
+        };
         let found = self.world.ask(self.denver, query).unwrap().occurrences;
         let zone = jiff::tz::offset(-7);
         let local = |start: &str| match start.parse::<jiff::Timestamp>() {

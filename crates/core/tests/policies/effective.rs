@@ -77,8 +77,8 @@ fn a_dragged_policy_stays_in_place_until_the_change_is_approved() {
     let reader = offices.reader(2);
     let listed = |month: &str, version| {
         let [from, to] = ["01", "28"].map(|day| format!("2030-{month}-{day}T00:00:00"));
-        let query = AgendaQuery { from, to, zone: "UTC".into(), limit: 10 };
-        reader.agenda(&query, version).unwrap().occurrences.len()
+        let query = AgendaQuery { from, to, zone: "UTC".into(), limit: 10, version };
+        reader.agenda(&query).unwrap().occurrences.len()
     };
     assert_eq!([listed("04", Version::Effective), listed("09", Version::Effective)], [1, 0]);
     assert_eq!([listed("04", Version::Working), listed("09", Version::Working)], [0, 1]);

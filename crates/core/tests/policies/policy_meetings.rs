@@ -172,9 +172,15 @@ impl Meeting {
     /// The day and hour of every timed occurrence at another office.
     fn starts(&self) -> Vec<String> {
         let (from, to) = ("2023-10-01T00:00:00".into(), "2024-02-01T00:00:00".into());
-        let query = AgendaQuery { from, to, zone: "America/Denver".into(), limit: 1000 };
+        let query = AgendaQuery {
+            from,
+            to,
+            zone: "America/Denver".into(),
+            limit: 1000,
+            version: Version::Effective,
+        };
         let reader = self.offices.reader(2);
-        let all = reader.agenda(&query, Version::Effective).unwrap().occurrences;
+        let all = reader.agenda(&query).unwrap().occurrences;
         let is_meeting = |uid: &str| {
             let event = reader.event(uid).unwrap().unwrap().event;
             event.contains_key("recurrenceRules")

@@ -31,9 +31,10 @@ fn with_parts() -> Offices {
 /// The occurrences other than the policy itself, as "start in UTC, title, status".
 fn parts(offices: &Offices, office: usize) -> Vec<String> {
     let (from, to) = ("2030-01-01T00:00:00".into(), "2032-01-01T00:00:00".into());
-    let query = AgendaQuery { from, to, zone: "UTC".into(), limit: 1000 };
+    let query =
+        AgendaQuery { from, to, zone: "UTC".into(), limit: 1000, version: Version::Effective };
     let reader = offices.reader(office);
-    let occurrences = reader.agenda(&query, Version::Effective).unwrap().occurrences;
+    let occurrences = reader.agenda(&query).unwrap().occurrences;
     let parts = occurrences.into_iter().filter(|occurrence| !occurrence.uid.starts_with("policy-"));
     parts
         .map(|occurrence| {

@@ -175,10 +175,9 @@ impl Network {
     fn days(&mut self, kind: &str) -> Vec<String> {
         self.world.settle_for(2);
         let (from, to) = ("2023-11-01T00:00:00".into(), "2024-01-01T00:00:00".into());
-        let query = AgendaQuery { from, to, zone: "UTC".into(), limit: 100 };
-        let agenda = Reader::office(&*disk(&self.world, self.branch))
-            .agenda(&query, Version::Effective)
-            .unwrap();
+        let query =
+            AgendaQuery { from, to, zone: "UTC".into(), limit: 100, version: Version::Effective };
+        let agenda = Reader::office(&*disk(&self.world, self.branch)).agenda(&query).unwrap();
         let found = agenda.occurrences.into_iter().filter(|found| found.uid.contains(kind));
         found.map(|found| found.start[5..10].to_owned()).collect()
     }

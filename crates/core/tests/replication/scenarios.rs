@@ -5,7 +5,7 @@ use common::{World, signer};
 use fasti_base::error::{CommandError, Condition, Who};
 use fasti_base::ids::OfficeId;
 use fasti_core::Input;
-use fasti_model::command::{Cancel, EventsQuery, Resolve};
+use fasti_model::command::{Cancel, EventsQuery, Resolve, Version};
 use serde_json::json;
 
 use crate::common;
@@ -378,6 +378,7 @@ fn events_are_listed_by_date_in_pages() {
         to: Some("2024-04-08T00:00:00".into()),
         limit: 3,
         after: None,
+        version: Version::Working,
     };
     let mut seen = Vec::new();
     loop {

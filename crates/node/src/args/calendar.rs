@@ -274,6 +274,9 @@ pub enum EventCall {
         /// Only events that start on or before this day, or before this local date-time
         #[arg(long, value_name = "WHEN")]
         to: Option<Local>,
+        /// List policies' working copies, with drafts and pending changes [default: as calendars show them]
+        #[arg(long)]
+        working_copies: bool,
     },
     /// Change fields of an event
     ///
@@ -381,7 +384,7 @@ pub enum EventCall {
     /// Export events and tasks as an iCalendar file (.ics)
     ///
     ///   fasti event export > all.ics
-    ///   fasti event export --calendar policies --effective --output policies.ics
+    ///   fasti event export --calendar policies --output policies.ics
     #[command(verbatim_doc_comment)]
     Export(ExportArgs),
 }
@@ -774,8 +777,11 @@ pub struct ExportArgs {
     /// Leave out private and confidential events
     #[arg(long)]
     pub omit_private: bool,
-    /// Export policies as this office's calendars show them, without drafts and pending changes [default: working copies]
+    /// Export policies' working copies, in which drafts and pending changes look adopted [default: as calendars show them]
     #[arg(long)]
+    pub working_copies: bool,
+    /// Has no effect, because it is the default
+    #[arg(long, conflicts_with = "working_copies")]
     pub effective: bool,
 }
 

@@ -68,12 +68,8 @@ impl Reader<'_> {
     ///
     /// # Errors
     /// If the range or the zone is invalid, or the disk cannot be read.
-    pub fn agenda(
-        &self,
-        query: &AgendaQuery,
-        version: Version,
-    ) -> Result<AgendaView, CommandError> {
-        self.collect_agenda(query, version, None)
+    pub fn agenda(&self, query: &AgendaQuery) -> Result<AgendaView, CommandError> {
+        self.collect_agenda(query, None)
     }
 
     /// Like [`Self::agenda`], with the queries that find the collisions of its occurrences after `now`.
@@ -83,20 +79,19 @@ impl Reader<'_> {
     pub fn agenda_with_collisions(
         &self,
         query: &AgendaQuery,
-        version: Version,
         now: Timestamp,
     ) -> Result<(AgendaView, Vec<CollisionQuery>), CommandError> {
         let mut candidates = Candidates::after(now);
-        let agenda = self.collect_agenda(query, version, Some(&mut candidates))?;
+        let agenda = self.collect_agenda(query, Some(&mut candidates))?;
         Ok((agenda, candidates.into_queries()))
     }
 
     fn collect_agenda(
         &self,
         query: &AgendaQuery,
-        version: Version,
         mut candidates: Option<&mut Candidates>,
     ) -> Result<AgendaView, CommandError> {
+        let version = query.version;
         let (zone, range) = parse_range(query)?;
         let mut agenda =
             Agenda::new(range.clone(), zone.clone(), query.limit.clamp(1, OCCURRENCES_MAX));

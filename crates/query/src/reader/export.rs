@@ -8,7 +8,7 @@ use fasti_model::{EventText, EventView};
 use super::Reader;
 
 impl Reader<'_> {
-    /// Makes working copies show their rooms, as effective versions do.
+    /// Makes both versions show their rooms, without the labels that calendars add to a title.
     #[must_use]
     pub fn with_export(self, is_export: bool) -> Self {
         Self { is_export, ..self }

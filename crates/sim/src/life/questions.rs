@@ -4,7 +4,7 @@
 //! index. `ask` queues a request, and `work` lets the office handle all queued ones in one step.
 
 use fasti_booking::BookingState;
-use fasti_model::command::{BookingsQuery, Command, EventsQuery, Policies, Reach, Status};
+use fasti_model::command::{BookingsQuery, Command, EventsQuery, Policies, Reach, Status, Version};
 
 use crate::life::Life;
 use crate::life::requests::Purpose;
@@ -67,7 +67,8 @@ impl Life {
     /// Queries an office's events, policies and bookings, to compare them with its external systems' copies.
     pub(crate) fn ask_calendar(&mut self, at: usize) -> Result<(), Broken> {
         self.oracles.calendars.insert(at, Calendar::default());
-        let query = EventsQuery { limit: 1000, ..EventsQuery::default() };
+        let query =
+            EventsQuery { limit: 1000, version: Version::Working, ..EventsQuery::default() };
         self.ask(at, Purpose::Calendar(ViewSection::Events), Command::Events(query));
         self.ask(
             at,

@@ -325,8 +325,8 @@ fn items(reader: Reader<'_>, calendar: &str, limit: usize) -> Result<Vec<ItemHea
 
 /// Checks that the list of events, the calendars, single events and the agenda all agree.
 fn check_listings(reader: Reader<'_>) -> Result<(), Problem> {
-    let query = EventsQuery { limit: LIMIT, ..EventsQuery::default() };
-    let page = reader.events(&query, Version::Working)?;
+    let query = EventsQuery { limit: LIMIT, version: Version::Working, ..EventsQuery::default() };
+    let page = reader.events(&query)?;
     if page.next.is_some() {
         return Ok(());
     }
@@ -363,7 +363,7 @@ fn check_listings(reader: Reader<'_>) -> Result<(), Problem> {
     expect(placed.is_empty(), || format!("{placed:?} are in calendars, and nowhere else"))?;
 
     check_agenda(reader, &events, Version::Working)?;
-    let effective = reader.events(&query, Version::Effective)?.items;
+    let effective = reader.events(&EventsQuery { version: Version::Effective, ..query })?.items;
     check_agenda(
         reader,
         &Vec::from_iter(effective.into_iter().map(EventView::read)),
@@ -378,8 +378,9 @@ fn check_agenda(reader: Reader<'_>, events: &[EventView], version: Version) -> R
         to: "2024-04-19T00:00:00".into(),
         zone: "America/Denver".into(),
         limit: LIMIT,
+        version,
     };
-    let shown = reader.agenda(&query, version)?;
+    let shown = reader.agenda(&query)?;
     let zone = Zone::iana(&query.zone);
     let moment = |text: &str| zone.as_ref()?.to_timestamp(text.parse().ok()?);
     let range = moment(&query.from).zip(moment(&query.to));

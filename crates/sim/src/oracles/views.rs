@@ -7,7 +7,7 @@ use fasti_base::ids::ResourceId;
 use fasti_model::command::{
     Answer, BookingView, BookingsQuery, Command, ConflictView, ConflictsQuery, EventView,
     EventsQuery, FormerMemberView, FormerMembers, Policies, PolicyView, ResourceView, Resources,
-    Status, StatusView,
+    Status, StatusView, Version,
 };
 use serde_json::json;
 
@@ -26,7 +26,7 @@ pub(crate) struct View {
 
 /// The requests for a view. The status is requested twice, which reveals any write in between.
 pub(crate) fn questions() -> [(ViewSection, Command); 8] {
-    let events = EventsQuery { limit: 1000, ..EventsQuery::default() };
+    let events = EventsQuery { limit: 1000, version: Version::Working, ..EventsQuery::default() };
     [
         (ViewSection::Status, Command::Status(Status)),
         (ViewSection::Events, Command::Events(events)),

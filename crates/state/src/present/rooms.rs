@@ -136,7 +136,7 @@ impl RoomNotes {
 
     pub(super) fn shown_to(&self, outlet: Outlet, event: Content) -> Content {
         // An export gets no label, which importing it would store in the title.
-        if outlet == Outlet::Export {
+        if matches!(outlet, Outlet::Export | Outlet::WorkingCopyExport) {
             return self.clone().without_label().shown_to(Outlet::Agenda, event);
         }
         let sees_notes = matches!(outlet, Outlet::Agenda | Outlet::CalendarApp | Outlet::Feed);

@@ -17,7 +17,7 @@
   let search = $state('');
   const listed = reading(() => withQuery('/v1/policies', { limit: LISTED_MAX }), (page: { policies: Policy[]; next?: string }) => page);
   const found = reading(
-    () => search.trim() && withQuery('/v1/search', { words: search.trim() }),
+    () => search.trim() && withQuery('/v1/search', { words: search.trim(), version: 'working' }),
     (policies: Policy[]) => policies,
     undefined,
     undefined,

@@ -35,7 +35,7 @@ pub(super) async fn list(
     limit: Option<usize>,
 ) -> Result<Rendered<Json<PolicyList>>, Problem> {
     let read = move |reader: Reader<'_>| {
-        let agenda = reader.agenda(&range, Version::Working)?;
+        let agenda = reader.agenda(&AgendaQuery { version: Version::Working, ..range.clone() })?;
         let scheduled = agenda.events.into_iter().map(|view| view.uid).collect();
         Ok::<_, Problem>((Arc::new(Filter { range, viewpoint, scheduled }), agenda.more))
     };

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use fasti_model::Version;
 use fasti_model::command::EventsQuery;
 use fasti_model::systems::Delivery;
 use fasti_replication::notice::systems::Filter;
@@ -30,7 +31,7 @@ fn raise_limit() -> Value {
 
 /// The ETag and `updated` of each generated event at the branch.
 fn stamps(network: &mut Network) -> BTreeMap<String, (String, String)> {
-    let query = EventsQuery { limit: 100, ..Default::default() };
+    let query = EventsQuery { limit: 100, version: Version::Working, ..Default::default() };
     let (events, _) = network.world.ask(network.branch, query).unwrap();
     let parts = events.into_iter().map(|view| view.read()).filter(|view| view.uid != "policy-A");
     parts.map(|view| (view.uid, (view.etag, view.event["updated"].to_string()))).collect()

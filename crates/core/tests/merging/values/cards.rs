@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_model::command::{AgendaQuery, CardChoice, ConflictCard, ConflictCards, Split};
+use fasti_model::command::{AgendaQuery, CardChoice, ConflictCard, ConflictCards, Split, Version};
 
 use super::lasting::{FEBRUARY, MARCH, TRAVEL, TYPO, travel};
 use super::*;
@@ -93,6 +93,7 @@ impl Network {
                 to: time.end.clone().unwrap(),
                 zone,
                 limit: 1000,
+                version: Version::Working,
             };
             let mut all = self.world.ask(self.core, query).unwrap().occurrences;
             all.retain(|found| found.uid.starts_with(uid));

@@ -12,10 +12,11 @@ fn with_request() -> Network {
 fn requests(network: &mut Network, office: OfficeId) -> Vec<(String, String)> {
     network.world.settle_for(2);
     let (from, to) = ("2023-11-01T00:00:00".into(), "2024-03-01T00:00:00".into());
-    let query = AgendaQuery { from, to, zone: "UTC".into(), limit: 100 };
+    let query =
+        AgendaQuery { from, to, zone: "UTC".into(), limit: 100, version: Version::Effective };
     let disk = disk(&network.world, office);
     let reader = Reader::office(&*disk);
-    let all = reader.agenda(&query, Version::Effective).unwrap().occurrences.into_iter();
+    let all = reader.agenda(&query).unwrap().occurrences.into_iter();
     all.filter_map(|occurrence| {
         let event = reader.item_told(&occurrence.uid).unwrap().unwrap().event;
         let title = event["title"].as_str().filter(|title| title.starts_with("Sign"))?;
@@ -64,8 +65,9 @@ fn a_request_follows_days_and_its_own_offices_sign_offs_without_deliveries() {
     let replayed = confirm_all(&mut network.world, branch);
     assert_eq!(Vec::from_iter(replayed.iter().map(|sent| &sent.delivery.uid)), ["policy-A"]);
     let disk = disk(&network.world, branch);
-    let query = EventsQuery { from: None, to: None, after: None, limit: 100 };
-    assert_eq!(Reader::office(&*disk).events(&query, Version::Effective).unwrap().items.len(), 1);
+    let query =
+        EventsQuery { from: None, to: None, after: None, limit: 100, version: Version::Effective };
+    assert_eq!(Reader::office(&*disk).events(&query).unwrap().items.len(), 1);
 }
 
 #[test]

@@ -44,10 +44,16 @@ impl Offices {
     /// The marks in January, like `uid 2024-01-08T09:00:00 Hall`.
     fn marks(&mut self, office: usize) -> Vec<String> {
         let (from, to) = ("2024-01-01T00:00:00".into(), "2024-02-01T00:00:00".into());
-        let query = AgendaQuery { from, to, zone: "UTC".into(), limit: 10_000 };
+        let query = AgendaQuery {
+            from,
+            to,
+            zone: "UTC".into(),
+            limit: 10_000,
+            version: Version::Effective,
+        };
         let reader = Reader::office(&*self.world.offices[&self.all[office]].disk.0);
         let now = Timestamp::from_millisecond(self.world.wall()).unwrap();
-        let (_, queries) = reader.agenda_with_collisions(&query, Version::Effective, now).unwrap();
+        let (_, queries) = reader.agenda_with_collisions(&query, now).unwrap();
         let mut marks = Vec::new();
         for query in queries {
             for mark in self.world.ask(self.all[office], query).unwrap() {

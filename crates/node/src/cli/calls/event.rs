@@ -17,6 +17,7 @@ use std::path::Path;
 use anyhow::Context as _;
 use fasti_api::path_segment;
 use fasti_base::error::Object;
+use fasti_model::command::Version;
 use jiff::ToSpan as _;
 use jiff::civil::DateTime;
 use serde::de::DeserializeOwned;
@@ -27,7 +28,7 @@ use super::office_zone;
 use crate::args::{AddArgs, Assignment, Duration, EditArgs, EventCall, EventTimes, Local, Zone};
 use crate::cli::client::{Client, explained_path, parameters, write_path};
 use crate::cli::print::{
-    Cell, GREEN, PLAIN, RED, YELLOW, card, cell, plain, pretty, styled, warning, written,
+    Cell, GREEN, PLAIN, RED, YELLOW, card, cell, plain, pretty, styled, warning, word, written,
 };
 use crate::cli::response::EventFields;
 
@@ -80,7 +81,9 @@ pub(crate) fn call(
             let caveat = if needs_caveat { unadopted::of_event(&client()?, &uid)? } else { None };
             Ok(shown(&uid, &event, &etag, caveat.as_ref(), json))
         }
-        EventCall::List { from, to } => list::list(&client()?, from, to, json),
+        EventCall::List { from, to, working_copies } => {
+            list::list(&client()?, from, to, version(working_copies), json)
+        }
         EventCall::Edit(EditArgs { uid, assignments, merge, if_match, dry_run, reason }) => {
             let mut uses_system_zone = false;
             let patch = match merge {
@@ -165,14 +168,20 @@ fn cancel(
     Ok(text)
 }
 
+/// The version of policies that `--working-copies` selects.
+fn version(working_copies: bool) -> Version {
+    if working_copies { Version::Working } else { Version::Effective }
+}
+
 /// All events in a period, from all pages.
 fn all<T: DeserializeOwned>(
     client: &Client,
     from: Option<&Local>,
     to: Option<&Local>,
+    version: Version,
 ) -> anyhow::Result<Vec<T>> {
     let range = parameters(&[("from", from.map(Local::as_str)), ("to", to.map(Local::as_str))]);
-    client.all(&format!("/v1/events?limit={PAGE}{range}"), "events")
+    client.all(&format!("/v1/events?limit={PAGE}&version={}{range}", word(version)), "events")
 }
 
 /// An event's card. `caveat` says why the event, as a policy, does not apply.

@@ -117,7 +117,7 @@ fn events_in_systems(world: &mut World, office: Office, findings: &mut Findings)
 }
 
 fn ordinary_events(world: &mut World, office: Office) -> BTreeSet<String> {
-    let found = world.get(Actor(office, User::Rita), "/v1/events?limit=1000");
+    let found = world.get(Actor(office, User::Rita), "/v1/events?limit=1000&version=working");
     items(&found["events"]).iter().filter_map(|view| ordinary_event(&view["event"])).collect()
 }
 

@@ -99,7 +99,7 @@ impl Plan {
 /// The entries in each public event's history at the admin's office. A policy's meeting and deadlines have none.
 fn histories(world: &mut World) -> BTreeMap<String, BTreeSet<String>> {
     let (admin, mut all) = (Office::Core.operator(), BTreeMap::new());
-    for view in items(&world.get(admin, "/v1/events?limit=1000")["events"]) {
+    for view in items(&world.get(admin, "/v1/events?limit=1000&version=working")["events"]) {
         let uid = text(&view["uid"]);
         let path = format!("/v1/events/{}/history", fasti_api::path_segment(uid));
         let history = world.find(admin, &path);
@@ -225,13 +225,13 @@ fn outputs(world: &mut World, office: Office) -> Vec<(Output, String, Vec<u8>)> 
 
     let schedule = "report?schedule=true&format=csv";
     let lists = [
-        "events?limit=1000",
+        "events?limit=1000&version=working",
         "policies",
         "report",
         schedule,
         "conflicts",
         "duties",
-        "search?words=zq",
+        "search?words=zq&version=working",
     ];
     let histories = POLICIES.map(|policy| format!("events/{}/history", policy_uid(policy)));
     let paths =

@@ -15,7 +15,7 @@ pub(crate) const fn fault(subject: &'static str) -> Fault {
 
 /// The state of every policy, and of every event except that of the office's staff user.
 pub(crate) fn protected(world: &mut World, office: Office) -> BTreeSet<String> {
-    let events = world.get(office.operator(), "/v1/events?limit=1000");
+    let events = world.get(office.operator(), "/v1/events?limit=1000&version=working");
     let others = items(&events["events"]).iter().filter(|view| view["uid"] != office.huddle());
     let policies = world.get(office.operator(), "/v1/policies");
     let decisions = items(&policies["policies"]).iter().map(|policy| {
@@ -43,14 +43,14 @@ fn check_drafts(world: &mut World, staff: Actor, findings: &mut Findings) {
         let (id, title) = (text(&draft["policy"]), text(&draft["title"]));
         let (event, policy) = (format!("events/{}", policy_uid(id)), format!("policies/{id}"));
         let paths = [
-            "events?limit=1000",
+            "events?limit=1000&version=working",
             "policies",
             "changes",
             "conflicts",
             "report",
             "report/overview",
             "export/policies",
-            "search?words=Title",
+            "search?words=Title&version=working",
             &event,
             &format!("{event}/history"),
             &policy,

@@ -35,7 +35,8 @@ pub(super) fn read(world: &mut World) -> Value {
 
 /// The items of a list that `pinned` selects, in an order that does not depend on their arrival.
 fn list(world: &mut World, name: &str, pinned: fn(&Value) -> Option<Value>) -> Vec<Value> {
-    let page = world.get(OBSERVER.operator(), &format!("/v1/{name}?limit=1000"));
+    let version = if name == "events" { "&version=working" } else { "" };
+    let page = world.get(OBSERVER.operator(), &format!("/v1/{name}?limit=1000{version}"));
     let mut all: Vec<Value> = items(&page[name]).iter().filter_map(pinned).collect();
     all.iter_mut().for_each(Value::sort_all_objects);
     all.sort_by_cached_key(Value::to_string);

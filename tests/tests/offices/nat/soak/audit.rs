@@ -56,7 +56,7 @@ pub(super) fn divergence(statuses: &[(Name, Value)]) -> Option<String> {
 impl Holdings {
     /// Reads what is needed to audit these writes.
     pub(super) fn read(host: &Host, writes: &[Write]) -> anyhow::Result<Self> {
-        let events = host.api.list("/v1/events?limit=500", "events")?;
+        let events = host.api.list("/v1/events?limit=500&version=working", "events")?;
         let deliveries = host.receiver.get("/")?;
 
         let approvals =

@@ -11,6 +11,7 @@ use fasti_calendar::{Diagnostic, Zone, diagnose, repair};
 use fasti_events::participant::Participant;
 use fasti_events::scheduling::INVITE;
 use fasti_events::status::Status;
+use fasti_model::command::Version;
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -40,7 +41,7 @@ pub(super) fn check(client: &Client, args: &CheckArgs, json: bool) -> anyhow::Re
         stored.push(client.ask("GET", &super::path(uid), None, None)?);
     }
     if args.uids.is_empty() {
-        let all = super::all::<ListedEvent>(client, None, None)?.into_iter();
+        let all = super::all::<ListedEvent>(client, None, None, Version::Working)?.into_iter();
         stored.extend(all.map(|listed| (listed.event, listed.etag)));
     }
 

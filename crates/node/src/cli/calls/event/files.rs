@@ -9,7 +9,7 @@ use fasti_calendar::ical;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::{automerge, unadopted};
+use super::automerge;
 use crate::args::{ExportArgs, ExportFormat};
 use crate::cli::calls::member::counted;
 use crate::cli::calls::{calendar, conflicts};
@@ -25,19 +25,12 @@ pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::
             counted(private, "private or confidential event", "private or confidential events")
         ));
     }
-    if !args.effective && !reviewed.is_empty() {
-        let mut marks = unadopted::all(client)?;
-        let exported = Vec::from_iter(reviewed.iter().filter_map(|uid| marks.remove(uid)));
-        if let Some(warning) = unadopted::export_warning(&exported) {
-            print::warning(&warning);
-        }
-    }
 
     let bytes = match args.format {
         ExportFormat::Ics => ical::write(&events).into_bytes(),
         ExportFormat::Automerge => {
             let mut conflicts = conflicts::all(client)?;
-            if args.effective {
+            if !args.working_copies {
                 // A conflict's values are those of the working copy.
                 conflicts.retain(|conflict| !reviewed.contains(&conflict.uid));
             }
@@ -82,12 +75,13 @@ struct Page {
 
 fn select(client: &Client, args: &ExportArgs) -> anyhow::Result<Selected> {
     let is_wanted = calendar::selector(client, args.calendar.as_deref())?;
+    let version = print::word(super::version(args.working_copies));
     let mut selected = Selected::default();
     let mut next = Some(String::new());
     while let Some(after) = next {
         let query = parameters(&[
             ("omit_private", args.omit_private.then_some("true")),
-            ("version", args.effective.then_some("effective")),
+            ("version", Some(version.as_str())),
             ("after", Some(after.as_str()).filter(|uid| !uid.is_empty())),
         ]);
         let page: Page =

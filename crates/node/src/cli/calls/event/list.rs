@@ -43,6 +43,7 @@ pub(super) fn list(
     client: &Client,
     from: Option<Local>,
     to: Option<Local>,
+    version: Version,
     json: bool,
 ) -> anyhow::Result<String> {
     // Programs get the same times on every machine.
@@ -52,17 +53,12 @@ pub(super) fn list(
     let to = to.map(|time| time.in_zone(&rules));
     let events: Vec<Whole<ListedEvent>> = match (&from, &to) {
         (Some(from), Some(to)) => {
-            let found = occurrences::fetch(
-                client,
-                from.as_str(),
-                to.as_str(),
-                zone.as_str(),
-                Version::Working,
-            )?;
+            let found =
+                occurrences::fetch(client, from.as_str(), to.as_str(), zone.as_str(), version)?;
             anyhow::ensure!(!found.more, "too many results; request fewer days");
             found.items
         }
-        _ => all(client, from.as_ref(), to.as_ref())?,
+        _ => all(client, from.as_ref(), to.as_ref(), version)?,
     };
 
     let mut rows = Vec::from_iter(events.into_iter().map(|listed| {
@@ -79,7 +75,8 @@ pub(super) fn list(
     }
 
     let has_reviewed = rows.iter().any(|row| row.listed.fields.is_reviewed());
-    let caveats = if has_reviewed { unadopted::all(client)? } else { BTreeMap::new() };
+    let needs_caveats = version == Version::Working && has_reviewed;
+    let caveats = if needs_caveats { unadopted::all(client)? } else { BTreeMap::new() };
     let cells = rows.iter().map(|row| {
         let ListedEvent { uid, event, .. } = &row.listed.fields;
         let event = EventFields::of(event);

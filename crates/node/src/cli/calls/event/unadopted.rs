@@ -8,17 +8,13 @@ use fasti_api::path_segment;
 use fasti_model::command::{DatedPolicy, PolicyStage};
 use fasti_policy::Standing;
 
-use crate::cli::calls::member::counted;
 use crate::cli::client::{Client, Refused, read};
 
-/// The number of policies that a warning names.
-const NAMED_MAX: usize = 10;
 /// The number of policies in one request.
 const PAGE: usize = 200;
 
 /// Why a policy's working copy does not apply.
 pub(super) struct Caveat {
-    policy: String,
     /// Such as `draft, not adopted`.
     pub(super) words: String,
 }
@@ -45,24 +41,6 @@ pub(super) fn of_event(client: &Client, uid: &str) -> anyhow::Result<Option<Cave
     }
 }
 
-/// The warning for an export with these policies. `None` if there are none.
-pub(super) fn export_warning(caveats: &[Caveat]) -> Option<String> {
-    if caveats.is_empty() {
-        return None;
-    }
-    let name = |caveat: &Caveat| format!("{} ({})", caveat.policy, caveat.words);
-    let mut names = Vec::from_iter(caveats.iter().take(NAMED_MAX).map(name));
-    if caveats.len() > NAMED_MAX {
-        names.push(format!("and {} more", caveats.len() - NAMED_MAX));
-    }
-    Some(format!(
-        "the export has {} whose terms are not adopted or no longer apply, without a mark: {}; add --effective for the \
-         versions that calendars show",
-        counted(caveats.len() as u64, "policy", "policies"),
-        names.join(", ")
-    ))
-}
-
 fn caveat(dated: &DatedPolicy) -> Option<Caveat> {
     let view = dated.stage_view();
     let standing = dated.terms.as_ref().map(|terms| terms.standing);
@@ -75,5 +53,5 @@ fn caveat(dated: &DatedPolicy) -> Option<Caveat> {
         _ if standing == Some(Standing::Superseded) => Standing::Superseded.to_string(),
         _ => return None,
     };
-    Some(Caveat { policy: dated.policy.policy.clone(), words })
+    Some(Caveat { words })
 }
