@@ -38,6 +38,8 @@ pub struct ItemContext {
     pub source: ImportSource,
     /// The user who gets the private events. Only an operator can name one.
     pub owner: Option<String>,
+    /// Whether all of the office's users get the private events. An import that no user makes needs this or an `owner` for them.
+    pub is_for_whole_office: bool,
     /// Whether an event in another calendar is moved instead of copied.
     pub moves: bool,
     /// Whether a policy's cells replace later edits.

@@ -88,7 +88,7 @@ fn an_integration_manages_only_its_own_subscriptions_which_get_no_private_events
 
     let edit = json!({ "callback_url": format!("{}/s3cret", other.url), "kind": "webhook", "options": { "private": true } });
     node.api().send("PATCH", "/v1/subscriptions/Other", &edit).unwrap();
-    run(node, "event export");
+    run(node, "event export --include-private");
     let audit = run(node, "audit --json");
     for words in ["token:crm", "new URL (http://127.0.0.1:", "private=true", "exported 3 events"] {
         assert!(audit.contains(words), "{words}: {audit}");

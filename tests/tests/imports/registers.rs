@@ -14,9 +14,16 @@ fn a_renamed_list_says_which_source_it_continues_and_stays_private() {
         (cluster.nodes[0].dir(), ["1-hearings-jan.csv", "1-hearings-feb.csv"].map(case));
     says(
         dir,
-        &["event", "import", &jan, "--time-zone=America/New_York", "--column=Confidential=private"],
+        &[
+            "event",
+            "import",
+            &jan,
+            "--whole-office",
+            "--time-zone=America/New_York",
+            "--column=Confidential=private",
+        ],
     );
-    let output = says(dir, &["event", "import", &feb]);
+    let output = says(dir, &["event", "import", &feb, "--whole-office"]);
     assert!(output.starts_with("continues the source \"1-hearings-jan.csv\""), "{output}");
     assert!(output.ends_with("3 events imported: 1 new, 2 existing\n"), "{output}");
     let march = cluster.root().join("march.csv");

@@ -5,7 +5,7 @@ use fasti_tests::{Cluster, fasti, refuses, says, wait_for, warns};
 use serde_json::json;
 
 #[test]
-fn an_export_shows_rooms_names_private_text_and_imports_as_no_edit() {
+fn an_export_shows_rooms_omits_private_text_and_imports_as_no_edit() {
     let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
     let ([core, denver], api) = ([0, 1].map(|at| cluster.nodes[at].dir()), cluster.nodes[0].api());
     api.send("PATCH", "/v1/calendars/hr", &json!({ "title": "HR", "privacy": "private" })).unwrap();
@@ -25,14 +25,12 @@ fn an_export_shows_rooms_names_private_text_and_imports_as_no_edit() {
     says(core, &["booking", "add", "Hall", "--event", "open"]);
     cluster.wait_until_equal().unwrap();
 
-    let all = warns(core, &["event", "export"], "3 private or confidential events");
-    assert_eq!(all.matches("Text of").count(), 4);
-    let piped =
-        warns(core, &["event", "export", "--output", "-"], "3 private or confidential events");
-    assert_eq!(piped.matches("Text of").count(), 4);
-    warns(core, &["event", "export", "--calendar", "council"], "2 private or confidential events");
+    for (flags, count) in [(&[][..], 4), (&["--output", "-"], 4), (&["--calendar", "council"], 3)] {
+        let text = says(core, &[&["event", "export", "--include-private"], flags].concat());
+        assert_eq!(text.matches("Text of").count(), count, "{flags:?}");
+    }
     let file = cluster.root().join("export.ics");
-    for (dir, flags) in [(core, &["--omit-private"][..]), (denver, &[])] {
+    for (dir, flags) in [(core, &[][..]), (core, &["--omit-private"]), (denver, &[])] {
         let text = says(dir, &[&["event", "export"], flags].concat());
         assert_eq!(text.matches("Text of").count(), 1, "{text}");
         assert!(text.contains("\nLOCATION:Hall\r") && !text.contains("booked"), "{text}");

@@ -44,7 +44,7 @@ fn others_have_no_word_of_what_is_private() {
     assert_eq!(saved.status, 201, "{}", saved.body);
     let file = cluster.root().join("kim.ics");
     fs::write(&file, ical("CONFIDENTIAL")).unwrap();
-    says(&denver, &["event", "import", file.to_str().unwrap()]);
+    says(&denver, &["event", "import", file.to_str().unwrap(), "--whole-office"]);
     // Something that everybody hears of, after all that.
     api.send(
         "POST",
@@ -123,7 +123,7 @@ fn a_private_occurrence_of_a_public_series_stays_at_its_office() {
     assert!(ann.write("shared.ics", &marked("shared", "CONFIDENTIAL")).is_err());
     let file = cluster.root().join("series.ics");
     fs::write(&file, marked("file", "PRIVATE").replace("Weekly", "Imported")).unwrap();
-    says(denver.dir(), &["event", "import", file.to_str().unwrap()]);
+    says(denver.dir(), &["event", "import", file.to_str().unwrap(), "--whole-office"]);
     let mut event = json!({
         "start": "2030-04-01T09:00:00", "recurrenceRules": [{"frequency": "weekly"}],
         "recurrenceOverrides": {"2030-04-08T09:00:00": {"title": WORD}},

@@ -72,12 +72,11 @@ pub(crate) struct ListQuery {
     /// Only the events that you created, organize or are invited to, and your office's policies.
     #[serde(default)]
     mine: bool,
-    /// Show booked rooms, list the `private` events, and record the request in the audit log. Not allowed with `expand`.
+    /// Show booked rooms, leave out private events, and record the request in the audit log. Not allowed with `expand`.
     #[serde(default)]
     export: bool,
-    /// Only with `export`: leave out the private and confidential events. Pages can then be short.
-    #[serde(default)]
-    omit_private: bool,
+    /// Only with `export`: leave out the private and confidential events. The default is true, so pages can be short.
+    omit_private: Option<bool>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -86,7 +85,7 @@ pub(crate) struct EventPage {
     events: Vec<EventView<EventText>>,
     /// The `after` value for the next page. Null on the last page.
     next: Option<String>,
-    /// Only with `export`: the UIDs of this page's private and confidential events. Absent if there are none.
+    /// Only with `omit_private=false`: the UIDs of this page's private and confidential events. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     private: Vec<String>,
 }
@@ -122,7 +121,7 @@ pub(crate) async fn list(
     Query(params): Query<ListQuery>,
 ) -> Result<(Option<Extension<Did>>, ListResponse), Problem> {
     me::check_mine(&app, params.mine)?;
-    if params.omit_private && !params.export {
+    if params.omit_private.is_some() && !params.export {
         return Err(Problem::malformed("omit_private requires export=true"));
     }
     if params.expand {
@@ -151,7 +150,7 @@ pub(crate) async fn list(
         let mut private = Vec::new();
         for view in items {
             if params.export && reader.has_private_text(&view)? {
-                if params.omit_private {
+                if params.omit_private.unwrap_or(true) {
                     continue;
                 }
                 private.push(view.uid.clone());

@@ -175,7 +175,7 @@ fn private_recurring_and_edited_events_are_recognized() {
         String::from_iter(lines.into_iter().enumerate().map(event)).into_bytes()
     };
     let node = TestNode::start();
-    assert_eq!(counts(&import(&node, "events?source=a", &list("old"))), [5, 0]);
+    assert_eq!(counts(&import(&node, "events?source=a&whole_office=true", &list("old"))), [5, 0]);
     let mut boston = node.boston();
     boston.patch("old-3@example.org", &json!({ "start": "2090-02-01T09:00:00" }));
     boston.patch("old-4@example.org", &json!({ "title": "Renamed" }));

@@ -11,7 +11,7 @@ fn clinics(node: &TestNode, source: &str, header: &str, rows: &str) -> Value {
     let rows = String::from_iter(rows.split(' ').map(|row| format!("\nClinic,2087-06-14,{row}")));
     import(
         node,
-        &format!("events?source={source}"),
+        &format!("events?whole_office=true&source={source}"),
         format!("Title,Date,{header}{rows}").as_bytes(),
     )
 }
@@ -51,7 +51,7 @@ fn a_calendar_file_without_class_keeps_an_event_secret() {
             let file = format!(
                 "BEGIN:VEVENT\nUID:a@example.org\nSUMMARY:Review\nDTSTART:20270614T090000Z\n{lines}\nEND:VEVENT\n"
             );
-            import(&node, "events", file.as_bytes());
+            import(&node, "events?whole_office=true", file.as_bytes());
             member(&node, "/privacy")
         };
         send(&format!("{first}CLASS:CONFIDENTIAL"));
@@ -125,7 +125,7 @@ fn two_lists_that_number_their_rows_keep_their_own_events() {
         let node = TestNode::start();
         let send = |source: &str, row: &str| {
             let file = format!("UID,Title,Date,Private\n21,{row}");
-            import(&node, &format!("events?source={source}"), file.as_bytes())
+            import(&node, &format!("events?whole_office=true&source={source}"), file.as_bytes())
         };
         send("parks", "Cleanup,2027-06-14,Yes");
         assert_warns(&send("library", &format!("{second},")), "both are kept");

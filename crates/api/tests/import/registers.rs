@@ -55,10 +55,17 @@ fn table(node: &TestNode, names: &str) -> Vec<String> {
 #[test]
 fn a_renamed_list_keeps_its_private_column_and_zone_and_cancels_nothing() {
     let node = TestNode::start();
-    let flags =
-        format!("&calendar=h&time_zone=America/New_York{}", column("Confidential", "private"));
+    let flags = format!(
+        "&whole_office=true&calendar=h&time_zone=America/New_York{}",
+        column("Confidential", "private")
+    );
     run(&node, "events", "1-hearings-jan.csv", &flags);
-    let report = run(&node, "events", "1-hearings-feb.csv", "&calendar=h&cancel_missing=true");
+    let report = run(
+        &node,
+        "events",
+        "1-hearings-feb.csv",
+        "&whole_office=true&calendar=h&cancel_missing=true",
+    );
     assert_eq!(report["continues"], json!({ "source": "1-hearings-jan.csv", "by_content": true }));
     assert_eq!([&report["created"], &report["changed"], &report["canceled"]], [1, 0, 0]);
     assert_warns(&report, "add --source \"1-hearings-jan.csv\"");
@@ -67,7 +74,12 @@ fn a_renamed_list_keeps_its_private_column_and_zone_and_cancels_nothing() {
         table(&node, "title privacy timeZone"),
         expected.map(|row| format!("{row} America/New_York"))
     );
-    let again = run(&node, "events", "1-hearings-feb.csv", "&calendar=h&cancel_missing=true");
+    let again = run(
+        &node,
+        "events",
+        "1-hearings-feb.csv",
+        "&whole_office=true&calendar=h&cancel_missing=true",
+    );
     assert_warns(&again, "add --source \"1-hearings-jan.csv\"");
 }
 
@@ -81,11 +93,15 @@ fn no_revision_under_any_name_publishes_a_private_row() {
             let (node, first) = (TestNode::start(), String::from_iter((1..=8).map(row)));
             import(
                 &node,
-                &format!("events?source=a{}", column("Closed", "private")),
+                &format!("events?whole_office=true&source=a{}", column("Closed", "private")),
                 format!("Meeting,Date,Closed{first}").as_bytes(),
             );
             let next = header.to_owned() + &String::from_iter((9 - kept..17).map(row));
-            let got = upload(&node, &format!("events?source={source}"), next.as_bytes());
+            let got = upload(
+                &node,
+                &format!("events?whole_office=true&source={source}"),
+                next.as_bytes(),
+            );
             // Without a shared row or the column's name, only a source's name can connect the files.
             if source == "a" || kept > 0 || header.ends_with("Closed") {
                 assert!(got.status == 200 || got.text.contains("--"), "{}", got.text);

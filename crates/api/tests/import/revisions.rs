@@ -72,7 +72,7 @@ fn a_lost_column_is_reported_and_a_lost_private_column_stops_the_import() {
     let node = TestNode::start();
     let file =
         |names: &str| format!("Title,Date,{names}\nHearing,2027-06-14,yes,Hall").into_bytes();
-    import(&node, EVENTS, &file("Private,Location"));
+    import(&node, &format!("{EVENTS}&whole_office=true"), &file("Private,Location"));
     upload(&node, EVENTS, &file("Closed,Location")).assert_problem(422, "invalid", "is gone");
     let report = import(
         &node,

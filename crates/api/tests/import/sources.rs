@@ -69,6 +69,25 @@ fn users_keep_their_own_rows_and_an_operator_names_the_owner() {
 }
 
 #[test]
+fn the_nodes_token_imports_a_private_row_only_for_a_chosen_owner() {
+    let file = b"Title,Date,Private\nFair,2027-06-14,no\nLawyer,2027-06-15,yes";
+    for (choice, readers) in [("owner=ann", [true, false]), ("whole_office=true", [true, true])] {
+        let node = TestNode::start();
+        let users = ["ann", "bob"].map(|name| user(&node, name));
+
+        let refused = upload(&node, "events", file).json();
+        assert_eq!(refused["problems"].as_array().unwrap().len(), 1, "{refused}");
+        assert!(refused["problems"].to_string().contains("--owner"), "{refused}");
+        assert_eq!(member(&node, "/title"), json!(["Fair"]));
+
+        import(&node, &format!("events?{choice}"), file);
+        let reads = users.each_ref().map(|user| user("GET /v1/events", "").text.contains("Lawyer"));
+        assert_eq!(reads, readers, "{choice}");
+        assert_eq!(users[0]("POST /v1/import/events?whole_office=true", "").status, 400);
+    }
+}
+
+#[test]
 fn an_event_that_release_0_2_imported_still_matches_and_new_uids_do_not_reveal_titles() {
     let hash = |title| fasti_calendar::ical::fingerprint(&[title, "2027-06-14T00:00:00"]);
     let node = TestNode::start();

@@ -757,6 +757,9 @@ pub struct ImportArgs {
     /// The user who gets the private events
     #[arg(long, value_name = "USER")]
     pub owner: Option<String>,
+    /// Show the private events to all of this office's users, instead of giving them to an owner
+    #[arg(long, conflicts_with = "owner")]
+    pub whole_office: bool,
     /// The source.
     #[command(flatten)]
     pub source: SourceArgs,
@@ -774,8 +777,11 @@ pub struct ExportArgs {
     /// The output format
     #[arg(long, value_enum, default_value_t)]
     pub format: ExportFormat,
-    /// Leave out private and confidential events
+    /// Export all users' private and confidential events too, with their text [default: leave them out]
     #[arg(long)]
+    pub include_private: bool,
+    /// Has no effect, because it is the default
+    #[arg(long, conflicts_with = "include_private")]
     pub omit_private: bool,
     /// Export policies' working copies, in which drafts and pending changes look adopted [default: as calendars show them]
     #[arg(long)]

@@ -16,6 +16,9 @@
   const IMPORT_MS = 600_000;
   const MESSAGES_MAX = 100;
 
+  /** No user's name has a colon. */
+  const WHOLE_OFFICE = ':office';
+
   const users = reading(() => login.isOperator && '/v1/users', (list: UserList) => list.users, () => false);
   let file = $state.raw<File | null>(null);
   const options = $state({ subject: 'events' as 'events' | 'policies', calendar: '', owner: '', dateOrder: '', overwrites: false });
@@ -57,7 +60,7 @@
       changed_ids: choices.changedIds,
       amend: String(choices.amends),
       same_list: String(choices.isSameList),
-      ...(subject === 'events' && { calendar, owner, move: String(choices.moves) }),
+      ...(subject === 'events' && { calendar, ...(owner === WHOLE_OFFICE ? { whole_office: 'true' } : { owner }), move: String(choices.moves) }),
       // A preview that read the reason would start again with every key.
       reason: subject === 'policies' && !isPreview ? importReason : undefined,
     };
@@ -146,11 +149,12 @@
       {#each directory.calendars as calendar (calendar.id)}<option value={calendar.id}>{calendar.title}</option>{/each}
     </select>
     {#if options.calendar}<label><input type="checkbox" bind:checked={choices.moves} /> {t.importing.move}</label>{/if}
-    {#if users.value?.length}
+    {#if !login.isUser || users.value?.length}
       <label for="{id}-owner">{t.importing.owner}</label>
       <select id="{id}-owner" bind:value={options.owner}>
-        <option value="">{login.isUser ? login.now?.name : t.importing.wholeOffice}</option>
-        {#each users.value.filter(({ name }) => name !== login.now?.name) as { name } (name)}<option value={name}>{name}</option>{/each}
+        <option value="">{login.isUser ? login.now?.name : t.importing.noOwner}</option>
+        {#if !login.isUser}<option value={WHOLE_OFFICE}>{t.importing.wholeOffice}</option>{/if}
+        {#each (users.value ?? []).filter(({ name }) => name !== login.now?.name) as { name } (name)}<option value={name}>{name}</option>{/each}
       </select>
     {/if}
   {:else}

@@ -1240,6 +1240,7 @@ const de: Texts = {
     firstRows: 'Erste Zeilen',
     source: 'Name der Liste (für jede Fassung derselbe)',
     owner: 'Private Termine gehören',
+    noOwner: 'Nicht gewählt',
     wholeOffice: 'Dem ganzen Amt',
     pendingCancellations: 'Nach Genehmigung aufzuheben',
     includeHidden: 'Ausgeblendete Blätter, Zeilen und Spalten einbeziehen',

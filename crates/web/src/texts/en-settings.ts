@@ -150,6 +150,7 @@ export default {
     firstRows: 'First rows',
     source: 'List name (use the same one for each revision)',
     owner: 'Owner of private events',
+    noOwner: 'Not chosen',
     wholeOffice: 'The whole office',
     pendingCancellations: 'To cancel after approval',
     includeHidden: 'Include hidden sheets, rows and columns',

@@ -1240,6 +1240,7 @@ const es: Texts = {
     firstRows: 'Primeras filas',
     source: 'Nombre de la lista (el mismo en cada versión)',
     owner: 'Propietario de los eventos privados',
+    noOwner: 'Sin elegir',
     wholeOffice: 'Toda la oficina',
     pendingCancellations: 'Se cancelarán tras la aprobación',
     includeHidden: 'Incluir hojas, filas y columnas ocultas',

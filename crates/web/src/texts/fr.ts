@@ -1240,6 +1240,7 @@ const fr: Texts = {
     firstRows: 'Premières lignes',
     source: 'Nom de la liste (le même pour chaque version)',
     owner: 'Propriétaire des événements privés',
+    noOwner: 'Non choisi',
     wholeOffice: 'Tout le bureau',
     pendingCancellations: 'À annuler après approbation',
     includeHidden: 'Inclure les feuilles, lignes et colonnes masquées',

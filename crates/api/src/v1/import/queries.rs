@@ -32,6 +32,9 @@ pub(crate) struct FileQuery {
     calendar: Option<String>,
     /// For events, the user who gets the private ones. Requires the operator role.
     owner: Option<String>,
+    /// For events, with the node's token: show the private ones to all of this office's users. Without this or `owner`, they are refused.
+    #[serde(default)]
+    whole_office: bool,
     /// Return the result and change nothing.
     #[serde(default)]
     dry_run: bool,
@@ -81,6 +84,9 @@ pub(crate) struct ItemsQuery {
     pub(super) calendar: Option<String>,
     /// The user who gets the private events. Requires the operator role.
     pub(super) owner: Option<String>,
+    /// With the node's token: show the private events to all of this office's users. Without this or `owner`, they are refused.
+    #[serde(default)]
+    whole_office: bool,
     /// Return the result and change nothing.
     #[serde(default)]
     pub(super) dry_run: bool,
@@ -107,11 +113,12 @@ impl FileQuery {
     pub(super) fn split(self, subject: Subject) -> Result<(Options, ItemsQuery), Problem> {
         let has_event_options = self.calendar.is_some()
             || self.owner.is_some()
+            || self.whole_office
             || self.moves
             || self.time_zone.is_some();
         if subject == Subject::Policies && has_event_options {
             return Err(Problem::malformed(
-                "calendar, owner, move and time_zone apply only to events",
+                "calendar, owner, whole_office, move and time_zone apply only to events",
             ));
         }
 
@@ -146,6 +153,7 @@ impl FileQuery {
             source: self.source,
             calendar: self.calendar,
             owner: self.owner,
+            whole_office: self.whole_office,
             dry_run: self.dry_run || self.preview,
             overwrite: self.overwrite,
             moves: self.moves,
@@ -172,6 +180,7 @@ impl ItemsQuery {
                 has_policies: self.subject == Subject::Policies,
             },
             owner: self.owner.clone(),
+            is_for_whole_office: self.whole_office,
             moves: self.moves,
             overwrites: self.overwrite,
             amends: self.amend,

@@ -173,6 +173,10 @@ pub(super) async fn resolve_owner(
     app: &AppState,
     context: &ItemContext,
 ) -> Result<Option<String>, Problem> {
+    let has_user = context.owner.is_some() || !app.has_node_token();
+    if context.is_for_whole_office && has_user {
+        return Err(Problem::malformed("whole_office requires the node's token, and no owner"));
+    }
     let Some(owner) = &context.owner else { return Ok(None) };
 
     // The core decides about permissions, so a dry run of an empty mapping tests them.

@@ -87,7 +87,8 @@ pub(crate) fn events(
     let scope = parameter("calendar", args.calendar.as_deref())
         + &parameter("owner", args.owner.as_deref());
     options.overwrites = args.overwrite;
-    let parameters = format!("&overwrite={}&move={}", args.overwrite, args.moves);
+    let parameters = format!("&overwrite={}&move={}", args.overwrite, args.moves)
+        + &parameter("whole_office", args.whole_office.then_some("true"));
     Job {
         file: &args.file,
         options,

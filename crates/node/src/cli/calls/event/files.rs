@@ -11,7 +11,6 @@ use serde_json::{Value, json};
 
 use super::automerge;
 use crate::args::{ExportArgs, ExportFormat};
-use crate::cli::calls::member::counted;
 use crate::cli::calls::{calendar, conflicts};
 use crate::cli::client::{Client, parameters};
 use crate::cli::response::{EventFields, ListedEvent};
@@ -19,12 +18,6 @@ use crate::cli::{print, streams};
 
 pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::Result<String> {
     let Selected { events, private, reviewed } = select(client, args)?;
-    if private > 0 {
-        print::warning(&format!(
-            "the export has the text of {}; add --omit-private before you hand it over",
-            counted(private, "private or confidential event", "private or confidential events")
-        ));
-    }
 
     let bytes = match args.format {
         ExportFormat::Ics => ical::write(&events).into_bytes(),
@@ -80,7 +73,7 @@ fn select(client: &Client, args: &ExportArgs) -> anyhow::Result<Selected> {
     let mut next = Some(String::new());
     while let Some(after) = next {
         let query = parameters(&[
-            ("omit_private", args.omit_private.then_some("true")),
+            ("omit_private", Some(if args.include_private { "false" } else { "true" })),
             ("version", Some(version.as_str())),
             ("after", Some(after.as_str()).filter(|uid| !uid.is_empty())),
         ]);

@@ -124,7 +124,7 @@ pub(super) fn import(
     let outcome = if stored.as_ref() == Some(&event) {
         SourceOutcome::Unchanged
     } else {
-        store::write_event(tx, &uid, event, stored, &mut notes.warnings)?
+        store::write_event(tx, source, &uid, event, stored, &mut notes.warnings)?
     };
     if is_matched_by_position && matches!(outcome, SourceOutcome::Changed(_)) {
         notes.warnings.push(BY_POSITION.into());

@@ -152,6 +152,6 @@ fn cancel_event(
     let overwrite = true;
     let merged = merge::merge(Some(&stored), &message, overwrite);
     let event = merged.event.unwrap_or_else(|| stored.clone());
-    store::write_event(tx, &row.uid, event, Some(stored), warnings)?;
+    store::write_event(tx, source, &row.uid, event, Some(stored), warnings)?;
     Ok(true)
 }

@@ -118,6 +118,12 @@ impl<'a> Source<'a> {
         format!("{}{SCOPED_SUFFIX}", fingerprint(&[&self.secret, user_name, key]))
     }
 
+    /// Whether it is known who gets a private event: the importing user, or the owner or the whole office by choice.
+    pub(super) fn has_owner_for_private(&self, tx: &Transaction<'_>) -> bool {
+        let has_author = tx.actor().name().is_some_and(|name| !name.is_empty());
+        has_author || self.context.owner.is_some() || self.context.is_for_whole_office
+    }
+
     /// Describes an event's owner for a warning: an office's name, or "another user". `None` if the event is the importing user's,
     /// or belongs to this office and no user.
     pub(super) fn other_owner(&self, tx: &Transaction<'_>, uid: &str) -> Option<String> {

@@ -22,6 +22,8 @@ use crate::handlers::events;
 use crate::interpret::{Change, Interpretation};
 use crate::transaction::Transaction;
 
+const NEEDS_OWNER: &str = "a private event needs an owner; add --owner USER, or --whole-office to show it to all of this office's users";
+
 /// The event as the importing user sees it. An earlier import put the file's alarms into their personal data.
 pub(super) fn view(tx: &Transaction<'_>, uid: &str) -> Option<Object> {
     Some(views::event(tx.state(), tx.actor(), uid).ok()?.event)
@@ -35,6 +37,7 @@ pub(super) fn original_terms(tx: &Transaction<'_>, uid: &str) -> Option<Object> 
 /// Writes an event, without its new attachments if it is too large with them.
 pub(super) fn write_event(
     tx: &mut Transaction<'_>,
+    source: &Source<'_>,
     uid: &str,
     mut event: Object,
     stored: Option<Object>,
@@ -47,7 +50,9 @@ pub(super) fn write_event(
 
     let smaller = attachments::without_new(&event, || stored);
     let mut attempt = |event, warnings: &mut Vec<String>| {
-        write(tx, uid, Change::ReplaceFromFile(event), Object::clone, warnings)
+        let change = tx.interpret(uid, Change::ReplaceFromFile(event), &Condition::Always)?;
+        check_owner(tx, source, uid, &change)?;
+        apply(tx, uid, change, Object::clone, warnings)
     };
     let earlier_warnings = warnings.len();
     match (attempt(event, warnings), smaller) {
@@ -58,6 +63,23 @@ pub(super) fn write_event(
         }
         (result, _) => result,
     }
+}
+
+/// Refuses to create private details that nobody was chosen to see. An event that has some already keeps its owner.
+fn check_owner(
+    tx: &Transaction<'_>,
+    source: &Source<'_>,
+    uid: &str,
+    change: &Interpretation,
+) -> Result<(), CommandError> {
+    let Interpretation::Edit(edit) = change else { return Ok(()) };
+    // The result counts, because an event is also private through its calendar or through one occurrence.
+    let becomes_private =
+        edit.effect().has_private_details && !tx.calendars().private().contains(uid);
+    if becomes_private && !source.has_owner_for_private(tx) {
+        return Err(CommandError::NotAllowed(NEEDS_OWNER.into()));
+    }
+    Ok(())
 }
 
 /// Cancels a row's policy or removes its amendment, unless another office or user created the policy. Returns whether it did.
@@ -95,9 +117,19 @@ pub(super) fn write(
     fields_of: fn(&Object) -> Object,
     warnings: &mut Vec<String>,
 ) -> Result<SourceOutcome, CommandError> {
-    let Interpretation::Edit(edit) = tx.interpret(uid, change, &Condition::Always)? else {
-        return Ok(SourceOutcome::Unchanged);
-    };
+    let change = tx.interpret(uid, change, &Condition::Always)?;
+    apply(tx, uid, change, fields_of, warnings)
+}
+
+/// Like [`write()`], for a change that is already interpreted.
+fn apply(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    change: Interpretation,
+    fields_of: fn(&Object) -> Object,
+    warnings: &mut Vec<String>,
+) -> Result<SourceOutcome, CommandError> {
+    let Interpretation::Edit(edit) = change else { return Ok(SourceOutcome::Unchanged) };
 
     let effect = edit.effect();
     let outcome = match &effect.before {
