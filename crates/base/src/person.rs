@@ -108,6 +108,11 @@ impl User {
         Self::default()
     }
 
+    /// Whether this is [`Self::public`], such as a program, and so none of the office's users.
+    pub fn is_public(&self) -> bool {
+        self.addresses.is_empty() && self.name_tags.is_empty()
+    }
+
     /// The primary calendar address.
     pub fn address(&self) -> &str {
         self.addresses.first().map_or(PUBLIC, String::as_str)

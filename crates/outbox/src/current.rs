@@ -47,7 +47,7 @@ pub(crate) struct Current<'a> {
     pub(crate) working_copy: Event,
     pub(crate) derived: Derived,
     tombstone: OnceCell<Event>,
-    /// `None` unless the event is private to a user.
+    /// `None` unless the event is private, and the office has not shared all such events.
     restricted: Option<Restricted>,
     /// `Cancelled` for a canceled event, and otherwise its `finality`.
     pub(crate) delivery_state: DeliveryState,
@@ -275,9 +275,9 @@ fn read_copy_and_record<'a>(
     (copy, record)
 }
 
-/// `None` unless the event is private to a user.
+/// `None` unless the event is private, and the office has not shared all such events.
 fn restricted(state: State<'_>, uid: &str, copy: Option<&WorkingCopy>) -> Option<Restricted> {
-    let people = meetings::people_if_restricted(state, uid)?;
+    let people = meetings::people_if_private(state, uid)?;
     let access = if people.is_secret == Some(true) { Access::None } else { Access::Busy };
 
     let versions = copy.map(|copy| copy.clone().into_versions().with_access(access));

@@ -1,5 +1,6 @@
 //! Private events, erasure, legal holds and exports of records.
 
+mod defaults;
 mod erasing;
 mod exports;
 mod private;

@@ -15,7 +15,8 @@ fn others_have_no_word_of_what_is_private() {
     let told = ["denver", "boston"].map(|name| cluster.root().join(format!("told-{name}")));
     for (dir, told) in [&denver, &boston].into_iter().zip(&told) {
         fs::create_dir(told).unwrap();
-        says(dir, &["system", "add", "Files", &format!("file://{}", told.display())]);
+        let url = format!("file://{}", told.display());
+        says(dir, &["system", "add", "Files", &url, "--option", "private=true"]);
     }
 
     let event = |uid: &str, more: serde_json::Value| {

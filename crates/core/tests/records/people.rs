@@ -153,7 +153,7 @@ fn a_restored_office_does_not_deliver_an_erased_person() {
     let (mut world, [admin, _, boston]) = network();
     let subscription = NewSubscription {
         name: "crm".into(),
-        target: Target { url: "https://crm.example".into(), options: "{}".into() },
+        target: Target { url: "https://crm.example".into(), options: r#"{"private":true}"#.into() },
         filter: Filter::default(),
         start: Start::Beginning,
         secret: Secret(vec![7; 32]),

@@ -104,7 +104,7 @@ impl Target {
         !self.is_calendar() && !self.options.proposals().unwrap_or(wants_working_copy)
     }
 
-    /// Whether the system gets users' private events in full: through the `private` option, or because it mails only
+    /// Whether the system gets private events in full: through the `private` option, or because it mails only
     /// their invitees.
     pub fn gets_private_details(&self) -> bool {
         self.options.private() || self.mails_attendees()

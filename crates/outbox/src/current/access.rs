@@ -3,7 +3,7 @@
 //! | The event is | Example | The system gets |
 //! |---|---|---|
 //! | *withheld* | A draft, or a policy for other offices | A tombstone: a cancellation without content |
-//! | *masked* | A user's private event | A stand-in with only the busy time, or a tombstone if the event is secret |
+//! | *masked* | A private event | A stand-in with only the busy time, or a tombstone if the event is secret |
 //! | neither | A published policy | The version that its subscription asks for |
 //!
 //! An event for which a system gets a tombstone is *absent* there.
@@ -94,7 +94,7 @@ impl Current<'_> {
             && self.state.calendars.private().contains(&self.uid)
     }
 
-    /// Whether the subscription may not read a user's private event.
+    /// Whether the subscription may not read a private event.
     pub(crate) fn is_masked(&self, interest: Interest<'_>) -> bool {
         let Some(restricted) = &self.restricted else { return false };
         let Some(subscription) = interest.subscription else { return false };

@@ -10,6 +10,7 @@ use fasti_base::error::Object;
 use fasti_base::person::{PUBLIC, Person, PersonRole, Tag, User};
 use fasti_events::address;
 use fasti_events::place::CALENDAR_UIDS;
+use fasti_events::privacy::Privacy;
 use fasti_policy::POLICIES;
 use fasti_state::calendars::dated::{is_draft, is_erased_draft};
 use fasti_state::calendars::people::{
@@ -164,7 +165,8 @@ impl<'a> Reader<'a> {
         };
         let uid = format!("{CALENDAR_UIDS}{id}");
         let people = read_people(self.disk, Tag::of(&uid))?;
-        let is_closed = *hides_private && people.is_restricted() && !people.belongs_to(user);
+        let is_restricted = people.restriction_for(user) != Privacy::Public;
+        let is_closed = *hides_private && is_restricted && !people.belongs_to(user);
         if is_closed {
             if !people.concerns(user) {
                 return Ok(None);

@@ -218,7 +218,7 @@ impl PeopleIndex {
 impl EventPeople {
     /// How much of the event a user sees, if private events are per user.
     pub fn access(&self, user: &User) -> Access {
-        match self.restriction() {
+        match self.restriction_for(user) {
             _ if self.concerns(user) => Access::Full,
             Privacy::Public => Access::Full,
             Privacy::Private => Access::Busy,
@@ -226,12 +226,20 @@ impl EventPeople {
         }
     }
 
+    /// The privacy that applies to a viewer whom the event does not concern. Sharing it among the office's users does not share it
+    /// with programs.
+    pub fn restriction_for(&self, viewer: &User) -> Privacy {
+        if viewer.is_public() { self.privacy() } else { self.restriction() }
+    }
+
     /// The privacy that applies to the users whom the event does not concern. A private event with neither an owner nor an author
-    /// belongs to the whole office, so it counts as public here.
+    /// belongs to all of the office's users, so it counts as public here.
     pub(crate) fn restriction(&self) -> Privacy {
-        if self.owner.is_none() && self.author.is_none() {
-            return Privacy::Public;
-        }
+        let is_shared = self.owner.is_none() && self.author.is_none();
+        if is_shared { Privacy::Public } else { self.privacy() }
+    }
+
+    fn privacy(&self) -> Privacy {
         match self.is_secret {
             None => Privacy::Public,
             Some(false) => Privacy::Private,
@@ -239,7 +247,7 @@ impl EventPeople {
         }
     }
 
-    /// Whether the event is anything but public.
+    /// Whether some of this office's users may not read the event.
     pub fn is_restricted(&self) -> bool {
         self.restriction() != Privacy::Public
     }

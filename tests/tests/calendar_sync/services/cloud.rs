@@ -44,7 +44,10 @@ fn tell(service: Service, story: fn(&Node, &StandIn)) {
     let (there, cluster) =
         (StandIn::start(service, 3, tmp()).unwrap(), Cluster::found(&fasti(), "Denver").unwrap());
     there
-        .add_to(&cluster.nodes[0], &[OFTEN, ["--option", "zone=America/Denver"]].concat())
+        .add_to(
+            &cluster.nodes[0],
+            &[OFTEN, ["--option", "zone=America/Denver"], ["--option", "private=true"]].concat(),
+        )
         .unwrap();
     story(&cluster.nodes[0], &there);
     assert_eq!(conflicts(&cluster.nodes[0]), [] as [Value; 0]);

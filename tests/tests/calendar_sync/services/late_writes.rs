@@ -55,7 +55,7 @@ fn commit_late(node: &Node, there: &StandIn, first: impl Fn(), second: impl Fn()
 
 fn a_late_write_does_not_reverse_an_undo(service: Service) {
     for privacy in ["public", "private"] {
-        let (cluster, there) = connected(service, &[]);
+        let (cluster, there) = connected(service, &["--option", "private=true"]);
         let node = &cluster.nodes[0];
         add(node, privacy);
         for mistake in [json!({ "title": "Wrong" }), json!({ "status": "cancelled" })] {

@@ -1,4 +1,4 @@
-//! Keeps a synced system from reading or overwriting a user's private event.
+//! Keeps a synced system from reading or overwriting a private event.
 //!
 //! A system that may not have the details gets a stand-in. An edit of that stand-in must not be imported, because it would replace
 //! the real event. An edit of a *real copy*, which the system got some other way, is imported.
@@ -14,7 +14,7 @@ use fasti_events::privacy::BUSY;
 use fasti_model::systems::Subscription;
 use fasti_model::{CopyOwner, ImportEdit};
 
-use super::people_if_restricted;
+use super::people_if_private;
 use crate::State;
 use crate::calendars::people::EventPeople;
 
@@ -23,7 +23,11 @@ pub fn shares_with(people: &EventPeople, subscription: &Subscription) -> bool {
     let system = Actor::system(&subscription.name).name().map(Tag::of);
     let made_private_by = people.owner;
     let is_source = |tag: Tag| made_private_by == Some(tag) || people.sources.contains(&tag);
-    subscription.target.gets_private_details() || system.is_some_and(is_source)
+    // Mail sends a private event only to its guests. For a user's event, a list of recipients still needs the option.
+    let mails_shared_event = subscription.target.is_mail() && !people.is_restricted();
+    subscription.target.gets_private_details()
+        || mails_shared_event
+        || system.is_some_and(is_source)
 }
 
 /// Whether an edit comes from a system that has only the stand-in for a private event, and so must not change it.
@@ -32,7 +36,7 @@ pub fn is_edit_of_stand_in(
     subscription: &Subscription,
     edit: &ImportEdit,
 ) -> bool {
-    let Some(people) = people_if_restricted(state, &edit.uid) else { return false };
+    let Some(people) = people_if_private(state, &edit.uid) else { return false };
     let is_known_only_from_invitees = || {
         let copy = state.event(&edit.uid);
         copy.is_some_and(|copy| is_external_meeting(copy.event.object()))

@@ -23,16 +23,16 @@ use crate::present::{Access, UserInput};
 use crate::rules::policies;
 use crate::rules::privacy::other_owners;
 
-/// An event's people, if this office hides its details from those whom it does not concern.
-pub fn people_if_restricted(state: State<'_>, uid: &str) -> Option<EventPeople> {
+/// An event's people, if this office hides its details from the programs and subscriptions that it does not concern.
+pub fn people_if_private(state: State<'_>, uid: &str) -> Option<EventPeople> {
     let is_hidden = state.calendars.people().visibility() == PrivateVisibility::User
         && state.calendars.private().contains(uid);
-    if !is_hidden {
-        return None;
-    }
+    is_hidden.then(|| state.calendars.people().of(uid))
+}
 
-    let people = state.calendars.people().of(uid);
-    people.is_restricted().then_some(people)
+/// Like [`people_if_private`], if the details are hidden from other users too.
+pub fn people_if_restricted(state: State<'_>, uid: &str) -> Option<EventPeople> {
+    people_if_private(state, uid).filter(EventPeople::is_restricted)
 }
 
 /// How much of an event or a calendar an actor sees.
@@ -47,7 +47,7 @@ pub fn access(state: State<'_>, actor: &Actor, uid: &str) -> Access {
     }
 
     if is_limited(actor)
-        && let Some(people) = people_if_restricted(state, uid)
+        && let Some(people) = people_if_private(state, uid)
         && let Some(viewer) = viewer(state.log, actor)
     {
         return people.access(&viewer);

@@ -1,0 +1,173 @@
+//! Text that is private, confidential or not adopted has a marker, and no output that is made without options may have one.
+#![allow(clippy::unwrap_used)]
+
+use std::fs;
+use std::path::Path;
+
+use fasti_tests::mocks::WebhookSink;
+use fasti_tests::{Cluster, Dav, Node, fasti, has, says, wait_for};
+use serde_json::{Value, json};
+
+/// In private and confidential events that belong to Ann, or that were refused.
+const OF_A_USER: &str = "ZQUSER";
+/// In those that were created with the node's token, which the office's users may read.
+const OF_THE_OFFICE: &str = "ZQOFFICE";
+/// In a draft and a pending change, which reports and the pages of policies show with their stage.
+const UNADOPTED: &str = "ZQUNADOPTED";
+const ALL: [&str; 3] = [OF_A_USER, OF_THE_OFFICE, UNADOPTED];
+
+/// The title of the last event, which every calendar and system gets.
+const PUBLIC: &str = "Picnic";
+
+const LISTS: [&str; 4] = [
+    "/v1/events",
+    "/v1/events?export=true",
+    "/v1/events?expand=true&from=2090-04-01&to=2090-04-30",
+    "/v1/search?words=topic",
+];
+
+#[test]
+fn no_default_output_has_a_marked_secret() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
+    let systems = [denver, boston].map(|node| {
+        let webhook = WebhookSink::start().unwrap();
+        let folder = tempfile::tempdir().unwrap();
+        let folder_url = format!("file://{}", folder.path().display());
+        says(node.dir(), &["subscription", "add", "CRM", &webhook.url(), "--kind", "webhook"]);
+        says(node.dir(), &["subscription", "add", "Files", &folder_url]);
+        (node, webhook, folder)
+    });
+
+    let ann = add_user(denver, "ann");
+    write_private_events(denver, &ann, cluster.root());
+    write_unadopted_terms(denver);
+    denver.api().send("PUT", "/v1/events/last", &event(PUBLIC, "public")).unwrap();
+    cluster.wait_until_equal().unwrap();
+
+    // The secrets were stored, and their owners read them.
+    let own = get(&ann, "/v1/events");
+    assert_eq!(own.matches(&format!(r#""title":"Topic {OF_A_USER}""#)).count(), 4, "{own}");
+    assert!(own.contains(OF_THE_OFFICE), "{own}");
+    assert!(denver.api().text("/v1/events?version=working").unwrap().contains(UNADOPTED));
+
+    for (node, webhook, folder) in &systems {
+        let received = || json!(webhook.latest()).to_string();
+        let is_idle = || node.api().get("/v1/status").unwrap()["deliveries"]["pending"] == 0;
+        let has_last = || received().contains(PUBLIC) && has(folder.path(), PUBLIC);
+        wait_for("the deliveries", || Ok(has_last() && is_idle())).unwrap();
+        assert_unmarked("a webhook", &received(), &ALL);
+        for marker in ALL {
+            assert!(!has(folder.path(), marker), "a folder has {marker}");
+        }
+
+        check_calendars(node);
+        check_files(node);
+    }
+    assert!(!has(boston.dir(), OF_A_USER) && !has(boston.dir(), OF_THE_OFFICE));
+}
+
+/// The outputs that list events.
+fn check_calendars(node: &Node) {
+    let colleague = add_user(node, "colleague");
+    let token = says(node.dir(), &["token", "add", "board", "--scope", "read"]);
+    let bearer = format!("Bearer {}", token.trim());
+    for path in LISTS {
+        let for_colleague = get(&colleague, path);
+        assert!(for_colleague.contains(PUBLIC), "{path}: {for_colleague}");
+        assert_unmarked(path, &for_colleague, &[OF_A_USER, UNADOPTED]);
+
+        let for_token = node.api().without_token(path, Some(&bearer)).unwrap().body.to_string();
+        assert!(for_token.contains(PUBLIC), "{path}: {for_token}");
+        assert_unmarked(path, &for_token, &ALL);
+    }
+
+    for calendar in ["default", "policies"] {
+        let feed = node.api().send("POST", "/v1/feeds", &json!({ "calendar": calendar })).unwrap();
+        let text = node.api().text(feed["path"].as_str().unwrap()).unwrap();
+        assert_unmarked("a feed", &unfolded(&text), &ALL);
+    }
+}
+
+/// The files that an operator hands over.
+fn check_files(node: &Node) {
+    let export = says(node.dir(), &["event", "export"]);
+    assert!(export.contains(PUBLIC), "{export}");
+    assert_unmarked("the export", &unfolded(&export), &ALL);
+
+    let private = [OF_A_USER, OF_THE_OFFICE];
+    for (path, markers) in [
+        ("/v1/report?schedule=true&format=csv", &ALL[..]),
+        ("/v1/report", &private),
+        ("/v1/report?format=csv", &private),
+        ("/v1/report?format=html", &private),
+        ("/v1/report?format=bundle", &private),
+    ] {
+        let bytes = node.api().bytes(path).unwrap();
+        assert_unmarked(path, &String::from_utf8_lossy(&bytes), markers);
+    }
+}
+
+/// Writes each kind of private event in each way.
+fn write_private_events(node: &Node, ann: &Dav, folder: &Path) {
+    for (privacy, class, day) in [("private", "PRIVATE", 10), ("secret", "CONFIDENTIAL", 11)] {
+        let headers = [("content-type", "application/json")];
+        let own = event(OF_A_USER, privacy).to_string();
+        assert_eq!(ann.request("POST", "/v1/events", &headers, &own).unwrap().status, 201);
+        node.api().send("POST", "/v1/events", &event(OF_THE_OFFICE, privacy)).unwrap();
+
+        let file = folder.join(format!("{privacy}.ics"));
+        let lines = format!(
+            "BEGIN:VCALENDAR\nVERSION:2.0\nPRODID:-//test\nBEGIN:VEVENT\nUID:{privacy}@example.org\nDTSTART:209004{day}T090000Z\n\
+             SUMMARY:Topic {OF_A_USER}\nCLASS:{class}\nEND:VEVENT\nEND:VCALENDAR\n"
+        );
+        fs::write(&file, lines.replace('\n', "\r\n")).unwrap();
+        let import = ["event", "import", file.to_str().unwrap()];
+        let refused = fasti().says(node.dir(), &import).unwrap();
+        assert!(refused.status == 1 && refused.err.contains("--owner"), "{refused:?}");
+        let imported = fasti().says(node.dir(), &[&import[..], &["--owner", "ann"]].concat());
+        assert_eq!(imported.unwrap().status, 0);
+    }
+}
+
+fn write_unadopted_terms(node: &Node) {
+    let secret = format!("Topic {UNADOPTED}");
+    for mut payload in [
+        json!({ "policy_id": "TRAVEL", "title": "Travel" }),
+        json!({ "policy_id": "TRAVEL", "title": secret, "fasti:review": "proposal" }),
+        json!({ "policy_id": "LAYOFFS", "title": secret, "fasti:review": "draft" }),
+    ] {
+        payload["start_date"] = json!("2090-04-01");
+        let publication = json!({ "type": "policy_start", "payload": payload });
+        node.api().send("POST", "/v1/publish", &publication).unwrap();
+    }
+}
+
+fn event(text: &str, privacy: &str) -> Value {
+    json!({
+        "title": format!("Topic {text}"), "description": text, "locations": { "1": { "name": text } },
+        "start": "2090-04-02T09:00:00", "timeZone": "Etc/UTC", "duration": "PT1H", "privacy": privacy,
+    })
+}
+
+/// Adds a user with the default role.
+fn add_user(node: &Node, name: &str) -> Dav {
+    let added = node.api().send("POST", "/v1/users", &json!({ "name": name })).unwrap();
+    Dav::new(node.api().address().0, name, added["password"].as_str().unwrap())
+}
+
+fn get(user: &Dav, path: &str) -> String {
+    user.request("GET", path, &[], "").unwrap().body
+}
+
+/// iCalendar can fold a line in the middle of a marker.
+fn unfolded(text: &str) -> String {
+    text.replace("\r\n ", "")
+}
+
+#[track_caller]
+fn assert_unmarked(output: &str, text: &str, markers: &[&str]) {
+    for marker in markers {
+        assert!(!text.contains(marker), "{output} has {marker}: {text}");
+    }
+}
