@@ -292,3 +292,43 @@ fn a_drafts_id_gets_the_same_answers_as_an_unknown_id() {
         }
     }
 }
+
+#[test]
+fn an_event_with_a_drafts_id_as_its_uid_does_not_reveal_the_draft() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let sam = office.add("sam", "staff");
+    let draft = json!({ "title": "Job cuts", "start_date": day(1), "fasti:review": "draft" });
+    office.publish("LAYOFFS", draft);
+    office.publish("OPEN", json!({ "start_date": day(1) }));
+    let ids = ["LAYOFFS", "UNKNOWN"];
+    for id in ids {
+        sam.ok(&format!("PUT /v1/events/{id}"), series("Guess", 9));
+    }
+
+    for path in [
+        "events/ID",
+        "events/ID/history",
+        "policies/ID",
+        "policies/ID/terms",
+        "policies/ID/versions/1",
+        "policies/ID/review",
+        "policies/ID/compare",
+        "policies/ID/documents",
+        "policies/OPEN/compare?against=ID",
+        "status?policy=ID",
+        "report?policy=ID",
+        "report?policy=ID&format=bundle",
+        "report?policy=ID&format=receipts",
+        "report?policy=ID&schedule=true&format=csv",
+        "report/overview?policy=ID",
+    ] {
+        let [draft, unknown] =
+            ids.map(|id| sam.send(&format!("GET /v1/{}", path.replace("ID", id)), Value::Null));
+        assert_eq!(draft.status, unknown.status, "{path}: {}", draft.text);
+        assert!(!draft.text.contains("Job cuts"), "{path}: {}", draft.text);
+        if draft.status >= 400 {
+            assert_eq!(draft.text.replace("LAYOFFS", "UNKNOWN"), unknown.text, "{path}");
+        }
+    }
+}

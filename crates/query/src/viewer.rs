@@ -8,7 +8,7 @@ use fasti_base::person::{PUBLIC, Person, PersonRole};
 use fasti_model::PrivateVisibility;
 use fasti_state::State;
 use fasti_state::present::Access;
-use fasti_state::rules::{meetings, policies};
+use fasti_state::rules::{meetings, policies, staff};
 
 /// Determines which private events a read shows, and which actions it offers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -67,12 +67,14 @@ impl Context<'_> {
 
         match policy {
             Some(id) => {
-                let uid = policies::find(state, id)?.uid;
-                match meetings::access(state, actor, &uid) {
-                    // A hidden policy gets the same error as an unknown one.
-                    Access::None => Err(CommandError::UnknownPolicy(id.to_owned())),
-                    Access::Full | Access::Busy => Ok(()),
-                }
+                let unknown = || CommandError::UnknownPolicy(id.to_owned());
+                // An ambiguous name is unknown too, because one of its meanings may be a draft.
+                let uid = policies::find(state, id).map_err(|_| unknown())?.uid;
+                // Staff can name their own event like a draft, which the report would then prefer. So that a refusal proves
+                // nothing, they get no report on an ordinary event either.
+                let is_policy = staff::is_policy_uid(state, &uid);
+                let is_visible = meetings::access(state, actor, &uid) != Access::None;
+                if is_policy && is_visible { Ok(()) } else { Err(unknown()) }
             }
             None if state.calendars.projection().has_drafts() => actor.require(
                 PersonRole::Editor,
@@ -90,7 +92,7 @@ impl Context<'_> {
             people.visibility() == PrivateVisibility::User || self.actor.is_named_token();
         let user = if is_per_user { meetings::viewer(self.state.log, self.actor) } else { None };
         move |uid| {
-            !meetings::hides_draft(self.state, self.actor, uid)
+            !policies::hides_draft(self.state, self.actor, uid)
                 && user.as_ref().is_none_or(|user| !people.of(uid).is_hidden_from(user))
         }
     }

@@ -33,7 +33,7 @@ pub fn find<'a>(
     actor: &Actor,
     id: &str,
 ) -> Result<PolicyRecord<'a>, CommandError> {
-    let record = visible(state, actor, policies::find(state, id)?);
+    let record = visible(state, actor, policies::find_for(state, actor, id)?);
     record.ok_or_else(|| CommandError::UnknownPolicy(id.to_owned()))
 }
 

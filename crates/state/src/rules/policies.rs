@@ -5,7 +5,9 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
+use fasti_base::person::PersonRole;
 use fasti_model::decisions::StatementKind;
 use fasti_policy as policy;
 use fasti_replication::log::graph::Index;
@@ -17,7 +19,15 @@ use crate::{CalendarState, State};
 
 /// The event of a policy ID. Any other event can be named by its UID, but never shadows a policy.
 pub fn find(state: State<'_>, id: &str) -> Result<WorkingCopy, CommandError> {
-    match (state.event(&policy::uid(id)), state.event(id)) {
+    find_for(state, &Actor::NODE, id)
+}
+
+/// Like [`find`], as if the drafts that are hidden from an actor did not exist.
+///
+/// Staff can create an event whose UID is a guessed policy ID. They find that event whether or not a draft has the ID.
+pub fn find_for(state: State<'_>, actor: &Actor, id: &str) -> Result<WorkingCopy, CommandError> {
+    let event = |uid: &str| if hides_draft(state, actor, uid) { None } else { state.event(uid) };
+    match (event(&policy::uid(id)), event(id)) {
         (Some(policy), Some(_)) if id_of(state, id).is_some() => {
             Err(CommandError::NotAllowed(format!(
                 "{id:?} is the ID of one policy and the UID of another; use {:?} for the first",
@@ -28,6 +38,11 @@ pub fn find(state: State<'_>, id: &str) -> Result<WorkingCopy, CommandError> {
             policy.or(event).ok_or_else(|| CommandError::UnknownPolicy(id.to_owned()))
         }
     }
+}
+
+/// Whether an event is a draft policy and the actor is not an editor.
+pub fn hides_draft(state: State<'_>, actor: &Actor, uid: &str) -> bool {
+    !actor.has_role(PersonRole::Editor) && state.calendars.projection().is_draft(uid)
 }
 
 /// The policy ID of an event, or `None` for an ordinary event. Approved content counts too,

@@ -61,7 +61,7 @@ pub fn check_possible_draft(
 ) -> Result<(), CommandError> {
     let RequestedEvent { uid, exists, may_create } = event;
     let is_unused = !exists && !actor.has_role(PersonRole::Editor) && is_policy_uid(state, uid);
-    if !is_unused && !meetings::hides_draft(state, actor, uid) {
+    if !is_unused && !policies::hides_draft(state, actor, uid) {
         return Ok(());
     }
     Err(if may_create {

@@ -18,7 +18,7 @@ use fasti_state::rules::bookings::{self, Times, local_time};
 use fasti_state::rules::collisions::office_of;
 use fasti_state::rules::collisions::warnings::Written;
 use fasti_state::rules::names::check_uid;
-use fasti_state::rules::{self, meetings, room_zones, staff};
+use fasti_state::rules::{self, meetings, policies, room_zones, staff};
 use jiff::Timestamp;
 use serde_json::json;
 
@@ -300,6 +300,6 @@ pub(super) fn resolve_displaced(
 
 /// The policy's meeting that a request names. A draft's ID is unknown to a user who cannot see it.
 fn find_meeting(tx: &Transaction<'_>, name: &str) -> Option<String> {
-    let is_hidden = meetings::hides_draft(tx.state(), tx.actor(), &policy::uid(name));
+    let is_hidden = policies::hides_draft(tx.state(), tx.actor(), &policy::uid(name));
     if is_hidden { None } else { rules::meeting_rooms::find(tx.state(), name) }
 }

@@ -8,7 +8,7 @@
 
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
-use fasti_base::person::{PUBLIC, PersonRole, User};
+use fasti_base::person::{PUBLIC, User};
 use fasti_events::meeting::Meeting;
 use fasti_events::place::CALENDAR_UIDS;
 use fasti_events::privacy::Privacy;
@@ -37,7 +37,7 @@ pub fn people_if_restricted(state: State<'_>, uid: &str) -> Option<EventPeople> 
 
 /// How much of an event or a calendar an actor sees.
 pub fn access(state: State<'_>, actor: &Actor, uid: &str) -> Access {
-    if hides_draft(state, actor, uid) {
+    if policies::hides_draft(state, actor, uid) {
         return Access::None;
     }
 
@@ -53,11 +53,6 @@ pub fn access(state: State<'_>, actor: &Actor, uid: &str) -> Access {
         return people.access(&viewer);
     }
     Access::Full
-}
-
-/// Whether an event is a draft policy and the actor is not an editor.
-pub fn hides_draft(state: State<'_>, actor: &Actor, uid: &str) -> bool {
-    !actor.has_role(PersonRole::Editor) && state.calendars.projection().is_draft(uid)
 }
 
 /// Whether other users' private events are hidden from an actor.
@@ -91,7 +86,7 @@ pub fn check_visible(state: State<'_>, actor: &Actor, uid: &str) -> Result<(), C
 
 /// Finds a policy whose details the actor may see. A hidden one gets the same error as an unknown ID.
 pub fn find_policy(state: State<'_>, actor: &Actor, id: &str) -> Result<WorkingCopy, CommandError> {
-    let copy = policies::find(state, id)?;
+    let copy = policies::find_for(state, actor, id)?;
     match access(state, actor, &copy.uid) {
         Access::Full => Ok(copy),
         Access::Busy => Err(private_to_another_user(&copy.uid)),

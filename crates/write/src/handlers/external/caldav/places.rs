@@ -9,7 +9,7 @@ use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED, uid_b
 use fasti_model::EventView;
 use fasti_policy::POLICIES;
 use fasti_state::present::{Outlet, present};
-use fasti_state::rules::{effective, meetings};
+use fasti_state::rules::{effective, meetings, policies};
 use serde_json::Value;
 
 use crate::transaction::Transaction;
@@ -48,7 +48,7 @@ pub(super) fn client_uid(event: &Object) -> &str {
 /// calendar has it.
 pub(super) fn unused_uid(tx: &Transaction<'_>, client_uid: &str, calendar: &str) -> String {
     let mut uid = client_uid.to_owned();
-    while has_place(tx, &uid) && !meetings::hides_draft(tx.state(), tx.actor(), &uid) {
+    while has_place(tx, &uid) && !policies::hides_draft(tx.state(), tx.actor(), &uid) {
         uid = uid_beside(&uid, calendar);
     }
     uid
