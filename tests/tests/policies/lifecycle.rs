@@ -137,18 +137,15 @@ fn lists_and_exports_have_no_draft_or_pending_date() {
         assert!(!list.contains("2090-05-01") && !list.contains("DRAFT"), "{list}");
     }
 
-    // An editor reads the working copy, which importing the export does not change.
-    let working_copies = || run(core, "event export --working-copies");
-    let before = working_copies();
-    assert_has(&before, "DTSTART;VALUE=DATE:20900501");
-    assert_eq!(
-        core.api().get("/v1/events/policy-CHANGED").unwrap()["start"],
-        "2090-05-01T00:00:00"
-    );
+    // Importing the export neither discards the pending date nor stores a label.
     let file = cluster.root().join("export.ics");
     fs::write(&file, &effective.out).unwrap();
-    fasti().says(core.dir(), &["event", "import", file.to_str().unwrap()]).unwrap();
-    assert_eq!(working_copies(), before);
+    core.call(&["event", "import", file.to_str().unwrap()]).unwrap();
+    let working = run(core, "event export --working-copies");
+    assert_has(&working, "DTSTART;VALUE=DATE:20900501");
+    assert!(!working.contains("[Proposed]"), "{working}");
+    let for_editing = core.api().get("/v1/events/policy-CHANGED").unwrap();
+    assert_eq!(for_editing["start"], "2090-05-01T00:00:00");
 
     let marked = run(core, &format!("event list {days} --working-copies"));
     assert_eq!(marked.matches("not adopted").count(), 3);

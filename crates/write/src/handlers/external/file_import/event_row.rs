@@ -8,8 +8,6 @@
 //! This node records a [`SourceRow`] for each event of a source, under its row key, which can differ from the stored UID. A row is
 //! *foreign* if it matched another office's or user's event.
 
-use std::collections::BTreeSet;
-
 use fasti_base::error::{CommandError, Object};
 use fasti_calendar::merge::{self, Incoming, Note};
 use fasti_events::place::{CALENDAR, KNOWN_AS};
@@ -17,7 +15,6 @@ use fasti_events::privacy::Privacy;
 use fasti_model::SourceOutcome;
 use fasti_policy as policy;
 use fasti_state::calendars::imports::SourceRow;
-use fasti_state::rules::effective;
 use serde_json::json;
 
 use super::notes::Notes;
@@ -55,11 +52,6 @@ pub(super) fn import(
     }
 
     let stored = store::view(tx, &uid);
-    if let Some(stored) = &stored
-        && is_whole_event(&incoming)
-    {
-        keep_only_edits(tx, &uid, stored, &mut incoming.event);
-    }
     let recorded = source.row(tx, key).filter(|row| row.uid == uid);
     let is_matched_by_position =
         recorded.is_some() && source.context.source.name.is_empty() && placement.lacks_uid();
@@ -140,28 +132,6 @@ pub(super) fn import(
         source.record(tx, key, row);
     }
     Ok(outcome)
-}
-
-/// Replaces each member that only repeats a policy's effective version with the stored one.
-///
-/// An export has that version, with its labels and notes. Importing it must neither store those, nor discard a pending change.
-fn keep_only_edits(tx: &Transaction<'_>, uid: &str, stored: &Object, in_file: &mut Object) {
-    let state = tx.state();
-    let Some(copy) = state.event(uid) else { return };
-    let Some(shown) = effective::of(state, &copy).event else { return };
-    let shown = shown.event.object();
-
-    let names: BTreeSet<&String> = shown.keys().chain(stored.keys()).collect();
-    for name in names {
-        let is_repeated = in_file.get(name) == shown.get(name);
-        if !is_repeated {
-            continue;
-        }
-        match stored.get(name) {
-            Some(value) => in_file.insert(name.clone(), value.clone()),
-            None => in_file.shift_remove(name),
-        };
-    }
 }
 
 /// Invitations, replies and policies are not rows of a list of events.
