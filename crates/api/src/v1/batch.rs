@@ -40,7 +40,7 @@ responses! {
 
 pub(crate) const OUTCOMES: &[(u16, &str)] = &[
     (201, "Everything was written. The response to a batch has no `ETag` or `Location`."),
-    (207, "Some or all items of a batch failed."),
+    (207, "Some or all items of a JSON array failed."),
 ];
 
 /// Describes a body that is one `T` or an array of them.
@@ -62,6 +62,9 @@ pub(crate) fn describe_body<T: JsonSchema>(
         The items have the same schema in every media type.";
 }
 
+/// The result of each item, in order.
+pub(crate) type Answers = Vec<Result<Outcome<Written>, Problem>>;
+
 /// Writes the items in order. An item that could not be parsed is already an error, and stays one. `refused` converts the
 /// core's errors.
 pub(crate) async fn write<R: Request<Answer = Written>>(
@@ -70,7 +73,7 @@ pub(crate) async fn write<R: Request<Answer = Written>>(
     key: Option<IdempotencyKey>,
     items: Vec<Result<Write<R>, Problem>>,
     refused: fn(CommandError) -> Problem,
-) -> Result<BatchResponse, Problem> {
+) -> Result<Answers, Problem> {
     if mode.dry_run && items.len() > DRY_RUN_MAX {
         return Err(Problem::malformed(format!("a dry run takes at most {DRY_RUN_MAX} items")));
     }
@@ -90,7 +93,11 @@ pub(crate) async fn write<R: Request<Answer = Written>>(
             return Err(failure.clone());
         }
     }
+    Ok(answers)
+}
 
+/// The response with each item's result.
+pub(crate) fn respond(mode: Mode, answers: Answers) -> BatchResponse {
     let is_complete = answers.iter().all(Result::is_ok);
     let item = |answer: Result<Outcome<Written>, Problem>| match answer {
         Ok(outcome) => {
@@ -100,10 +107,30 @@ pub(crate) async fn write<R: Request<Answer = Written>>(
         Err(problem) => BatchItem::Failed(problem.into_document()),
     };
     let items = Json(answers.into_iter().map(item).collect());
-    Ok(match is_complete {
+    match is_complete {
         true => BatchResponse::Complete(Created(items)),
         false => BatchResponse::Partial(MultiStatus(items)),
-    })
+    }
+}
+
+/// One error for the whole batch, for a sender that reads only the status. `None` if every item succeeded.
+///
+/// A failure that a retry can cure comes first. With an invalid event and an update that arrived before its policy, the batch gets
+/// the update's 404, so that a queue sends it again.
+pub(crate) fn failure(answers: &Answers) -> Option<Problem> {
+    let failures = || {
+        let numbered = (1_usize..).zip(answers);
+        numbered.filter_map(|(number, answer)| Some((number, answer.as_ref().err()?)))
+    };
+    let (number, problem) = failures()
+        .find(|(_, problem)| problem.is_temporary())
+        .or_else(|| failures().find(|(_, problem)| problem.status() == StatusCode::NOT_FOUND))
+        .or_else(|| failures().next())?;
+
+    let total = answers.len();
+    let accepted = total - failures().count();
+    let detail = format!("item {number}: {} ({accepted} of {total} accepted)", problem.detail());
+    Some(problem.clone().with_detail(detail))
 }
 
 /// Sends the parsed items to the core, and returns a result for every item, in the original order.
@@ -113,7 +140,7 @@ async fn write_items<R: Request<Answer = Written>>(
     key: Option<IdempotencyKey>,
     items: Vec<Result<Write<R>, Problem>>,
     refused: fn(CommandError) -> Problem,
-) -> Vec<Result<Outcome<Written>, Problem>> {
+) -> Answers {
     let mut writes = Vec::with_capacity(items.len());
     let mut parse_errors = Vec::with_capacity(items.len());
     for (index, item) in items.into_iter().enumerate() {

@@ -329,7 +329,8 @@ pub(crate) async fn create(
     if let Value::Array(events) = value {
         let write = |event| Ok(Write { request: creation(event)?, options: reason.clone().into() });
         let items = events.into_iter().map(write).collect();
-        let results = batch::write(&app, mode, key, items, not_created).await?;
+        let answers = batch::write(&app, mode, key, items, not_created).await?;
+        let results = batch::respond(mode, answers);
         return Ok(CreateResponse::Batch(results));
     }
 

@@ -30,7 +30,7 @@ use crate::http::problem::Problem;
 use crate::http::response::{Created, responses};
 use crate::named_documents;
 use crate::state::AppState;
-use crate::v1::batch::{self, BatchResponse};
+use crate::v1::batch::{self, Answers, BatchResponse};
 use crate::v1::effects::{self, Mode, Write, WriteResult};
 use crate::v1::idempotency::KeyHeader;
 
@@ -40,7 +40,7 @@ const BATCH: &str = "application/cloudevents-batch+json";
 /// One publication, or an array of them.
 pub(crate) struct Publications {
     value: Value,
-    allows_batch: bool,
+    media_type: String,
     /// The header `ce-time`. SDKs stamp each attempt, so an idempotency key must not cover it.
     time: Option<Value>,
 }
@@ -55,7 +55,7 @@ impl<S: Sync> FromRequest<S> for Publications {
             Value::Object(event) if is_binary_mode(&parts.headers) => event.shift_remove("time"),
             _ => None,
         };
-        Ok(Self { value, time, allows_batch: body::media_type(&parts.headers) != ONE })
+        Ok(Self { value, time, media_type: body::media_type(&parts.headers) })
     }
 }
 
@@ -77,7 +77,8 @@ pub(crate) const PUBLISH: Doc = Doc::new("publish", "Publish policy events")
     .details(
         "Accepts `{\"type\", \"payload\"}` or a CloudEvent 1.0 or 0.3, in structured, batched or binary mode. A CloudEvent \
          may have a reverse-DNS `type`, and its payload may be JSON text in `data` or `data_base64`. Publishing a policy \
-         again updates it. Items of a batch succeed or fail separately, and the response has their results in order.",
+         again updates it. Items of a batch succeed or fail separately, and the response has their results in order. \
+         A batch of the type `application/cloudevents-batch+json` gets a failed item's error instead of 207.",
     )
     .outcomes(batch::OUTCOMES).errors(&[404]);
 
@@ -86,25 +87,35 @@ pub(crate) async fn publish(
     mode: Mode,
     Precondition(condition): Precondition,
     header: KeyHeader,
-    Publications { mut value, allows_batch, time }: Publications,
-) -> Result<(Option<Extension<Did>>, PublishResponse), Problem> {
+    Publications { mut value, media_type, time }: Publications,
+) -> Result<(Option<Extension<Did>>, Result<PublishResponse, Problem>), Problem> {
     let key = header.key(&value);
     if let Some(time) = time {
         value["time"] = time;
     }
 
     let (uids, response) = match value {
-        Value::Array(items) if allows_batch => {
+        Value::Array(items) if media_type != ONE => {
             if condition != Condition::Always {
                 return Err(Problem::malformed(
                     "If-Match and If-None-Match apply to one policy; send the publication by itself, not in a batch",
                 ));
             }
-            publish_batch(&app, mode, key, items).await?
+            let (uids, answers) = publish_batch(&app, mode, key, items).await?;
+            // A queue takes any 2xx status as the delivery of all events (CloudEvents Web Hooks, section 2.2).
+            let failure = if media_type == BATCH { batch::failure(&answers) } else { None };
+            match failure {
+                Some(problem) => (uids, Err(problem)),
+                None => (uids, Ok(PublishResponse::Batch(batch::respond(mode, answers)))),
+            }
         }
-        value => publish_one(&app, mode, key, value, condition).await?,
+        value => {
+            let (uids, response) = publish_one(&app, mode, key, value, condition).await?;
+            (uids, Ok(response))
+        }
     };
 
+    // A failed batch may have written some items, so it is audited too.
     let action =
         app.token_name().map(|_| mode.did(format!("sent publications for {}", audit::uids(&uids))));
     Ok((action, response))
@@ -129,13 +140,13 @@ async fn publish_one(
     Ok((uids, PublishResponse::One(Created(mode.result(outcome)?))))
 }
 
-/// Returns the UIDs of the valid items for the audit log, and the response.
+/// Returns the UIDs of the valid items for the audit log, and each item's result.
 async fn publish_batch(
     app: &AppState,
     mode: Mode,
     key: Option<IdempotencyKey>,
     values: Vec<Value>,
-) -> Result<(Vec<String>, PublishResponse), Problem> {
+) -> Result<(Vec<String>, Answers), Problem> {
     let mut budget = ParseBudget::new();
     let mut items: Vec<_> = values
         .into_iter()
@@ -155,9 +166,9 @@ async fn publish_batch(
     }
 
     let uids = items.iter().flatten().map(|item| item.request.uid()).collect();
-    let results = batch::write(app, mode, key, items, Problem::from).await?;
+    let answers = batch::write(app, mode, key, items, Problem::from).await?;
     named_documents::finish(&app.handle, documents).await;
-    Ok((uids, PublishResponse::Batch(results)))
+    Ok((uids, answers))
 }
 
 fn is_binary_mode(headers: &HeaderMap) -> bool {

@@ -1,6 +1,6 @@
 //! Converts every form of a CloudEvent to the one that the core reads: version 1.0, a bare type, and an object in `data`.
 
-use axum::http::HeaderMap;
+use axum::http::{HeaderMap, HeaderValue};
 use data_encoding::BASE64_MIME;
 use fasti_base::error::{CommandError, Object};
 use fasti_policy::PolicyKind;
@@ -15,15 +15,42 @@ pub(super) fn from_binary_mode(headers: &HeaderMap, data: Value) -> Result<Value
     let mut event = Object::new();
     for attribute in ["specversion", "id", "source", "type", "time", "base", "reason"] {
         if let Some(value) = headers.get(format!("ce-{attribute}")) {
-            // The HTTP binding percent-encodes header values. Older SDKs send raw UTF-8 or Latin-1 instead.
-            let text = String::from_utf8(value.as_bytes().to_vec())
-                .unwrap_or_else(|_| value.as_bytes().iter().copied().map(char::from).collect());
-            let decoded = percent_decode_str(&text).decode_utf8().unwrap_or(text.as_str().into());
-            event.insert(attribute.into(), decoded.into());
+            event.insert(attribute.into(), decode_header(attribute, value)?.into());
         }
     }
     event.insert("data".into(), data);
     Ok(Value::Object(event))
+}
+
+/// Removes the quoting, and then one round of percent-encoding (HTTP Protocol Binding, section 3.1.3.2).
+fn decode_header(attribute: &str, value: &HeaderValue) -> Result<String, Problem> {
+    // Older SDKs send raw UTF-8 or Latin-1.
+    let text = String::from_utf8(value.as_bytes().to_vec())
+        .unwrap_or_else(|_| value.as_bytes().iter().copied().map(char::from).collect());
+    let text = unquoted(&text).unwrap_or(text);
+
+    let decoded = percent_decode_str(&text).decode_utf8().map_err(|_| {
+        let problem = format!(
+            "the percent-encoded bytes in ce-{attribute} are not UTF-8; write a percent sign as %25"
+        );
+        invalid(attribute, problem)
+    })?;
+    Ok(decoded.into_owned())
+}
+
+/// Replaces each quoted string with its content (RFC 9110, section 5.6.4). `None` if a quotation mark is never closed, as in `12" pipes`.
+fn unquoted(text: &str) -> Option<String> {
+    let mut content = String::new();
+    let mut is_quoted = false;
+    let mut chars = text.chars();
+    while let Some(next) = chars.next() {
+        match next {
+            '"' => is_quoted = !is_quoted,
+            '\\' if is_quoted => content.push(chars.next()?),
+            other => content.push(other),
+        }
+    }
+    (!is_quoted).then_some(content)
 }
 
 /// Leaves other publications unchanged.
