@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use data_encoding::BASE64;
 use fasti_calendar::ical::{self, Component, Line};
 use fasti_calendar::{ADDED, Object, Series, Zone};
 use fasti_events::schedule::Schedule;
@@ -28,6 +29,9 @@ use super::receipt::SentMail;
 
 /// How many occurrences the text lists if Outlook cannot import the rule.
 const DATES_LISTED: usize = 24;
+
+/// The text in one encoded word, whose line may have 76 characters (RFC 2047, section 2).
+const WORD_BYTES_MAX: usize = 39;
 
 /// An invitation or a cancellation.
 pub(super) struct Invitation<'a> {
@@ -263,10 +267,28 @@ fn addressed(
     let automatic = HeaderName::new_from_ascii_str("Auto-Submitted");
     let message = Message::builder()
         .from(from.clone())
-        .subject(one_line(subject))
+        .raw_header(subject_header(one_line(subject)))
         .raw_header(HeaderValue::new(automatic, "auto-generated".into()));
     let message = reply_to.into_iter().fold(message, MessageBuilder::reply_to);
     to.iter().fold(message, |message, to| message.to(to.clone()))
+}
+
+/// Mail programs decode any text that looks like an encoded word, so `Travel=?utf-8?q?_is_canceled?=` would read
+/// "Travel is canceled". Such a subject is itself encoded (RFC 2047, section 7). The library does that only for display names.
+fn subject_header(subject: String) -> HeaderValue {
+    let name = HeaderName::new_from_ascii_str("Subject");
+    if !subject.contains("=?") {
+        return HeaderValue::new(name, subject);
+    }
+
+    let mut words = Vec::new();
+    let mut rest = subject.as_str();
+    while !rest.is_empty() {
+        let (word, later) = rest.split_at(rest.floor_char_boundary(WORD_BYTES_MAX));
+        words.push(format!("=?utf-8?b?{}?=", BASE64.encode(word.as_bytes())));
+        rest = later;
+    }
+    HeaderValue::dangerous_new_pre_encoded(name, subject, words.join("\r\n "))
 }
 
 fn attendee(guest: &Guest, is_organizer: bool) -> Line {

@@ -120,6 +120,24 @@ fn attendee_line(app: &Dav, name: &str, address: &str) -> String {
     text.lines().find(is_wanted).unwrap().to_owned()
 }
 
+/// RFC 2047, section 7: text that looks like an encoded word must itself be encoded.
+#[test]
+fn titles_and_names_that_look_like_encoded_words_are_shown_as_typed() {
+    let office = Office::new(&[]);
+    let title = "Travel=?utf-8?q?_is_canceled?= für Zürich, Köln und Łódź  =?utf-8?b?eA==?=";
+    let name = "=?utf-8?q?The_Director?=";
+    let mut meeting = event(&[GUEST, BOB]);
+    meeting["title"] = json!(title);
+    meeting["participants"]["0"]["name"] = json!(name);
+    office.send("PUT", &meeting);
+
+    let raw = office.sink.messages_to(GUEST).pop().unwrap();
+    let message = MessageParser::default().parse(&raw).unwrap();
+    assert_eq!(message.subject(), Some(title));
+    let guest = message.to().unwrap().mailboxes().find(|to| to.address() == Some(GUEST)).unwrap();
+    assert_eq!(guest.name(), Some(name));
+}
+
 /// RFC 6638, section 3.2.2: only the organizer invites.
 #[test]
 fn a_meeting_that_another_program_manages_sends_no_mail() {
