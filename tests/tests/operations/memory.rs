@@ -59,6 +59,68 @@ fn a_caldav_expansion_is_bounded_by_bytes() {
     assert_eq!(expand("20310101", times).count("BEGIN:VEVENT"), 4990);
 }
 
+fn add_reader(node: &Node, name: &str) -> Dav {
+    let api = node.api();
+    let user = api.send("POST", "/v1/users", &json!({ "name": name, "role": "reader" })).unwrap();
+    let (url, _) = api.address();
+    Dav::new(&format!("{url}/dav/calendars/default/"), name, user["password"].as_str().unwrap())
+}
+
+#[test]
+fn a_caldav_request_cannot_repeat_a_long_namespace() {
+    let cluster = capped_node();
+    let reader = add_reader(&cluster.nodes[0], "rita");
+    let find = |namespace_bytes: usize, elements: usize| {
+        let namespace = "n".repeat(namespace_bytes);
+        let names = "<x:color/>".repeat(elements);
+        let prop = format!(r#"<d:prop xmlns:x="urn:{namespace}">{names}</d:prop>"#);
+        reader.ask("PROPFIND", "0", "d:propfind", &prop).unwrap().status
+    };
+
+    assert_eq!(find(100_000, 20_000), 400);
+    assert_eq!(find(100_000, 100), 400);
+    assert_eq!(find(100, 100), 207);
+}
+
+#[test]
+fn expand_property_is_bounded_by_properties_and_bytes() {
+    let cluster = capped_node();
+    let node = &cluster.nodes[0];
+    let event = json!({ "start": "2030-01-01T09:00:00", "description": "x".repeat(200_000) });
+    node.api().send("PUT", "/v1/events/talk", &event).unwrap();
+    let talk = add_reader(node, "rita").at("/dav/calendars/default/talk.ics");
+    let expand = |inner: &str| talk.ask("REPORT", "0", "d:expand-property", inner).unwrap();
+    let data = r#"<d:property name="calendar-data" namespace="urn:ietf:params:xml:ns:caldav"/>"#;
+    let owner = |inner: &str| format!(r#"<d:property name="owner">{inner}</d:property>"#);
+    let name = r#"<d:property name="displayname"/>"#;
+
+    for request in [data.repeat(5000), owner(&name.repeat(30_000))] {
+        let refused = expand(&request);
+        assert_eq!((refused.status, refused.count("number-of-matches-within-limits")), (403, 1));
+    }
+    assert_eq!(expand(r#"<d:property name="a b"/>"#).status, 400);
+    assert_eq!(expand(&owner(name)).element("d:displayname"), Some("rita"));
+}
+
+#[test]
+fn a_free_busy_response_cannot_repeat_a_long_uid() {
+    let cluster = capped_node();
+    let rita = "rita@denver.example";
+    let outbox = add_reader(&cluster.nodes[0], rita).at(&format!("/dav/principals/{rita}/outbox/"));
+    let look_up = |uid: &str| {
+        let attendees = format!("ATTENDEE:mailto:{rita}\n").repeat(100);
+        let request = format!(
+            "BEGIN:VCALENDAR\nMETHOD:REQUEST\nBEGIN:VFREEBUSY\nUID:{uid}\nDTSTART:20300101T000000Z\n\
+             DTEND:20300102T000000Z\n{attendees}END:VFREEBUSY\nEND:VCALENDAR\n"
+        );
+        outbox.request("POST", "", &[("content-type", "text/calendar")], &request).unwrap()
+    };
+
+    let refused = look_up(&"&".repeat(2_000_000));
+    assert_eq!((refused.status, refused.count("the UID line has more than")), (400, 1));
+    assert_eq!(look_up("lookup").count("2.0;Success"), 100);
+}
+
 #[test]
 fn a_series_cannot_repeat_its_text_without_bound() {
     let (cluster, mut series) = (capped_node(), hourly_series());

@@ -34,6 +34,11 @@ use super::xml::Xml;
 /// The most attendees in one lookup, which is more than fit on a screen.
 pub(super) const ATTENDEES_MAX: usize = 100;
 
+/// The lines of a request that the response repeats for each attendee.
+const REPEATED: [&str; 2] = ["UID", "ORGANIZER"];
+/// The longest of those lines.
+const REPEATED_BYTES_MAX: usize = 4096;
+
 /// What the core knows about the user with some address.
 pub(super) struct Attendee {
     /// All of their addresses. Empty if there is no such user.
@@ -54,6 +59,12 @@ pub(crate) async fn post(context: &Context, body: &[u8]) -> Result<Response, Ref
         let status = StatusCode::BAD_REQUEST;
         return Err(Refusal::precondition(status, "c:valid-scheduling-message", &detail));
     };
+    let mut repeated = REPEATED.into_iter().filter_map(|name| question.line(name));
+    if let Some(line) = repeated.find(|line| line.text.len() > REPEATED_BYTES_MAX) {
+        let detail = format!("the {} line has more than {REPEATED_BYTES_MAX} bytes", line.name);
+        let status = StatusCode::BAD_REQUEST;
+        return Err(Refusal::precondition(status, "c:valid-scheduling-message", &detail));
+    }
     let addresses: Vec<String> =
         question.lines_of("ATTENDEE").map(|line| address::in_uri(&line.value)).collect();
 
@@ -88,10 +99,13 @@ fn parse_request(body: &[u8], zone: &Zone) -> Option<(Component, TimeRange)> {
 
     // The times should be in UTC, but not every app complies. To resolve their zones, the VFREEBUSY is replaced with a VEVENT
     // that has the same start and end, and the calendar is parsed as usual.
-    let slot = calendar.components.iter_mut().find(|component| component.name == "VFREEBUSY")?;
-    let question = std::mem::replace(slot, Component::new("VEVENT"));
-    let stand_in = calendar.components.iter_mut().find(|component| component.name == "VEVENT")?;
+    let position =
+        calendar.components.iter().position(|component| component.name == "VFREEBUSY")?;
+    let question = calendar.components.remove(position);
+    let mut stand_in = Component::new("VEVENT");
     stand_in.lines = vec![question.line("DTSTART")?.clone(), question.line("DTEND")?.clone()];
+    calendar.components.retain(|component| component.name == "VTIMEZONE");
+    calendar.components.push(stand_in);
 
     let (_, event) = ical::read(calendar.text().as_bytes()).events.pop()?;
     let series = Series::new(event.into()).ok()?;
@@ -244,7 +258,7 @@ fn answer(question: &Component, range: &TimeRange, busy: &BTreeMap<String, Vec<B
         document.leaf("d:href", attendee.value.trim());
         document.close("c:recipient");
         if let Some(busy) = busy.get(&address::in_uri(&attendee.value)) {
-            let repeated = ["UID", "ORGANIZER"].into_iter().filter_map(|name| question.line(name));
+            let repeated = REPEATED.into_iter().filter_map(|name| question.line(name));
             let lines = repeated.chain([attendee]).cloned().collect();
             document.leaf("c:request-status", "2.0;Success");
             document.leaf("c:calendar-data", &busy::to_icalendar(range, busy.clone(), Some(lines)));

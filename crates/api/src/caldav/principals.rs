@@ -3,17 +3,22 @@
 
 use axum::http::StatusCode;
 use axum::response::Response;
-use fasti_base::disk::DiskError;
 
 use super::multistatus::{Found, Multistatus, xml};
 use super::path::DavPath;
-use super::request::{Context, Refusal};
+use super::request::{Context, Refusal, names_of};
 use super::view::{Resource, View};
 use super::xml::{CALDAV, CALENDARSERVER, DAV, Element, Name, Xml};
+use crate::client::Rest;
 use crate::resources::name_with_office;
 
 /// The most levels of links that `expand-property` follows.
 const EXPAND_DEPTH_MAX: usize = 4;
+
+/// The most properties in an `expand-property` response. Each level of links multiplies their number.
+const EXPANDED_PROPERTIES_MAX: usize = 20_000;
+/// The most bytes in their names and values.
+const EXPANDED_BYTES_MAX: usize = 16 << 20;
 
 /// The properties by which principals can be searched: namespace, name and a label for users.
 const SEARCHED: [(&str, &str, &str); 4] = [
@@ -33,11 +38,33 @@ pub(crate) async fn expand_property(
         .read(move |view| {
             let resource = view.find(&target)?.ok_or_else(Refusal::not_found)?;
             let mut answer = Multistatus::new(view.context.is_minimal);
-            let (found, missing) = expanded(view, &resource, &body, 0)?;
+            let (found, missing) = expanded(view, &resource, &body, 0, &mut Expansion::default())?;
             answer.properties(&target, &found, &missing);
             Ok(answer.finish())
         })
         .await
+}
+
+/// The size of an `expand-property` response so far.
+#[derive(Default)]
+struct Expansion {
+    properties: usize,
+    bytes: usize,
+}
+
+impl Expansion {
+    fn add(&mut self, name: &Name, value: &str) -> Result<(), Refusal> {
+        self.properties += 1;
+        self.bytes += name.space.len() + name.local.len() + value.len();
+        if self.properties <= EXPANDED_PROPERTIES_MAX && self.bytes <= EXPANDED_BYTES_MAX {
+            return Ok(());
+        }
+
+        let detail = format!(
+            "the response would exceed {EXPANDED_PROPERTIES_MAX} properties or {EXPANDED_BYTES_MAX} bytes; request fewer"
+        );
+        Err(Refusal::forbidden("d:number-of-matches-within-limits", &detail))
+    }
 }
 
 /// The properties that the `property` children of `request` name: those that the resource has, and those that it lacks.
@@ -46,13 +73,18 @@ fn expanded(
     resource: &Resource,
     request: &Element,
     depth: usize,
-) -> Result<(Vec<Found>, Vec<Name>), DiskError> {
+    size: &mut Expansion,
+) -> Result<(Vec<Found>, Vec<Name>), Refusal> {
     let mut found = Vec::new();
     let mut missing = Vec::new();
     for property in request.children(DAV, "property") {
         let space = property.attribute("namespace").unwrap_or(DAV);
-        let name = Name::new(space, property.attribute("name").unwrap_or_default());
-        let Some(value) = view.value(resource, &name) else {
+        let local = property.attribute("name").unwrap_or_default();
+        let name = Name::requested(space, local).map_err(|detail| Refusal::malformed(&detail))?;
+
+        let value = view.value(resource, &name);
+        size.add(&name, value.as_deref().unwrap_or_default())?;
+        let Some(value) = value else {
             missing.push(name);
             continue;
         };
@@ -66,7 +98,7 @@ fn expanded(
         let mut responses = Multistatus::part();
         for target in links_in(&value) {
             let Some(linked) = view.find(&target)? else { continue };
-            let (found, missing) = expanded(view, &linked, property, depth + 1)?;
+            let (found, missing) = expanded(view, &linked, property, depth + 1, size)?;
             responses.properties(&target, &found, &missing);
         }
         found.push((name, responses.take()));
@@ -90,7 +122,7 @@ pub(crate) async fn search(context: &Context, body: Element) -> Result<Response,
     if names.is_empty() {
         // Some clients list the properties to return next to `prop`, not inside it.
         let siblings = body.elements().filter(|child| !child.is(DAV, "property-search"));
-        names.extend(siblings.map(|child| child.name.clone()));
+        names = names_of(siblings)?;
     }
 
     let is_any_of = body.attribute("test") == Some("anyof");
@@ -169,17 +201,17 @@ async fn list_principals(
     names: Vec<Name>,
     is_match: impl Fn(&View<'_>, &Resource) -> bool + Send + 'static,
 ) -> Result<Response, Refusal> {
+    let all = context.read(|view| Ok(view.members(&DavPath::Principals)?)).await?;
+    let mut all = all.into_iter();
     context
-        .read(move |view| {
-            let mut answer = Multistatus::new(view.context.is_minimal);
-            for target in view.members(&DavPath::Principals)? {
-                if let Some(principal) = view.find(&target)?
-                    && is_match(view, &principal)
-                {
-                    view.write_properties(&mut answer, &principal, &names);
-                }
+        .stream(move |view, answer| {
+            let Some(target) = all.next() else { return Ok(Rest::Nothing) };
+            if let Some(principal) = view.find(&target)?
+                && is_match(view, &principal)
+            {
+                view.write_properties(answer, &principal, &names);
             }
-            Ok(answer.finish())
+            Ok(Rest::More)
         })
         .await
 }

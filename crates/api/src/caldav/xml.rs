@@ -19,6 +19,8 @@ const ELEMENTS_MAX: u32 = 200_000;
 const ATTRIBUTES_MAX: u32 = 64;
 /// The most distinct namespace prefixes. The parser searches them for each name.
 const PREFIXES_MAX: usize = 64;
+/// The longest name with its namespace. A response repeats the requested names for each resource.
+const NAME_BYTES_MAX: usize = 512;
 /// The most bytes in the namespaces of all elements, each of which has a copy.
 const NAMESPACE_BYTES_MAX: usize = 16 << 20;
 
@@ -32,6 +34,20 @@ pub(crate) struct Name {
 impl Name {
     pub(crate) fn new(space: &str, local: &str) -> Self {
         Self { space: space.to_owned(), local: local.to_owned() }
+    }
+
+    /// A name from a request.
+    ///
+    /// # Errors
+    /// A message for the client, if the name cannot be written in a response.
+    pub(crate) fn requested(space: &str, local: &str) -> Result<Self, String> {
+        if space.len() + local.len() > NAME_BYTES_MAX {
+            return Err(format!("a name and its namespace have more than {NAME_BYTES_MAX} bytes"));
+        }
+        if !is_name(local) {
+            return Err(format!("the element name {local:?} is not supported"));
+        }
+        Ok(Self::new(space, local))
     }
 
     pub(crate) fn is(&self, space: &str, local: &str) -> bool {
@@ -62,10 +78,7 @@ impl Element {
             return Err(format!("the body is nested more than {DEPTH_MAX} levels deep"));
         }
         let tag = source.tag_name();
-        if !is_name(tag.name()) {
-            return Err(format!("the element name {:?} is not supported", tag.name()));
-        }
-        let name = Name::new(tag.namespace().unwrap_or_default(), tag.name());
+        let name = Name::requested(tag.namespace().unwrap_or_default(), tag.name())?;
         let attributes = source.attributes().map(|pair| (pair.name().into(), pair.value().into()));
 
         let mut nodes = Vec::new();
@@ -351,6 +364,7 @@ mod tests {
             ("<!DOCTYPE a [<!ENTITY b 'c'>]><a>&b;</a>".into(), "DTD"),
             (format!("<a>{}</a>", "<b/>".repeat(200_000)), "too many elements"),
             (long_namespace, "too many elements"),
+            (format!("<a xmlns='{}'/>", "x".repeat(1000)), "512 bytes"),
             (attributes("b"), "attributes"),
             (attributes("xmlns:p"), "prefixes"),
         ] {
