@@ -38,6 +38,7 @@ use axum::response::{IntoResponse, Response};
 use fasti_base::disk::DiskError;
 use fasti_base::error::{CommandError, Who};
 use fasti_base::person::PersonRole;
+use fasti_calendar::ical::{self, EVENT_WEIGHT_MAX};
 use fasti_model::command::RemoteUsers;
 
 use self::data::DataRequest;
@@ -374,8 +375,10 @@ async fn load_report_options(
 ) -> Result<(), Refusal> {
     let timezone = body.child(CALDAV, "timezone").map(Element::text);
     if timezone.is_some_and(|text| reports::zone_in(&text).is_none()) {
-        let detail = "timezone must contain a VCALENDAR with one VTIMEZONE";
-        return Err(Refusal::forbidden("c:valid-calendar-data", detail));
+        let max = reports::ZONE_BYTES_MAX;
+        let detail =
+            format!("timezone must contain a VCALENDAR with one VTIMEZONE, in at most {max} bytes");
+        return Err(Refusal::forbidden("c:valid-calendar-data", &detail));
     }
     context.zone = reports::zone_of(context, body, target).await?;
 
@@ -405,8 +408,12 @@ async fn read_event(body: Body) -> Result<Bytes, Refusal> {
             _ => Refusal::Problem(problem),
         })?;
     let text = fasti_events::attachments::shorten_icalendar(&bytes);
-    match text.len() > fasti_events::event::ICALENDAR_BYTES_MAX {
-        true => Err(too_large()),
-        false => Ok(Bytes::from(text.into_owned())),
+    if text.len() > fasti_events::event::ICALENDAR_BYTES_MAX {
+        return Err(too_large());
     }
+    if ical::weight(&text) > EVENT_WEIGHT_MAX {
+        let detail = format!("the event has more than {EVENT_WEIGHT_MAX} lines and parameters");
+        return Err(objects::too_large(&detail));
+    }
+    Ok(Bytes::from(text.into_owned()))
 }

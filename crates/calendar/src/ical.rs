@@ -16,6 +16,7 @@ mod families;
 pub mod formatted;
 mod groups;
 mod kept;
+mod limits;
 mod lines;
 mod reading;
 mod strict;
@@ -40,6 +41,7 @@ pub use self::lines::{Component, Line};
 
 pub use self::entries::{Entry, ReadOptions, Report, read_entries};
 pub use self::families::{NO_UID, fingerprint};
+pub use self::limits::{EVENT_WEIGHT_MAX, ZONE_NAME_BYTES_MAX, line_count, weight};
 pub use self::reading::properties::{attachment_id, participant_id};
 pub use self::strict::strict_form;
 

@@ -2,7 +2,7 @@
 
 use fasti_base::error::Object;
 use fasti_calendar::Kind;
-use fasti_calendar::ical::{self, Component};
+use fasti_calendar::ical::{self, Component, ReadOptions};
 
 /// A calendar object resource (RFC 4791, section 4.1): one event, task or journal entry, with its
 /// changed occurrences.
@@ -59,15 +59,22 @@ impl CalendarObject {
         if parts.windows(2).any(|pair| pair[0].name != pair[1].name) {
             return Err(ObjectError::MixedComponents);
         }
-        let contents = ical::read_parsed(std::slice::from_ref(&calendar));
-        let problems = syntax_problems.into_iter().chain(contents.problems);
+
+        // Reading stops at a second event, because each can have a copy of a large time zone.
+        let mut events = Vec::new();
+        let report =
+            ical::read_entries(std::slice::from_ref(&calendar), &ReadOptions::default(), |entry| {
+                events.push(entry.event);
+                events.len() == 1
+            });
+        let problems = syntax_problems.into_iter().chain(report.problems);
         if let Some(first) = problems.min_by_key(|problem| problem.line) {
             return Err(ObjectError::Invalid(first));
         }
         let has_uid =
             |part: &&Component| part.line("UID").is_some_and(|uid| !uid.value.trim().is_empty());
-        match <[_; 1]>::try_from(contents.events) {
-            Ok([(_, event)]) if parts.iter().all(has_uid) => Ok(Self { calendar, event }),
+        match <[_; 1]>::try_from(events) {
+            Ok([event]) if parts.iter().all(has_uid) => Ok(Self { calendar, event }),
             _ => Err(ObjectError::NotOneUid),
         }
     }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use fasti_calendar::Object;
 use fasti_calendar::encoding::{self, Decoded, EncodingError};
-use fasti_calendar::ical::ReadOptions;
+use fasti_calendar::ical::{self, ReadOptions};
 use fasti_calendar::reader::{self, Finding};
 use serde_json::Value;
 
@@ -209,13 +209,10 @@ fn read_icalendar(
 }
 
 fn check_line_count(text: &[u8], lines_max: u64) -> Result<(), Error> {
-    let count = |wanted: u8| text.iter().filter(|byte| **byte == wanted).count() as u64;
-    let lines = count(b'\n').max(count(b'\r'));
-    if lines > lines_max {
+    if ical::line_count(text) > lines_max {
         return Err(Error::TooLarge { max: lines_max, unit: "lines" });
     }
-    // A parameter takes as much memory as a line, and an item of a list a quarter of that.
-    if lines + count(b';') + count(b',') / 4 > lines_max {
+    if ical::weight(text) > lines_max {
         return Err(Error::TooLarge { max: lines_max, unit: "lines and parameters" });
     }
     Ok(())

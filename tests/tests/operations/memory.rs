@@ -249,3 +249,93 @@ fn overrides_cannot_drop_attendees_without_bound() {
         cluster.nodes[0].api().ask("POST", "/v1/import/events", &headers, &file).unwrap().body;
     assert!(report["problems"].to_string().contains("the limit is 65536"), "{report}");
 }
+
+fn calendar(components: &str) -> String {
+    format!("BEGIN:VCALENDAR\n{components}END:VCALENDAR\n")
+}
+
+fn talk(uid: &str, lines: &str) -> String {
+    format!("BEGIN:VEVENT\nUID:{uid}\nDTSTART:20300101T090000Z\n{lines}\nEND:VEVENT\n")
+}
+
+/// A line whose parameters take a hundred times its size when it is parsed.
+fn line_with_parameters(count: usize) -> String {
+    format!("X-NOTE{}:x", ";A".repeat(count))
+}
+
+/// A calendar whose events each get a copy of one large time zone.
+fn events_in_a_large_zone(count: usize) -> String {
+    let name = "x".repeat(1_000_000);
+    let zone = format!(
+        "BEGIN:VTIMEZONE\nTZID:Plant\nBEGIN:STANDARD\nDTSTART:19700101T000000\nTZOFFSETFROM:+0100\n\
+         TZOFFSETTO:+0100\nTZNAME:{name}\nEND:STANDARD\nEND:VTIMEZONE\n"
+    );
+    let event = |uid: usize| {
+        format!("BEGIN:VEVENT\nUID:{uid}\nDTSTART;TZID=Plant:20300101T090000\nEND:VEVENT\n")
+    };
+    let events: String = (0..count).map(event).collect();
+    calendar(&format!("{zone}{events}"))
+}
+
+#[test]
+fn an_apps_icalendar_is_bounded_by_its_parameters_and_events() {
+    let cluster = capped_node();
+    let reader = add_reader(&cluster.nodes[0], "rita");
+    let put = |text: &str| {
+        reader.request("PUT", "talk.ics", &[("content-type", "text/calendar")], text).unwrap()
+    };
+
+    let parameters = put(&calendar(&talk("talk", &line_with_parameters(1_000_000))));
+    assert_eq!((parameters.status, parameters.count("lines and parameters")), (403, 1));
+    let many_events = put(&events_in_a_large_zone(2000));
+    assert_eq!((many_events.status, many_events.count("expected one event")), (403, 1));
+
+    let zone = calendar(&format!("{}\n", line_with_parameters(4_000_000)));
+    let query = format!("<c:timezone>{zone}</c:timezone>");
+    let report = reader.ask("REPORT", "1", "c:calendar-query", &query).unwrap();
+    assert_eq!((report.status, report.count("one VTIMEZONE, in at most")), (403, 1));
+}
+
+#[test]
+fn the_dates_of_a_series_cannot_repeat_a_long_zone_name() {
+    let cluster = capped_node();
+    let node = &cluster.nodes[0];
+    let name = "x".repeat(500_000);
+    let years = 2031..6031;
+
+    let dates: String = years.clone().map(|year| format!("EXDATE:{year}0101T090000\n")).collect();
+    let file = calendar(&format!(
+        "X-WR-TIMEZONE:{name}\nBEGIN:VEVENT\nUID:a\nDTSTART:20300101T090000\n{dates}END:VEVENT\n"
+    ));
+    let headers = [("content-type", "text/calendar")];
+    let report = node.api().ask("POST", "/v1/import/events", &headers, &file).unwrap().body;
+    assert!(report["problems"].to_string().contains("more than 512 bytes"), "{report}");
+
+    let exclusion = |year| (format!("{year}-01-01T09:00:00"), json!({ "excluded": true }));
+    let overrides: Map<String, Value> = years.map(exclusion).collect();
+    let series = json!({
+        "start": "2030-01-01T09:00:00",
+        "timeZone": "/plant",
+        "timeZones": { "/plant": { "tzId": name } },
+        "recurrenceOverrides": overrides,
+    });
+    let (status, problem) = post(node, "/v1/events", &series.to_string());
+    assert!(status == 422 && problem.contains("more than 512 bytes"), "{status} {problem}");
+}
+
+#[test]
+fn preserved_lines_are_bounded_by_their_parameters() {
+    let cluster = capped_node();
+    let node = &cluster.nodes[0];
+    let line = line_with_parameters(600_000);
+
+    let headers = [("content-type", "text/calendar")];
+    let file = calendar(&talk("talk", &line));
+    let report = node.api().ask("POST", "/v1/import/events", &headers, &file).unwrap().body;
+    assert!(report["problems"].to_string().contains("524288 parameters"), "{report}");
+
+    let event =
+        json!({ "start": "2030-01-01T09:00:00", "fasti:icalendar": { "#X-NOTE": [[line], []] } });
+    let (status, problem) = post(node, "/v1/events", &event.to_string());
+    assert!(status == 422 && problem.contains("524288 parameters"), "{status} {problem}");
+}

@@ -20,6 +20,9 @@ use crate::client::Rest;
 use crate::listing;
 use crate::listing::Listing;
 
+/// The longest definition of a time zone. One with a zone's whole history has less than half of that.
+pub(crate) const ZONE_BYTES_MAX: usize = 128 << 10;
+
 impl From<BadFilter> for Refusal {
     fn from(bad: BadFilter) -> Self {
         let (name, detail) = match bad {
@@ -65,6 +68,9 @@ pub(crate) fn zone_named_by_calendar(view: &View<'_>, id: &str) -> Result<Option
 
 /// The time zone that the first VTIMEZONE in an iCalendar text defines.
 pub(crate) fn zone_in(text: &str) -> Option<Zone> {
+    if text.len() > ZONE_BYTES_MAX {
+        return None;
+    }
     let calendars = components_of(text.as_bytes());
     let mut components = calendars.iter().flat_map(|calendar| &calendar.components);
     ical::zone(components.find(|component| component.name == "VTIMEZONE")?)

@@ -11,6 +11,7 @@ use serde_json::json;
 
 use super::dialects::{self, Context};
 use super::families::{self, Family};
+use super::limits::{EVENT_WEIGHT_MAX, ZONE_NAME_BYTES_MAX, weight};
 use super::lines::{Component, Line};
 use super::zones::Zones;
 use super::{Problem, kept, read_event, values};
@@ -128,6 +129,8 @@ fn read_family(
     let line = latest[0].at;
     let former_uid = families::former_uid(latest[0]);
     check_size(&latest)?;
+    check_parameters(&latest)?;
+    check_zone_names(&latest, property("X-WR-TIMEZONE"))?;
     let modified = latest.iter().filter_map(|component| modified(component)).max();
 
     let mut components: Vec<Cow<'_, Component>> = latest.into_iter().map(Cow::Borrowed).collect();
@@ -172,6 +175,32 @@ fn check_size(components: &[&Component]) -> Result<(), Problem> {
             "the event has {values} lines and list items, and the limit is {VALUES_MAX}; split it"
         );
         return Err(Problem { line: main.at, reason });
+    }
+    Ok(())
+}
+
+/// Refuses an event whose parameters exceed [`EVENT_WEIGHT_MAX`], because the conversion parses its lines several more times.
+fn check_parameters(components: &[&Component]) -> Result<(), Problem> {
+    let total: u64 = components.iter().map(|component| weight_of(component)).sum();
+    if total > EVENT_WEIGHT_MAX {
+        let reason = format!("the event has more than {EVENT_WEIGHT_MAX} parameters; split it");
+        return Err(Problem { line: components[0].at, reason });
+    }
+    Ok(())
+}
+
+fn weight_of(component: &Component) -> u64 {
+    let lines = component.lines.iter().map(|line| weight(line.text.as_bytes()));
+    lines.chain(component.components.iter().map(weight_of)).sum()
+}
+
+/// Refuses an event that uses a zone whose name exceeds [`ZONE_NAME_BYTES_MAX`].
+fn check_zone_names(components: &[&Component], calendar_zone: Option<&str>) -> Result<(), Problem> {
+    let lines = components.iter().flat_map(|component| &component.lines);
+    let lengths = lines.filter_map(Line::tzid).map(|name| name.len());
+    if lengths.chain(calendar_zone.map(str::len)).any(|length| length > ZONE_NAME_BYTES_MAX) {
+        let reason = format!("a time zone's name has more than {ZONE_NAME_BYTES_MAX} bytes");
+        return Err(Problem { line: components[0].at, reason });
     }
     Ok(())
 }

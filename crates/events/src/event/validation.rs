@@ -4,6 +4,7 @@
 
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::field::canonical;
+use fasti_calendar::ical::{self, EVENT_WEIGHT_MAX, KEPT, ZONE_NAME_BYTES_MAX};
 use fasti_calendar::{Kind, local_date_time};
 use serde_json::Value;
 
@@ -26,6 +27,12 @@ pub fn validate(event: &Object, before: Option<&Object>) -> Result<(), CommandEr
         property::check(name)?;
     }
     check_repeated_bytes(event, before)?;
+    if is_changed("timeZone") || is_changed("timeZones") {
+        check_zone_names(event)?;
+    }
+    if is_changed(KEPT) {
+        check_preserved_lines(event)?;
+    }
 
     let kind = Kind::of(event);
     if is_changed("@type") && event.get("@type").is_none_or(|name| name != kind.name()) {
@@ -81,6 +88,36 @@ fn repeated_bytes(event: &Object) -> usize {
     });
     let series_bytes: usize = repeated.map(|(_, value)| canonical(value).len()).sum();
     overrides.values().filter(is_changed).count() * series_bytes
+}
+
+/// In iCalendar, each excluded or added date repeats the name of the event's zone.
+fn check_zone_names(event: &Object) -> Result<(), CommandError> {
+    let is_too_long =
+        |name: &Value| name.as_str().is_some_and(|name| name.len() > ZONE_NAME_BYTES_MAX);
+    let refusal = |path: &str| {
+        invalid(path, format!("a time zone's name has more than {ZONE_NAME_BYTES_MAX} bytes"))
+    };
+
+    if event.get("timeZone").is_some_and(is_too_long) {
+        return Err(refusal("timeZone"));
+    }
+    let definitions = event.get("timeZones").and_then(Value::as_object);
+    if definitions.into_iter().flat_map(Object::values).any(|zone| is_too_long(&zone["tzId"])) {
+        return Err(refusal("timeZones"));
+    }
+    Ok(())
+}
+
+/// Every export parses the preserved lines again.
+fn check_preserved_lines(event: &Object) -> Result<(), CommandError> {
+    let Some(lines) = event.get(KEPT) else { return Ok(()) };
+    if ical::weight(lines.to_string().as_bytes()) > EVENT_WEIGHT_MAX {
+        return Err(invalid(
+            KEPT,
+            format!("the lines have more than {EVENT_WEIGHT_MAX} parameters"),
+        ));
+    }
+    Ok(())
 }
 
 /// Tasks and journal entries need no start.
