@@ -22,6 +22,7 @@
 //! | [`field`] | An event as a flat map from paths to values |
 //! | [`level`] | Feature levels, which let a network upgrade one node at a time |
 //! | [`capacity`] | The size limits on an edit at each level |
+//! | [`json`] | The memory that JSON values take |
 //! | [`person`], [`account`] | Users, their roles, and their identity across renames |
 //! | [`actor`] | The user or process that a command runs for |
 //! | [`names`] | Finds a person's names in text |
@@ -65,6 +66,7 @@ pub mod disk;
 pub mod error;
 pub mod field;
 pub mod ids;
+pub mod json;
 pub mod level;
 pub mod mutation;
 pub mod names;

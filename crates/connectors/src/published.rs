@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use fasti_base::disk::Disk;
 use fasti_base::ids::EntryHash;
+use fasti_base::json::object_size;
 use fasti_calendar::ical::{self, NO_UID, ReadOptions};
 use fasti_calendar::reader::{self, Summary};
 use fasti_calendar::{Object, Series, Zone, encoding};
@@ -49,6 +50,11 @@ const KNOWN_AS: &str = "fasti:uid";
 /// Enough for the 100,000 events that a network is designed for, at about 300 bytes each.
 const BYTES_MAX: usize = 32 * 1024 * 1024;
 const EVENTS_MAX: usize = 20_000;
+/// The greatest [`ical::weight`]. A real calendar of [`BYTES_MAX`] has less.
+const WEIGHT_MAX: u64 = 2 << 20;
+/// The most memory for the converted events, each of which can have a copy of a large time zone. It allows 16 kB for each of
+/// [`EVENTS_MAX`].
+const EVENT_MEMORY_MAX: usize = 320 << 20;
 const LOOK_EVERY_S_MAX: u64 = 7 * 86_400;
 /// If at least this many upcoming events disappear, and they are more than half, that counts as an accident.
 const LOSS_MIN: usize = 3;
@@ -208,14 +214,22 @@ fn events_in(answer: &Answer, options: &Options) -> Result<(Vec<Object>, Summary
     if !text.bytes.trim_ascii_end().to_ascii_uppercase().ends_with(b"END:VCALENDAR") {
         return Err(FeedError::Truncated);
     }
+    if ical::weight(&text.bytes) > WEIGHT_MAX {
+        return Err(FeedError::TooManyLines { max: WEIGHT_MAX });
+    }
+
     let mut events = Vec::new();
+    let mut memory = 0;
     let read_options = ReadOptions { zone: options.time_zone.as_deref(), messages: false };
     let summary = reader::read(&text, &read_options, |entry| {
+        memory += object_size(&entry.event);
         events.push(entry.event);
-        events.len() <= EVENTS_MAX
+        events.len() <= EVENTS_MAX && memory <= EVENT_MEMORY_MAX
     });
     if events.len() > EVENTS_MAX {
         Err(FeedError::TooManyEvents { max: EVENTS_MAX })
+    } else if memory > EVENT_MEMORY_MAX {
+        Err(FeedError::EventsTooLarge { max: EVENT_MEMORY_MAX })
     } else {
         Ok((events, summary))
     }

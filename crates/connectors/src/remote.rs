@@ -6,6 +6,7 @@
 
 pub(crate) mod occurrence_people;
 pub(crate) mod parts;
+mod response_size;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher as _, RandomState};
@@ -438,6 +439,16 @@ impl Client {
         request: Request<String>,
         bytes_max: usize,
     ) -> Result<Answer, DeliveryError> {
+        let answer = self.send_authenticated(request, bytes_max).await?;
+        response_size::check(&answer.body)?;
+        Ok(answer)
+    }
+
+    async fn send_authenticated(
+        &self,
+        request: Request<String>,
+        bytes_max: usize,
+    ) -> Result<Answer, DeliveryError> {
         let mut request = request.map(|body| Full::new(Bytes::from(body)));
         request.headers_mut().insert(USER_AGENT, HeaderValue::from_static(http::AGENT));
         let send = |login: Option<HeaderValue>| {
@@ -467,11 +478,22 @@ pub(crate) fn event_in(text: &str) -> Result<Object, EventError> {
     if text.len() > TEXT_BYTES_MAX {
         return Err(EventError::TooLarge { bytes: text.len(), max: TEXT_BYTES_MAX });
     }
-    let mut file = ical::read(&text);
-    match (file.events.len(), file.problems.first()) {
-        (1, _) => Ok(file.events.remove(0).1),
-        (0, Some(problem)) => Err(EventError::invalid(problem)),
-        (count, _) => Err(EventError::Count(count)),
+    if ical::weight(&text) > ical::EVENT_WEIGHT_MAX {
+        return Err(EventError::TooManyLines { max: ical::EVENT_WEIGHT_MAX });
+    }
+
+    // Only the first event is kept, because each can have a copy of a large time zone.
+    let mut first = None;
+    let mut count = 0;
+    let problems = ical::read_each(&text, |_, event| {
+        first.get_or_insert(event);
+        count += 1;
+        true
+    });
+    match (first, problems.first()) {
+        (Some(event), _) if count == 1 => Ok(event),
+        (None, Some(problem)) => Err(EventError::invalid(problem)),
+        _ => Err(EventError::Count(count)),
     }
 }
 

@@ -2,7 +2,8 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used)]
 
-use fasti_tests::{Cluster, Dav, Node, fasti};
+use fasti_tests::mocks::Responder;
+use fasti_tests::{Cluster, Dav, Node, fasti, wait_for};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use serde_json::{Map, Value, json};
 
@@ -338,4 +339,44 @@ fn preserved_lines_are_bounded_by_their_parameters() {
         json!({ "start": "2030-01-01T09:00:00", "fasti:icalendar": { "#X-NOTE": [[line], []] } });
     let (status, problem) = post(node, "/v1/events", &event.to_string());
     assert!(status == 422 && problem.contains("524288 parameters"), "{status} {problem}");
+}
+
+/// Subscribes a capped node to a server that always sends `response`, and waits until the subscription shows `problem`.
+fn assert_response_is_refused(scheme: &str, path: &str, response: String, problem: &str) {
+    let server = Responder::start(move |_, _| (200, response.clone())).unwrap();
+    let cluster = capped_node();
+    let node = &cluster.nodes[0];
+    let url = server.url().replacen("http://", scheme, 1) + path;
+    node.call(&["subscription", "add", "Town", &url]).unwrap();
+
+    let shown = || fasti().prints(node.dir(), &["subscription", "show", "Town"]);
+    wait_for(problem, || Ok(shown().contains(problem)))
+        .unwrap_or_else(|error| panic!("{error}: {}", shown()));
+}
+
+#[test]
+fn a_feed_is_bounded_by_its_parameters() {
+    let feed = calendar(&talk("talk", &line_with_parameters(4_000_000)));
+    assert_response_is_refused("http://", "town.ics", feed, "lines and parameters");
+}
+
+#[test]
+#[ignore = "slow: .ci/test --slow runs it"]
+fn a_feed_cannot_repeat_a_large_zone() {
+    let feed = events_in_a_large_zone(2000);
+    assert_response_is_refused("http://", "town.ics", feed, "bytes of memory");
+}
+
+#[test]
+fn a_calendar_servers_response_is_bounded_by_its_values() {
+    let attributes = format!("<multistatus>{}</multistatus>", "<a b='' c=''/>".repeat(1_600_000));
+    let values = format!(r#"{{"items":[{}0]}}"#, "0,".repeat(2_000_000));
+    for response in [attributes, values] {
+        assert_response_is_refused(
+            "caldav://ann:secret@",
+            "town/",
+            response,
+            "too many XML elements",
+        );
+    }
 }

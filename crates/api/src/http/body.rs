@@ -10,6 +10,7 @@ use std::time::Duration;
 use axum::body::{Body, BodyDataStream, Bytes, HttpBody};
 use axum::http::{HeaderMap, StatusCode, header};
 use fasti_base::error::Object;
+use fasti_base::json::parsed_size;
 use futures::StreamExt as _;
 use futures::future::BoxFuture;
 use serde::de::DeserializeOwned;
@@ -246,26 +247,6 @@ impl ParseBudget {
         })?;
         Ok(())
     }
-}
-
-/// Estimates the memory that parsing takes, which can be a hundred times the text's size.
-fn parsed_size(json: &[u8]) -> usize {
-    let mut slots = 0;
-    let mut in_string = false;
-    let mut bytes = json.iter();
-    while let Some(byte) = bytes.next() {
-        match byte {
-            b'"' => in_string = !in_string,
-            b'\\' => drop(bytes.next()),
-            _ if in_string => {}
-            // Collections start with four slots and grow by doubling.
-            b'[' | b'{' => slots += 4,
-            b',' => slots += 2,
-            b':' => slots += 1,
-            _ => {}
-        }
-    }
-    json.len() + slots * size_of::<Value>()
 }
 
 /// Reads a JSON object, or no body at all.

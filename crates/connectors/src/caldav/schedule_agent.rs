@@ -30,6 +30,11 @@ pub(super) fn claim(text: &str, invited: &BTreeMap<String, bool>) -> String {
 
 /// Reverses [`claim`]. Also returns the addresses that the server invites, and whether it has.
 pub(super) fn split(text: String) -> (String, BTreeMap<String, bool>) {
+    // Such a text is refused when its event is read.
+    if ical::weight(text.as_bytes()) > ical::EVENT_WEIGHT_MAX {
+        return (text, BTreeMap::new());
+    }
+
     let mut calendars = ical::components_of(text.as_bytes());
     let mut invited = BTreeMap::new();
     let mut is_claimed = false;

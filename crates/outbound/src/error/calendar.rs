@@ -47,6 +47,9 @@ pub enum CalendarError {
     ForeignLink { origin: String },
     #[error("the calendar has more than {max} events")]
     TooManyEvents { max: usize },
+    /// A response within the size limit would take too much memory to parse.
+    #[error("the response has too many XML elements or JSON values")]
+    TooManyValues,
     /// A paginated listing exceeded the limit on its pages or items.
     #[error("the server's listing does not end")]
     EndlessList,
@@ -98,6 +101,11 @@ pub enum FeedError {
     /// The feed reaches the size limit of `max` bytes.
     #[error("the feed is larger than {max} bytes")]
     TooLarge { max: usize },
+    #[error("the feed has more than {max} lines and parameters")]
+    TooManyLines { max: u64 },
+    /// The feed's events, each with a copy of its time zone, exceed the limit of `max` bytes.
+    #[error("the feed's events and their time zones need more than {max} bytes of memory")]
+    EventsTooLarge { max: usize },
     /// The feed's character encoding cannot be decoded.
     #[error("{0}; set the option encoding, such as encoding=windows-1251")]
     Encoding(fasti_calendar::encoding::EncodingError),
@@ -119,6 +127,8 @@ pub enum FeedError {
 pub enum EventError {
     #[error("the event has {bytes} bytes, and the limit is {max}")]
     TooLarge { bytes: usize, max: usize },
+    #[error("the event has more than {max} lines and parameters")]
+    TooManyLines { max: u64 },
     /// The iCalendar or JSCalendar data is invalid.
     #[error("{0}")]
     Invalid(super::Cause),
