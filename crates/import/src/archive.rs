@@ -8,6 +8,8 @@ use crate::error::Error;
 use crate::format::SAVE_AS_XLSX;
 
 const ENTRIES_MAX: usize = 100_000;
+/// Each message about an entry repeats its name.
+const NAME_BYTES_MAX: usize = 1024;
 
 /// The files that identify other formats based on zip.
 const OTHER_FORMATS: [(&str, &str); 4] = [
@@ -47,6 +49,12 @@ impl<'a> Archive<'a> {
         let mut entries: Vec<_> =
             names.collect::<Result<Vec<_>, _>>()?.into_iter().enumerate().collect();
         entries.retain(|(_, name)| select(name));
+        if entries.iter().any(|(_, name)| name.len() > NAME_BYTES_MAX) {
+            return Err(Error::TooLarge {
+                max: NAME_BYTES_MAX as u64,
+                unit: "bytes in a file name",
+            });
+        }
 
         let mut left = bytes_max;
         for (index, _) in &entries {
@@ -70,14 +78,18 @@ impl<'a> Archive<'a> {
         index.map(|index| self.0.by_index(index).map_err(Error::damaged)).transpose()
     }
 
+    pub(crate) fn entry_count(&self) -> usize {
+        self.0.len()
+    }
+
+    pub(crate) fn entry(&mut self, index: usize) -> Result<impl Read, Error> {
+        self.0.by_index(index).map_err(Error::damaged)
+    }
+
     /// Unpacks one of the [`entries`](Self::entries).
     pub(crate) fn unpack(&mut self, index: usize) -> Result<Vec<u8>, Error> {
         let mut bytes = Vec::new();
-        self.0
-            .by_index(index)
-            .map_err(Error::damaged)?
-            .read_to_end(&mut bytes)
-            .map_err(Error::damaged)?;
+        self.entry(index)?.read_to_end(&mut bytes).map_err(Error::damaged)?;
         Ok(bytes)
     }
 }

@@ -13,6 +13,9 @@ use crate::recognition::{Recognition, recognize};
 use crate::report::Message;
 use crate::summary::Summary;
 
+/// The most JSON in the items that wait for their group. Each repeats its columns' names, so they can far exceed the file.
+const WAITING_BYTES_MAX: usize = 64 << 20;
+
 /// Like [`read`](crate::read), but passes all items with the same [`Item::key`] at once, in the order of the file.
 /// Items with one title and start come together too.
 ///
@@ -61,10 +64,19 @@ fn read_grouped(
 
     // The first pass finds the keys that repeat.
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+    let mut waiting_bytes = 0;
     read_items(bytes, options, |item| {
-        *counts.entry(recognition.group(&item)).or_default() += 1;
-        true
+        let count = counts.entry(recognition.group(&item)).or_default();
+        *count += 1;
+        if *count > 1 {
+            waiting_bytes += serde_json::to_vec(&item).map_or(0, |json| json.len());
+        }
+        waiting_bytes <= WAITING_BYTES_MAX
     })?;
+    if waiting_bytes > WAITING_BYTES_MAX {
+        let unit = "bytes in items that repeat an ID";
+        return Err(Error::TooLarge { max: WAITING_BYTES_MAX as u64, unit });
+    }
     counts.retain(|_, count| *count > 1);
 
     // The second holds back their items until the last one. JSON text takes a fraction of an item's memory.

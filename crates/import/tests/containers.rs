@@ -23,6 +23,12 @@ fn workbook(rows: &str) -> Vec<u8> {
 }
 
 fn workbook_with(sheet: &str) -> Vec<u8> {
+    let styles = r#"<cellXfs><xf numFmtId="0"/><xf numFmtId="14"/><xf numFmtId="20"/></cellXfs>"#;
+    workbook_of(sheet, styles, r#"<sheet name="A" sheetId="1" r:id="r1"/>"#)
+}
+
+/// `listed` are the entries in the workbook's list of sheets.
+fn workbook_of(sheet: &str, styles: &str, listed: &str) -> Vec<u8> {
     let relation = |kind: &str, target: &str| {
         format!(
             r#"<Relationships><Relationship Id="r1" Type="http://schemas.openxmlformats.org/officeDocument/2006/relationships/{kind}" Target="{target}"/></Relationships>"#
@@ -32,13 +38,10 @@ fn workbook_with(sheet: &str) -> Vec<u8> {
         ("_rels/.rels", &relation("officeDocument", "xl/workbook.xml")),
         (
             "xl/workbook.xml",
-            r#"<workbook xmlns:r="r"><sheets><sheet name="A" sheetId="1" r:id="r1"/></sheets></workbook>"#,
+            &format!(r#"<workbook xmlns:r="r"><sheets>{listed}</sheets></workbook>"#),
         ),
         ("xl/_rels/workbook.xml.rels", &relation("worksheet", "worksheets/a.xml")),
-        (
-            "xl/styles.xml",
-            r#"<styleSheet><cellXfs><xf numFmtId="0"/><xf numFmtId="14"/><xf numFmtId="20"/></cellXfs></styleSheet>"#,
-        ),
+        ("xl/styles.xml", &format!("<styleSheet>{styles}</styleSheet>")),
         ("xl/worksheets/a.xml", &format!("<worksheet>{sheet}</worksheet>")),
     ])
 }
@@ -83,6 +86,57 @@ fn the_unpacked_size_is_bounded_whatever_the_archive_claims() {
     assert!(refusal(empty_rows, &options).contains("formatted empty rows"));
     let short_lines = calendar("20270607") + &"A:\n".repeat(1000);
     assert!(matches!(read(short_lines, &options), Err(Error::TooLarge { unit: "lines", .. })));
+}
+
+#[test]
+fn a_small_workbook_cannot_expand_without_bound() {
+    let options = Options::new(Subject::Events);
+    let sheet = r#"<sheet name="A" r:id="r1"/>"#;
+    let long = "x".repeat(100_000);
+    let with_styles = |definitions: &str, count: usize| {
+        let styles = r#"<xf fontId="0" numFmtId="164"/>"#.repeat(count);
+        workbook_of("<sheetData/>", &format!("{definitions}<cellXfs>{styles}</cellXfs>"), sheet)
+    };
+    let long_font = format!(r#"<fonts><font><name val="{long}"/></font></fonts>"#);
+    let long_format = format!(r#"<numFmts><numFmt numFmtId="164" formatCode="{long}"/></numFmts>"#);
+    let empty_styles = format!("<cellXfs>{}</cellXfs>", "<xf/>".repeat(250_001));
+    let runs = format!(r#"<row><c t="inlineStr"><is>{}</is></c></row>"#, "<r/>".repeat(500_001));
+    let long_name = format!(r#"<sheet name="{long}" r:id="r1"/>"#);
+
+    for (file, reason) in [
+        (with_styles(&long_font, 2000), "repeated font names"),
+        (with_styles(&long_format, 2000), "repeated font names, formats"),
+        (workbook_of("<sheetData/>", &empty_styles, sheet), "250000 styles"),
+        (workbook(&runs), "formatted text"),
+        (workbook_of("<sheetData/>", "", &sheet.repeat(10_001)), "10000 sheets"),
+        (workbook_of("<sheetData/>", "", &long_name), "a sheet's name"),
+    ] {
+        let error = refusal(file, &options);
+        assert!(error.contains(reason), "{error}");
+    }
+}
+
+#[test]
+fn messages_do_not_repeat_long_names() {
+    let name = format!("{}.ics", "x".repeat(2000));
+    let archive = zip(&[(&name, &calendar("soon"))]);
+    assert!(refusal(archive, &Options::new(Subject::Events)).contains("in a file name"));
+
+    let register = format!("Policy ID,Start date,{}\nP-1,2027-06-17,#REF!\n", "x".repeat(100_000));
+    let (_, messages) = read(register, &Options::new(Subject::Policies)).unwrap();
+    let text = format!("{messages:?}");
+    assert!(text.contains("#REF!") && text.len() < 2000, "{text:.2000}");
+}
+
+#[test]
+fn a_dry_run_holds_back_a_bounded_number_of_bytes() {
+    let header = format!("Policy ID,Start date,Amended from,{}\n", "x".repeat(1_000_000));
+    let amendments: String = (2030..2130).map(|year| format!("P-1,,{year}-01-01,y\n")).collect();
+    let register = format!("{header}P-1,2027-06-17,,y\n{amendments}");
+
+    let options = Options::new(Subject::Policies);
+    let error = fasti_import::read_groups(register.as_bytes(), &options, |_| true).unwrap_err();
+    assert!(error.to_string().contains("repeat an ID"), "{error}");
 }
 
 #[test]

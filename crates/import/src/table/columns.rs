@@ -20,6 +20,9 @@ use crate::status::Question;
 
 /// The header may follow this many rows of titles and notes.
 pub(super) const TITLE_ROWS_MAX: usize = 50;
+
+/// The part of a column's name that each message about its cells repeats.
+const LABEL_CHARS_MAX: usize = 80;
 /// The rows that decide whether a column holds times of day.
 const SAMPLE_ROWS: usize = 200;
 /// Fields that apply even if their column is hidden. Ignoring them would disclose or duplicate events, or misdate terms.
@@ -240,7 +243,7 @@ impl Columns {
 impl Column {
     /// Such as `C (Start Date)`.
     pub(crate) fn label(&self) -> String {
-        format!("{} ({})", letters(self.index), self.name)
+        format!("{} ({:.LABEL_CHARS_MAX$})", letters(self.index), self.name)
     }
 
     /// The question that Yes or No answers, if the column has a name such as Archived.

@@ -6,6 +6,7 @@
 mod appearance;
 mod fonts;
 mod formats;
+mod limits;
 mod xml;
 
 use std::collections::BTreeMap;
@@ -71,6 +72,7 @@ impl<'a> Workbook<'a> {
         archive: &mut Archive<'_>,
         include_hidden: bool,
     ) -> Result<Self, Error> {
+        limits::check(archive)?;
         let values = Xlsx::new(Cursor::new(bytes)).map_err(Error::damaged)?;
         let formats = Formats::read(archive, values.has_1904_epoch())?;
         let fonts = Fonts::read(archive)?;
