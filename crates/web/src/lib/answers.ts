@@ -71,7 +71,7 @@ export interface components {
         };
         AddUserBody: {
             name: string;
-            /** @default editor */
+            /** @default staff */
             role: components["schemas"]["PersonRole"];
             /** @description The user's mail addresses. The first is the primary one. */
             addresses?: string[];
@@ -1917,7 +1917,7 @@ export interface components {
             events: components["schemas"]["EventView"][];
             /** @description The `after` value for the next page. Null on the last page. */
             next: string | null;
-            /** @description Only with `export`: the UIDs of this page's private and confidential events. Absent if there are none. */
+            /** @description Only with `omit_private=false`: the UIDs of this page's private and confidential events. Absent if there are none. */
             private?: string[];
         };
         /** @description A JSON Merge Patch (RFC 7396) for an event. Null removes a property. */
@@ -3443,7 +3443,7 @@ export interface components {
          * @description A user's role. Each role includes the lower ones, within the limits of the office's roles.
          *
          *     - `reader`: Reads everything except drafts.
-         *     - `staff`: Books resources, and manages their own events and meetings.
+         *     - `staff`: Books resources, and manages their own events and meetings. A new user has this role.
          *     - `editor`: Edits any event, and publishes and proposes policies.
          *     - `approver`: Approves policies.
          *     - `operator`: Manages users, members and subscriptions.
@@ -4039,7 +4039,7 @@ export interface components {
         };
         RemovedToken: {
             name: string;
-            /** @description The names of the token's subscriptions, which are now paused. */
+            /** @description The names of the subscriptions that the removal paused. */
             paused: string[];
         };
         /** @description The result of a change to a user. */
