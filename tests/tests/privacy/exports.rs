@@ -90,8 +90,9 @@ fn a_running_list_brings_back_nothing_that_retention_destroyed() {
         std::fs::write(&file, text).unwrap();
         file.display().to_string()
     });
-    let imports = [["event", "import", &events], ["policy", "import", &policies]];
-    for import in &imports {
+    let imports: [&[&str]; 2] =
+        [&["event", "import", &events, "--whole-office"], &["policy", "import", &policies]];
+    for import in imports {
         says(core, import);
     }
     for calendar in ["default", "policies"] {
@@ -102,15 +103,15 @@ fn a_running_list_brings_back_nothing_that_retention_destroyed() {
     cluster.wait_until_equal().unwrap();
     for dir in [core, denver] {
         assert!(
-            warns(dir, &imports[0], "retention period").ends_with("0 new, 1 existing; 3 skipped\n")
+            warns(dir, imports[0], "retention period").ends_with("0 new, 1 existing; 3 skipped\n")
         );
-        assert!(warns(dir, &imports[1], "destroyed").ends_with("0 new, 1 existing; 1 skipped\n"));
+        assert!(warns(dir, imports[1], "destroyed").ends_with("0 new, 1 existing; 1 skipped\n"));
     }
     says(core, &["retention", "default", "forever", "--yes"]);
-    assert!(warns(core, &imports[0], "destroyed").ends_with("; 3 skipped\n"));
+    assert!(warns(core, imports[0], "destroyed").ends_with("; 3 skipped\n"));
     cluster.wait_until_equal().unwrap();
     assert!(!has_old());
-    let overwrite = [&imports[0][..], &["--overwrite"]].concat();
+    let overwrite = [imports[0], &["--overwrite"]].concat();
     assert!(warns(core, &overwrite, "brings it back").ends_with("3 new, 1 existing\n"));
 }
 
