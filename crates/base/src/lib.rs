@@ -27,6 +27,7 @@
 //! | [`actor`] | The user or process that a command runs for |
 //! | [`names`] | Finds a person's names in text |
 //! | [`error`] | The preconditions, results and errors of commands |
+//! | [`warning`] | The kinds of warnings, and which of them need a confirmation |
 //! | [`mutation`] | Deliberate faults that the tests must detect |
 //! | [`schema!`] | Implements `JsonSchema` where it cannot be derived |
 //!
@@ -73,3 +74,4 @@ pub mod names;
 pub mod person;
 mod schema;
 pub mod time;
+pub mod warning;
