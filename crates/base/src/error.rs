@@ -10,6 +10,7 @@ use crate::disk::DiskError;
 use crate::ids::EntryHash;
 use crate::level::{Feature, Level};
 use crate::person::PersonRole;
+use crate::warning::Warning;
 
 /// An event in JSCalendar (RFC 8984): a JSON object.
 pub type Object = Map<String, Value>;
@@ -220,6 +221,10 @@ pub enum CommandError {
         /// The members' names.
         offices: Vec<String>,
     },
+    /// The request is valid, but it ends or rewrites something that it does not name. It applies if its author confirms
+    /// these effects.
+    #[error("nothing was changed, because the request needs a confirmation: {}", sentences(.0))]
+    NeedsConfirmation(Vec<Warning>),
     /// A precondition of a calendar collection failed.
     #[error(transparent)]
     Collection(#[from] CollectionError),
@@ -292,6 +297,11 @@ pub fn only(who: Who, what: &str) -> CommandError {
 
 fn admin_offices(names: &[String]) -> String {
     if names.is_empty() { "an admin office".into() } else { names.join(" or ") }
+}
+
+fn sentences(effects: &[Warning]) -> String {
+    let texts: Vec<&str> = effects.iter().map(|effect| effect.text.as_str()).collect();
+    texts.join("; ")
 }
 
 fn precondition(now: &Option<String>) -> String {

@@ -211,7 +211,7 @@ impl Dispatcher<'_> {
             pages: &mut self.pages.clone(),
             recovery: &mut self.recovery.clone(),
             revocations: &mut self.revocations.clone(),
-            notes: &mut Notes::default(),
+            notes: &mut Notes { is_confirmed: self.notes.is_confirmed, ..Notes::default() },
             rng: &mut self.rng.clone(),
             introductions: &mut self.introductions.clone(),
             ..*self

@@ -27,6 +27,7 @@ use std::collections::BTreeMap;
 use fasti_base::actor::Actor;
 use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::level::Activate;
+use fasti_base::warning::Warning;
 use fasti_events::parsed::Event;
 use fasti_query::viewer::Context;
 use fasti_replication::bodies::approval::{Approval, FourEyes};
@@ -83,6 +84,8 @@ pub struct Notes {
     pub audit_records: Vec<String>,
     /// Present during a command that reports its effects on policies.
     pub watch: Option<Watch>,
+    /// Whether the current command's author has confirmed its effects.
+    pub is_confirmed: bool,
     /// Present during a command that has a reason.
     pub reason: Option<PendingReason>,
     /// Present during a command that reports collisions: the events to check, by UID.
@@ -232,6 +235,19 @@ impl<'a> Transaction<'a> {
     /// Whether the node was restored and may still lack later entries, including its own.
     pub fn is_catching_up(&self) -> bool {
         self.is_catching_up
+    }
+
+    /// Whether the request's author accepts the effects that the request does not name.
+    pub fn is_confirmed(&self) -> bool {
+        self.notes.is_confirmed
+    }
+
+    /// Refuses an unconfirmed request that has any of these effects. A handler calls it before it writes.
+    pub fn require_confirmation(&self, effects: Vec<Warning>) -> Result<(), CommandError> {
+        if effects.is_empty() || self.is_confirmed() {
+            return Ok(());
+        }
+        Err(CommandError::NeedsConfirmation(effects))
     }
 
     /// An event that must exist.

@@ -6,6 +6,7 @@ use axum::response::{IntoResponse, Response};
 use fasti_base::disk::DiskError;
 use fasti_base::error::{CommandError, Who};
 use fasti_base::person::PersonRole;
+use fasti_base::warning::Warning;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -39,6 +40,7 @@ pub(crate) struct Problem {
 enum Extra {
     Path(String),
     ETag(String),
+    Effects(Vec<Warning>),
 }
 
 /// A problem document (RFC 9457).
@@ -64,6 +66,12 @@ pub(crate) struct ProblemDocument {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
     etag: Option<String>,
+    /// For `needs-confirmation`: the effects that the request does not name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warnings: Vec<String>,
+    /// The kind of each of them, in the same order.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    warning_codes: Vec<&'static str>,
 }
 
 impl Problem {
@@ -121,20 +129,27 @@ impl Problem {
 
     /// The response's body, or an item in the response to a batch.
     pub(crate) fn into_document(self) -> ProblemDocument {
-        let (path, etag) = match self.more {
-            Some(Extra::Path(path)) => (Some(path), None),
-            Some(Extra::ETag(etag)) => (None, Some(etag)),
-            None => (None, None),
-        };
-        ProblemDocument {
+        let mut document = ProblemDocument {
             r#type: format!("urn:fasti:problem:{}", self.name),
             title: title(self.name),
             status: self.status.as_u16(),
             detail: self.detail,
             hint: self.hint,
-            path,
-            etag,
+            path: None,
+            etag: None,
+            warnings: Vec::new(),
+            warning_codes: Vec::new(),
+        };
+        match self.more {
+            Some(Extra::Path(path)) => document.path = Some(path),
+            Some(Extra::ETag(etag)) => document.etag = Some(etag),
+            Some(Extra::Effects(effects)) => {
+                document.warning_codes = effects.iter().map(|effect| effect.kind.code()).collect();
+                document.warnings = effects.into_iter().map(|effect| effect.text).collect();
+            }
+            None => {}
         }
+        document
     }
 }
 
@@ -208,6 +223,7 @@ impl From<CommandError> for Problem {
                 (StatusCode::CONFLICT, FEATURE_INACTIVE)
             }
             CommandError::OfficesOutdated { .. } => (StatusCode::CONFLICT, "offices-outdated"),
+            CommandError::NeedsConfirmation(_) => (StatusCode::CONFLICT, "needs-confirmation"),
             CommandError::Ticket(_) => (StatusCode::FORBIDDEN, "ticket-not-valid"),
             CommandError::Storage(_) => (StatusCode::INSUFFICIENT_STORAGE, "storage"),
             CommandError::NotYetMember(_) => (StatusCode::SERVICE_UNAVAILABLE, "not-yet-member"),
@@ -229,6 +245,9 @@ impl From<CommandError> for Problem {
                 Self { more: Some(Extra::ETag(etag)), ..problem }
             }
             CommandError::Invalid { path, .. } => Self { more: Some(Extra::Path(path)), ..problem },
+            CommandError::NeedsConfirmation(effects) => {
+                Self { more: Some(Extra::Effects(effects)), ..problem }
+            }
             _ => problem,
         }
     }
@@ -273,6 +292,9 @@ fn hint(error: &CommandError) -> Option<&'static str> {
         }
         CommandError::Only { who: Who::Others, .. } => {
             "ask another approver at this or another office; GET /v1/members lists the approving offices"
+        }
+        CommandError::NeedsConfirmation(_) => {
+            "to accept these effects, repeat the request with ?confirm=true"
         }
         CommandError::Ticket(_) => "ask an admin for a new one",
         CommandError::NotYetMember(_) => "try again in a moment",

@@ -81,11 +81,14 @@ impl Dispatcher<'_> {
     }
 
     fn run_task(&mut self, actor: &Actor, task: Task, reports_effects: bool) -> Reply {
-        if reports_effects {
+        self.notes.is_confirmed = task.options.confirm;
+        let reply = if reports_effects {
             self.run_with_effects(actor, task)
         } else {
             self.run_once(actor, task)
-        }
+        };
+        self.notes.is_confirmed = false;
+        reply
     }
 
     fn run_with_effects(&mut self, actor: &Actor, task: Task) -> Reply {
@@ -113,7 +116,7 @@ impl Dispatcher<'_> {
     /// For example, a sender repeats a CloudEvent under a new `Idempotency-Key`. The event's own key has the result, and the new
     /// key is recorded with it.
     fn run_once(&mut self, actor: &Actor, task: Task) -> Reply {
-        let WriteOptions { key, event_key, reason } = task.options;
+        let WriteOptions { key, event_key, reason, .. } = task.options;
 
         let mut new_keys = Vec::new();
         let mut replayed = None;

@@ -41,7 +41,7 @@ pub enum Work {
 pub struct Task {
     /// The request.
     pub command: Command,
-    /// Its keys and reason.
+    /// Its keys, reason and confirmation.
     pub options: WriteOptions,
 }
 
@@ -55,6 +55,9 @@ pub struct WriteOptions {
     pub event_key: Option<IdempotencyKey>,
     /// Stored in the write's first entry about each policy. A rejection has its own reason, and is refused with a second one.
     pub reason: Reason,
+    /// Accepts the effects for which the write would otherwise fail with
+    /// [`NeedsConfirmation`](fasti_base::error::CommandError::NeedsConfirmation).
+    pub confirm: bool,
 }
 
 impl Call {
@@ -81,6 +84,19 @@ impl Call {
     /// A [dry run](Work::DryRun) whose requests get their plain responses.
     pub fn dry_run(tasks: Vec<Task>) -> Self {
         Self { user: None, reports_effects: false, work: Work::DryRun(tasks) }
+    }
+
+    /// [Confirms](WriteOptions::confirm) each of its requests.
+    #[must_use]
+    pub fn confirmed(mut self) -> Self {
+        let tasks = match &mut self.work {
+            Work::Run(task) => std::slice::from_mut(task),
+            Work::DryRun(tasks) => tasks.as_mut_slice(),
+        };
+        for task in tasks {
+            task.options.confirm = true;
+        }
+        self
     }
 
     /// Whether it is known to change nothing, neither in the log nor in the node's own data.
@@ -126,6 +142,12 @@ impl Task {
 }
 
 impl WriteOptions {
+    /// The options of a write that has only a [confirmation](Self::confirm).
+    pub fn confirmed() -> Self {
+        Self { confirm: true, ..Self::default() }
+    }
+
+    /// A confirmation does not count, because it cannot make a query write.
     fn is_empty(&self) -> bool {
         self.key.is_none() && self.event_key.is_none() && self.reason.0.is_empty()
     }

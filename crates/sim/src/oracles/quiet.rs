@@ -115,6 +115,7 @@ impl Oracles {
             | CommandError::FeatureInactive { .. }
             | CommandError::BelowFloor { .. }
             | CommandError::OfficesOutdated { .. }
+            | CommandError::NeedsConfirmation(_)
             | CommandError::Only { .. }
             | CommandError::NotAllowed(_)
             | CommandError::Storage(_)
