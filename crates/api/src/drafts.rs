@@ -15,6 +15,7 @@ use std::collections::BTreeMap;
 
 use automerge::ChangeHash;
 use fasti_base::error::CommandError;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_document::draft::{Draft, DraftError, Progress, Secret};
 use fasti_model::command::{DraftEntries, FindDraftEntries, Reason};
 use fasti_query::Viewer;
@@ -103,7 +104,10 @@ pub(crate) async fn submit(
     }
     // An app may use messages for its own purposes, so an unusable one does not refuse the draft.
     let reason = Reason::new(draft.message()).unwrap_or_else(|error| {
-        submitted.warnings.push(format!("the last change's message was not recorded: {error}"));
+        submitted.warnings.push(Warning::new(
+            WarningKind::ReasonNotRecorded,
+            format!("the last change's message was not recorded: {error}"),
+        ));
         Reason::default()
     });
 

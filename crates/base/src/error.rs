@@ -10,7 +10,7 @@ use crate::disk::DiskError;
 use crate::ids::EntryHash;
 use crate::level::{Feature, Level};
 use crate::person::PersonRole;
-use crate::warning::Warning;
+use crate::warning::{Warning, WarningListsIfAny};
 
 /// An event in JSCalendar (RFC 8984): a JSON object.
 pub type Object = Map<String, Value>;
@@ -56,9 +56,9 @@ pub struct Written {
     /// Whether it is new.
     #[serde(skip)]
     pub created: bool,
-    /// Probable mistakes in the request, which was applied regardless.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub warnings: Vec<String>,
+    /// Remarks about the write, which did what it says.
+    #[serde(flatten, with = "WarningListsIfAny")]
+    pub warnings: Vec<Warning>,
     /// Whether the event is approved and now differs from that version. Calendars show the change once it is approved.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub pending: bool,

@@ -10,6 +10,7 @@
 use fasti_base::error::{CommandError, Object, Written};
 use fasti_base::ids::EntryHash;
 use fasti_base::time::Now;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::systems::SubscriptionId;
 use fasti_outbox::bases::{DeliveryToken, StoredBases};
 use fasti_outbox::{Outbox, write_backs};
@@ -57,7 +58,7 @@ impl Publisher<'_> {
             && tx.log().graph().len() > first_new
             && !history::only_sets_type(tx.log(), first_new);
         if is_change && self.loops.note(request, now.monotonic) {
-            written.warnings.push(LOOP.into());
+            written.warnings.push(Warning::new(WarningKind::SenderFault, LOOP));
         }
         Ok(written)
     }
@@ -96,7 +97,7 @@ impl Publisher<'_> {
         let wrote_nothing = tx.log().graph().len() == first_new;
         let is_loop = wrote_nothing && self.note_futile(sender, request, now);
         if is_loop && let Ok(written) = &mut result {
-            written.warnings.push(WRITE_BACK_LOOP.into());
+            written.warnings.push(Warning::new(WarningKind::SenderFault, WRITE_BACK_LOOP));
         }
         let delay = if is_loop { WINDOW } else { 0 };
         write_backs::resend(self.outbox, tx.state(), sender, &uid, delay, now);
@@ -152,7 +153,7 @@ impl Publisher<'_> {
             write_backs::expected_record(self.outbox, tx.state(), token.subscription, &uid, salt);
         if let (Some(new_record), Some(expected)) = (new_record, expected) {
             if !written.pending && new_record.failed_to_reinstate(&old_record, &expected) {
-                warnings.push(NOT_REINSTATED.into());
+                warnings.push(Warning::new(WarningKind::NotApplied, NOT_REINSTATED));
             }
             record_differs = !new_record.matches(&expected);
         }

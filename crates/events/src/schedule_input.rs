@@ -1,6 +1,7 @@
 //! Normalizes an edit's nonstandard zone names and rules if their meaning is clear, and warns about the others.
 
 use fasti_base::error::{CommandError, Object};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_calendar::{NORMALIZED, Zone};
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
@@ -44,18 +45,20 @@ pub fn normalize(before: &Flat, edits: &mut FieldEdits) -> Result<(), CommandErr
 }
 
 /// The schedule's values that have no effect or another one than they say, if the edit changes the schedule.
-pub fn warnings(after: &Object, edits: &FieldEdits) -> Vec<String> {
+pub fn warnings(after: &Object, edits: &FieldEdits) -> Vec<Warning> {
     // Canceling an event does not need a warning about its time.
     if !edits.keys().any(|path| path != "status" && says_when(path)) {
         return Vec::new();
     }
     let diagnostics = fasti_calendar::diagnose(after);
-    diagnostics.iter().map(ToString::to_string).chain(skipped_starts(after, edits)).collect()
+    let flaws =
+        diagnostics.iter().map(|found| Warning::new(WarningKind::Schedule, found.to_string()));
+    flaws.chain(skipped_starts(after, edits)).collect()
 }
 
 /// Names each start that the edit puts into the time that daylight saving skips. Such a start is later by that much
 /// (RFC 8984, section 1.4.5).
-fn skipped_starts(after: &Object, edits: &FieldEdits) -> Vec<String> {
+fn skipped_starts(after: &Object, edits: &FieldEdits) -> Vec<Warning> {
     let is_edited = |id: &str| {
         [START, TIME_ZONE].iter().any(|name| edits.contains_key(&time_fields::path(id, name)))
     };
@@ -74,11 +77,14 @@ fn skipped_starts(after: &Object, edits: &FieldEdits) -> Vec<String> {
         let written: DateTime = start.parse().ok()?;
         let actual = zone.to_local(zone.to_timestamp(written)?);
         (actual != written).then(|| {
-            format!(
-                "clocks in {} skip {}, so it starts at {}",
-                zone.name(),
-                written.strftime("%F %R"),
-                actual.strftime("%R")
+            Warning::new(
+                WarningKind::TimeZone,
+                format!(
+                    "clocks in {} skip {}, so it starts at {}",
+                    zone.name(),
+                    written.strftime("%F %R"),
+                    actual.strftime("%R")
+                ),
             )
         })
     };

@@ -9,6 +9,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::error::Object;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_calendar::ADDED;
 use serde_json::Value;
 
@@ -81,7 +82,7 @@ pub fn combine(base: &Flat, current: &Flat, edits: &FieldEdits) -> Option<FieldE
 }
 
 /// A warning if an edit leaves changed occurrences that the series no longer has.
-pub fn warn_of_orphans(before: &Flat, edits: &FieldEdits) -> Option<String> {
+pub fn warn_of_orphans(before: &Flat, edits: &FieldEdits) -> Option<Warning> {
     let changes_schedule = edits.keys().any(|path| time_fields::is_of_series(path));
     if !changes_schedule {
         return None;
@@ -94,10 +95,13 @@ pub fn warn_of_orphans(before: &Flat, edits: &FieldEdits) -> Option<String> {
     let mut after = event::edited(before.clone(), edits);
     after.retain(|path, _| !is_response(path));
     let orphans = fasti_calendar::lost(&event::unflatten(&after));
-    Some(format!(
-        "the series no longer has {} of its changed occurrences, first {}; keep or discard them with `fasti conflicts`",
-        orphans.len(),
-        orphans.first()?
+    Some(Warning::new(
+        WarningKind::Conflict,
+        format!(
+            "the series no longer has {} of its changed occurrences, first {}; keep or discard them with `fasti conflicts`",
+            orphans.len(),
+            orphans.first()?
+        ),
     ))
 }
 

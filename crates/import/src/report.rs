@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_calendar::reader::{FINDINGS_MAX, Finding};
 use fasti_policy::Effects;
 use schemars::JsonSchema;
@@ -91,19 +92,34 @@ pub struct Message {
     pub item: Option<String>,
     /// The message.
     pub reason: String,
+    /// For a warning: its code, as in `warning_codes`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub code: Option<WarningKind>,
     /// Whether it belongs among the problems.
     #[serde(skip)]
     pub is_error: bool,
 }
 
 impl Message {
+    /// A warning about the whole import.
+    pub fn warning(warning: Warning) -> Self {
+        Self { code: Some(warning.kind), ..Self::about_file(warning.text) }
+    }
+
     pub(crate) fn about_file(reason: String) -> Self {
-        Self { source: None, line: 0, item: None, reason, is_error: false }
+        Self { source: None, line: 0, item: None, reason, code: None, is_error: false }
     }
 
     pub(crate) fn new(source: Option<&str>, finding: Finding) -> Self {
         let Finding { line, title, message, is_error } = finding;
-        Self { source: source.map(str::to_owned), line, item: title, reason: message, is_error }
+        Self {
+            source: source.map(str::to_owned),
+            line,
+            item: title,
+            reason: message,
+            code: None,
+            is_error,
+        }
     }
 }
 
@@ -136,8 +152,12 @@ impl Report {
     /// Adds the messages from [`read`](crate::read), and sorts all messages by their place.
     pub fn finish(&mut self, messages: Vec<Message>) {
         for message in messages {
-            let list = if message.is_error { &mut self.problems } else { &mut self.warnings };
-            list.push(message);
+            if message.is_error {
+                self.problems.push(message);
+            } else {
+                let code = message.code.or(Some(WarningKind::FileReading));
+                self.warnings.push(Message { code, ..message });
+            }
         }
         for list in [&mut self.problems, &mut self.warnings, &mut self.changes, &mut self.missing] {
             list.sort();

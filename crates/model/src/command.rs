@@ -24,6 +24,7 @@ use fasti_base::actor::Actor;
 pub use fasti_base::error::{CollectionError, CommandError, Condition, Object, Written};
 use fasti_base::ids::{NetworkId, ResourceId};
 pub use fasti_base::person::{Person, PersonRole};
+use fasti_base::warning::Warning;
 use fasti_events::privacy::Privacy;
 use fasti_policy::PolicyEvent;
 pub use fasti_replication::bodies::approval::FourEyes;
@@ -151,7 +152,7 @@ commands! {
     /// The affected events.
     ErasurePlan(ErasurePlan) for PlanErasure, ErasePerson;
     /// One sentence each.
-    HistoryErasureWarnings(Vec<String>) for HistoryErasureWarnings;
+    HistoryErasureWarnings(Vec<Warning>) for HistoryErasureWarnings;
     /// The affected events.
     UserErasurePlan(UserErasurePlan) for EraseUser;
     /// The preview for one page of events, and the cursor of the next page.

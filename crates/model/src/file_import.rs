@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_base::actor::is_user_name;
 use fasti_base::error::Object;
 use fasti_base::person::Tag;
+use fasti_base::warning::Warning;
 use fasti_calendar::merge::Incoming;
 use fasti_policy::timeline::Standing;
 use schemars::JsonSchema;
@@ -194,7 +195,7 @@ pub struct ItemImported {
     /// The effect on the calendar.
     pub outcome: SourceOutcome,
     /// Decisions that the user should know about.
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Warning>,
     /// Whether later edits were kept that `overwrite` would replace.
     pub kept_edits: bool,
     /// The request's predictions, with this item's. Empty unless it was a dry run.

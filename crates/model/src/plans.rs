@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::warning::{Warning, WarningLists};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -86,7 +87,7 @@ pub struct UserErasurePlan {
     pub events: Vec<PlannedEvent>,
     /// Names the policies that go out of force, and the pending changes that are discarded.
     #[serde(skip)]
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Warning>,
     /// The audit log's label for each private event that was examined, by UID.
     #[serde(skip)]
     pub private: BTreeMap<String, String>,
@@ -108,7 +109,8 @@ pub struct RetentionPreview {
     /// The reasons of the legal holds that the change ends.
     pub released: Vec<String>,
     /// Explains a name that matched nothing, or that has several holds.
-    pub warnings: Vec<String>,
+    #[serde(flatten, with = "WarningLists")]
+    pub warnings: Vec<Warning>,
 }
 
 /// A number of events, with the first few as examples.

@@ -3,6 +3,7 @@
 //! For example, Denver's payroll system is registered at Boston's node. It is then *skipped* by a policy for Denver alone.
 
 use fasti_base::ids::OfficeId;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::SkippedSystem;
 use fasti_policy::timeline::Timeline;
 use fasti_replication::statement::Role;
@@ -40,7 +41,7 @@ pub fn systems(cx: StepContext<'_>, uid: &str) -> Vec<SkippedSystem> {
 }
 
 /// Warns if a policy skips a system of this node while an office in its audience has none. That system may be the office's.
-pub fn warning(cx: StepContext<'_>, outbox: &Outbox, uid: &str) -> Option<String> {
+pub fn warning(cx: StepContext<'_>, outbox: &Outbox, uid: &str) -> Option<Warning> {
     let StepContext { state, now, .. } = cx;
     let log = state.log;
     // Most publications end here, without the cost of reading the policy's history.
@@ -66,9 +67,12 @@ pub fn warning(cx: StepContext<'_>, outbox: &Outbox, uid: &str) -> Option<String
     let unserved = quoted_list(unserved.map(|(_, member)| member.name.clone()))?;
 
     let own = log.name_of(&log.office());
-    Some(format!(
-        "this audience skips the systems registered at {own:?} ({skipped}), and no system is registered at {unserved}; \
+    Some(Warning::new(
+        WarningKind::NotDelivered,
+        format!(
+            "this audience skips the systems registered at {own:?} ({skipped}), and no system is registered at {unserved}; \
          register each system at its own office's node, or add {own:?} to the audience"
+        ),
     ))
 }
 

@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::Object;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::{self, FieldEdits, Leaf};
 use jiff::civil::Date;
 use serde_json::Value;
@@ -22,7 +23,7 @@ use super::timeline::Timeline;
 use super::{PolicyEvent, PolicyKind, STATUS, parse_day, parts, text};
 
 /// Warns if edits of a policy write a description that is not a string, in any period.
-pub fn on_text_type(edits: &FieldEdits) -> Option<String> {
+pub fn on_text_type(edits: &FieldEdits) -> Option<Warning> {
     let is_other_type = |path: &str, leaf: &Leaf| {
         let Some((_, name)) = locate(path) else { return false };
         match name.strip_prefix(text::FIELD) {
@@ -34,17 +35,19 @@ pub fn on_text_type(edits: &FieldEdits) -> Option<String> {
 
     let mut values = edits.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?)));
     let warning = "\"description\" is not a string, so it was stored as a custom field in place of the policy's text";
-    values.any(|(path, leaf)| is_other_type(path, leaf)).then(|| warning.to_owned())
+    values
+        .any(|(path, leaf)| is_other_type(path, leaf))
+        .then(|| Warning::new(WarningKind::Ignored, warning))
 }
 
 /// Warns that a payload's `fasti:status` has no effect. A cancellation already says what any status could ask for.
-pub fn on_status(kind: PolicyKind, status: Option<&Value>) -> Option<String> {
+pub fn on_status(kind: PolicyKind, status: Option<&Value>) -> Option<Warning> {
     let status = status.filter(|status| !status.is_null())?;
     (kind != PolicyKind::Cancel).then(|| ignored_status(status.as_str().unwrap_or_default()))
 }
 
 /// The text of [`on_status`], which names the request that leads to a status.
-pub fn ignored_status(status: &str) -> String {
+pub fn ignored_status(status: &str) -> Warning {
     let remedy = match status {
         "cancelled" | "canceled" => "to cancel the policy, publish policy_cancel",
         "suspended" => "to suspend the policy, set fasti:suspended",
@@ -53,11 +56,14 @@ pub fn ignored_status(status: &str) -> String {
         "proposed" | "draft" => "to ask for approval, set fasti:review",
         _ => "the publication's type starts, ends or cancels a policy",
     };
-    format!("{STATUS:?}: ignored, because only Fasti sets it; {remedy}")
+    Warning::new(
+        WarningKind::Ignored,
+        format!("{STATUS:?}: ignored, because only Fasti sets it; {remedy}"),
+    )
 }
 
 /// Warns if a publication's undated stay is not in the working copy `after`.
-pub fn on_stay(publication: &PolicyEvent, after: &Object, today: Date) -> Option<String> {
+pub fn on_stay(publication: &PolicyEvent, after: &Object, today: Date) -> Option<Warning> {
     let stay = Dated::of(publication, Some(after)).ok()?.stay?;
     // Null enters no stay.
     if stay.is_null() {
@@ -65,19 +71,19 @@ pub fn on_stay(publication: &PolicyEvent, after: &Object, today: Date) -> Option
     }
     let is_recorded = amendments::values(after, &SUSPENDED).any(|(day, _)| day == today);
     (!is_recorded).then(|| {
-        format!(
+        Warning::new(WarningKind::Ignored, format!(
             "{} repeats today's value and was not recorded; to record it, publish it without the first day",
             SUSPENDED.name
-        )
+        ))
     })
 }
 
 /// Warns if the amendment from a day begins after the policy's last day.
-fn after_last_day(timeline: &Timeline, from: Date) -> Option<String> {
+fn after_last_day(timeline: &Timeline, from: Date) -> Option<Warning> {
     timeline.last.filter(|last| *last < from).map(|last| {
-        format!(
+        Warning::new(WarningKind::NoEffect, format!(
             "the amendment from {from} binds no office, because the policy ends on {last}; unless you remove it, the ended policy shows its values from that day on, also in systems"
-        )
+        ))
     })
 }
 
@@ -87,15 +93,18 @@ fn overridden(
     period: Date,
     path: &str,
     is_new: &dyn Fn(&Date) -> bool,
-) -> Option<String> {
+) -> Option<Warning> {
     let mut later = all.range(period..).filter(|(day, _)| **day > period && !is_new(day));
     let (day, _) = later.find(|(_, fields)| amendments::sets(fields, path))?;
     let label = label(path.split('/').next().unwrap_or(path));
-    Some(format!("the amendment from {day} overrides this change to {label:?} from that day on"))
+    Some(Warning::new(
+        WarningKind::OtherTerms,
+        format!("the amendment from {day} overrides this change to {label:?} from that day on"),
+    ))
 }
 
 /// Warns about the overridden fields of a publication with `fasti:from`. [`on_edit`] misses those that it only repeats.
-pub fn on_dated(publication: &PolicyEvent, after: &Object) -> BTreeSet<String> {
+pub fn on_dated(publication: &PolicyEvent, after: &Object) -> BTreeSet<Warning> {
     let from = publication.terms.get(FROM.member).and_then(Value::as_str).and_then(parse_day);
     let Some(from) = from else { return BTreeSet::new() };
     let by_date = Dated::of(publication, Some(after));
@@ -114,7 +123,7 @@ pub fn on_dated(publication: &PolicyEvent, after: &Object) -> BTreeSet<String> {
 }
 
 /// The warnings about field edits. `before` and `after` are the working copy.
-pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<String> {
+pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<Warning> {
     let all = amendments::all(after);
     let timeline = Timeline::of(after);
     let mut warnings = BTreeSet::new();
@@ -142,10 +151,10 @@ pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<
     }
 
     if changes_terms && has_only_old_requests(before, after) {
-        warnings.insert(format!(
+        warnings.insert(Warning::new(WarningKind::OtherTerms, format!(
             "no new sign-off was requested, and existing ones stay; to request one, change the terms together with a new {}",
             DUE.name
-        ));
+        )));
     }
 
     let is_about_meetings = |path: &String| {
@@ -166,10 +175,13 @@ fn has_only_old_requests(before: &Object, after: &Object) -> bool {
 }
 
 /// Names the moves of meetings that do not exist, and the new moves to a day on which the policy is not in force.
-fn on_moved_meetings(before: &Object, after: &Object, timeline: &Timeline) -> Vec<String> {
+fn on_moved_meetings(before: &Object, after: &Object, timeline: &Timeline) -> Vec<Warning> {
     let mut warnings = Vec::new();
     for day in parts::stray_moves(after) {
-        warnings.push(format!("there is no meeting on {day}, so moving it has no effect"));
+        warnings.push(Warning::new(
+            WarningKind::NoEffect,
+            format!("there is no meeting on {day}, so moving it has no effect"),
+        ));
     }
 
     let old_moves = parts::moves(before);
@@ -177,9 +189,12 @@ fn on_moved_meetings(before: &Object, after: &Object, timeline: &Timeline) -> Ve
     for (day, start) in parts::moves(after) {
         let is_new = old_moves.get(&day) != Some(&start);
         if is_new && timeline.excludes_all_offices(start.date()) && has_meeting(day) {
-            warnings.push(format!(
-                "the policy is not in force on {}, so the meeting of {day} does not take place",
-                start.date()
+            warnings.push(Warning::new(
+                WarningKind::NoEffect,
+                format!(
+                    "the policy is not in force on {}, so the meeting of {day} does not take place",
+                    start.date()
+                ),
             ));
         }
     }
@@ -187,15 +202,19 @@ fn on_moved_meetings(before: &Object, after: &Object, timeline: &Timeline) -> Ve
 }
 
 /// The warnings about the parts of a publication that have no effect. `before` is the working copy.
-pub fn on_publication(publication: &PolicyEvent, before: &Object) -> Vec<String> {
+pub fn on_publication(publication: &PolicyEvent, before: &Object) -> Vec<Warning> {
     let Ok(dated) = Dated::of(publication, Some(before)) else { return Vec::new() };
     let existing = amendments::all(before);
     let warning = |(day, fields): (Date, Option<Object>)| match fields {
-        None if !existing.contains_key(&day) => {
-            Some(format!("there is no amendment from {day} to remove"))
-        }
-        Some(fields) if fields.is_empty() => Some(format!(
-            "nothing was amended from {day}: the first day, last day and deadlines are never dated, and a repeated due date is ignored"
+        None if !existing.contains_key(&day) => Some(Warning::new(
+            WarningKind::Ignored,
+            format!("there is no amendment from {day} to remove"),
+        )),
+        Some(fields) if fields.is_empty() => Some(Warning::new(
+            WarningKind::Ignored,
+            format!(
+                "nothing was amended from {day}: the first day, last day and deadlines are never dated, and a repeated due date is ignored"
+            ),
         )),
         _ => None,
     };
@@ -204,10 +223,11 @@ pub fn on_publication(publication: &PolicyEvent, before: &Object) -> Vec<String>
     let is_set =
         |term: &&Term| term.value(before).is_some_and(|value| *value != publication.policy);
     let kept = nulls(publication).filter(is_set).map(|term| match term.kind {
-        Kind::LastDay => {
-            format!("{:?}: null keeps the last day; to remove it, send \"\"", term.name)
-        }
-        _ => format!("{:?}: cannot be cleared", term.name),
+        Kind::LastDay => Warning::new(
+            WarningKind::Ignored,
+            format!("{:?}: null keeps the last day; to remove it, send \"\"", term.name),
+        ),
+        _ => Warning::new(WarningKind::Ignored, format!("{:?}: cannot be cleared", term.name)),
     });
     dated.amendments.into_iter().filter_map(warning).chain(kept).collect()
 }
@@ -220,17 +240,20 @@ pub fn nulls(publication: &PolicyEvent) -> impl Iterator<Item = &'static Term> {
 }
 
 /// Names the first due date and the first amendment that the first day passes in moving from `old` to `new`.
-fn on_delay(old: Date, new: Date, after: &Object) -> Vec<String> {
+fn on_delay(old: Date, new: Date, after: &Object) -> Vec<Warning> {
     let is_passed = |day: &Date| (old..new).contains(day);
-    let due = Request::all(after)
-        .iter()
-        .map(|request| request.due)
-        .find(is_passed)
-        .map(|day| format!("a sign-off is still due on {day}, before the new first day"));
-    let amendment = amendments::all(after)
-        .into_keys()
-        .find(is_passed)
-        .map(|day| format!("the amendment from {day} now applies from the first day, {new}"));
+    let due = Request::all(after).iter().map(|request| request.due).find(is_passed).map(|day| {
+        Warning::new(
+            WarningKind::OtherTerms,
+            format!("a sign-off is still due on {day}, before the new first day"),
+        )
+    });
+    let amendment = amendments::all(after).into_keys().find(is_passed).map(|day| {
+        Warning::new(
+            WarningKind::OtherTerms,
+            format!("the amendment from {day} now applies from the first day, {new}"),
+        )
+    });
     due.into_iter().chain(amendment).collect()
 }
 
@@ -240,7 +263,7 @@ fn on_earlier_end(
     new: Option<Date>,
     before: &Object,
     after: &Object,
-) -> Vec<String> {
+) -> Vec<Warning> {
     let Some(new) = new else { return Vec::new() };
     let existing = parts::deadlines(before);
     let mut deadlines = parts::deadlines(after);
@@ -249,8 +272,11 @@ fn on_earlier_end(
         existing.contains(deadline) && was_within_term && *day > new
     });
     let warning = |(name, day)| {
-        format!(
-            "the deadline {name:?} on {day} still applies, although the policy ends on {new}; remove it if it should end too"
+        Warning::new(
+            WarningKind::OtherTerms,
+            format!(
+                "the deadline {name:?} on {day} still applies, although the policy ends on {new}; remove it if it should end too"
+            ),
         )
     };
     deadlines.into_iter().map(warning).collect()

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
+use fasti_base::warning::Warning;
 use fasti_events::status::Status;
 use jiff::civil::Date;
 use schemars::JsonSchema;
@@ -240,7 +241,7 @@ impl<'a> Comparison<'a> {
     }
 
     /// A warning for each effect that does not follow from the request.
-    pub fn surprises(&self, named: &Named) -> Vec<String> {
+    pub fn surprises(&self, named: &Named) -> Vec<Warning> {
         surprises::find(self.sides, &self.offices, named, self.today)
     }
 }

@@ -106,6 +106,7 @@ pub mod write_back;
 use fasti_base::error::{CommandError, Condition, Object, invalid};
 pub use fasti_base::level::TIMELINES;
 use fasti_base::mutation::{Mutation, is};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::Flat;
 use fasti_events::place::NAME;
 use fasti_events::policy_terms::Policy;
@@ -180,7 +181,7 @@ pub struct PolicyEvent {
     /// A merge patch for `fasti:policy/verbatim`, which lets subscribers get a cleared field as null.
     pub verbatim: Object,
     /// Probable mistakes that do not prevent the publication.
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Warning>,
     /// The precondition on the policy's event.
     pub condition: Condition,
 }
@@ -259,9 +260,9 @@ impl PolicyEvent {
         }
         for (found, expected) in misses {
             match &mut parsed {
-                Ok(event) => event.warnings.push(format!(
+                Ok(event) => event.warnings.push(Warning::new(WarningKind::Ignored, format!(
                     "{found:?} was stored as a custom field and has no effect on the calendar. Did you mean: {expected}?"
-                )),
+                ))),
                 Err(CommandError::Invalid { path, problem }) if *path == expected => {
                     problem.push_str(&format!("; rename {found:?} to {expected:?}"));
                 }
@@ -313,7 +314,7 @@ impl PolicyEvent {
         }
         let mut warnings = Vec::new();
         if kind == PolicyKind::End && open_ended {
-            warnings.push("this policy_end has an end_date that means \"no end\", so the policy stays in effect".into());
+            warnings.push(Warning::new(WarningKind::NoEffect, "this policy_end has an end_date that means \"no end\", so the policy stays in effect"));
         }
         Ok(Self {
             kind,

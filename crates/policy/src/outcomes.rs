@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use fasti_base::warning::{Warning, WarningKind};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -44,17 +45,26 @@ impl OutcomeKind {
 }
 
 /// One warning for each reason.
-pub fn warnings(outcomes: &[FieldOutcome]) -> Vec<String> {
-    let mut by_reason: BTreeMap<&String, Vec<String>> = BTreeMap::new();
-    for FieldOutcome { field, reason, .. } in outcomes {
-        reason.iter().for_each(|key| by_reason.entry(key).or_default().push(format!("{field:?}")));
+pub fn warnings(outcomes: &[FieldOutcome]) -> Vec<Warning> {
+    let mut by_reason: BTreeMap<&String, (OutcomeKind, Vec<String>)> = BTreeMap::new();
+    for FieldOutcome { field, outcome, reason } in outcomes {
+        let Some(reason) = reason else { continue };
+        let (_, fields) = by_reason.entry(reason).or_insert((*outcome, Vec::new()));
+        fields.push(format!("{field:?}"));
     }
-    let warning = |(reason, mut fields): (&String, Vec<String>)| {
+
+    let mut warnings = Vec::new();
+    for (reason, (outcome, mut fields)) in by_reason {
         if fields.len() > NAMED_MAX {
             let more = fields.drain(NAMED_MAX..).count();
             fields.push(format!("and {more} more"));
         }
-        format!("{}: {reason}", fields.join(", "))
-    };
-    by_reason.into_iter().map(warning).collect()
+        let kind = match outcome {
+            OutcomeKind::Applied | OutcomeKind::Pending => WarningKind::Merged,
+            OutcomeKind::Conflict => WarningKind::Conflict,
+            OutcomeKind::NotApplied => WarningKind::NotApplied,
+        };
+        warnings.push(Warning::new(kind, format!("{}: {reason}", fields.join(", "))));
+    }
+    warnings
 }

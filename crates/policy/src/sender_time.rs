@@ -11,6 +11,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use fasti_base::error::Object;
 use fasti_base::ids::EntryHash;
 use fasti_base::person::Tag;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::Flat;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -147,7 +148,7 @@ impl Sent {
     pub(super) fn attach(envelope: &Object, is_delivery: bool, publication: &mut PolicyEvent) {
         let Some(time) = envelope.get("time").filter(|time| !time.is_null()) else { return };
         let Some(time) = time.as_str().and_then(|text| text.parse::<Timestamp>().ok()) else {
-            return publication.warnings.push(UNREADABLE.into());
+            return publication.warnings.push(Warning::new(WarningKind::Ignored, UNREADABLE));
         };
 
         let is_cloud_event = envelope.contains_key("specversion");

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use fasti_base::error::{CommandError, Object};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::Flat;
 use serde_json::Value;
 
@@ -106,7 +107,7 @@ pub fn terms_on(day: &str, original: &Object, all: &Object) -> Object {
 
 /// The warning for a pending text that differs from the one that its author sent. The author's terms do not show it, so
 /// a corrected sentence would otherwise double unnoticed. Other users' pending passages are not quoted.
-pub fn pending_merge_warning(merge: &MergedValue) -> Option<String> {
+pub fn pending_merge_warning(merge: &MergedValue) -> Option<Warning> {
     let own = merge.own.as_str()?;
     let result = merge.result.as_str()?;
     if own == result {
@@ -117,7 +118,10 @@ pub fn pending_merge_warning(merge: &MergedValue) -> Option<String> {
     } else {
         "review it before it is approved".to_owned()
     };
-    Some(format!("the pending text of {} also keeps earlier changes; {advice}", merge.name))
+    Some(Warning::new(
+        WarningKind::Merged,
+        format!("the pending text of {} also keeps earlier changes; {advice}", merge.name),
+    ))
 }
 
 /// The part of a text where it begins to differ from another.

@@ -1,6 +1,7 @@
 //! Parsing and applying a publication: `docs/reference/publications.md` and `docs/publishing.md`.
 
 use fasti_base::error::CommandError;
+use fasti_base::warning::WarningList as _;
 use fasti_events::status::Status;
 use fasti_policy::{PolicyEvent, published};
 use serde_json::json;
@@ -47,7 +48,11 @@ fn misspelled_fields_are_stored_with_a_warning() {
     for (name, warns) in [("endDate", true), ("fasti:unknown", true), ("budget", false)] {
         let publication = parse("policy_update", &json!({ name: "x" })).unwrap();
         assert_eq!(publication.data[name], "x");
-        assert_eq!(publication.warnings.iter().any(|text| text.contains(name)), warns, "{name}");
+        assert_eq!(
+            publication.warnings.texts().iter().any(|text| text.contains(name)),
+            warns,
+            "{name}"
+        );
     }
 }
 

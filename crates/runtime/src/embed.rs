@@ -45,6 +45,7 @@ pub use fasti_api::{
 pub use fasti_base::error::{CommandError, Written};
 pub use fasti_base::ids::{EntryHash, NetworkId, OfficeId};
 pub use fasti_base::level::Level;
+pub use fasti_base::warning::{Warning, WarningKind};
 pub use fasti_model::command::{self, EventView};
 pub use fasti_net::Multiaddr;
 pub use fasti_policy::PolicyEvent;

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
+use fasti_base::warning::Warning;
 use fasti_model::report_rules::Ignoring;
 use fasti_model::status_words::standing_words;
 use fasti_policy::duties::Request;
@@ -71,7 +72,7 @@ impl Snapshot {
         sides: [Option<&Self>; 2],
         named: &Named,
         today: Date,
-    ) -> (Effects, Vec<String>) {
+    ) -> (Effects, Vec<Warning>) {
         Self::compare_in(Detail::Text, sides, named, today)
     }
 
@@ -81,7 +82,7 @@ impl Snapshot {
         [before, after]: [Option<&Self>; 2],
         named: &Named,
         today: Date,
-    ) -> (Effects, Vec<String>) {
+    ) -> (Effects, Vec<Warning>) {
         let pending = after.and_then(|after| after.pending.as_ref());
         if can_have_immediate_effects(before, after) {
             let old = before.map(|before| &before.adopted);
@@ -105,7 +106,7 @@ impl Snapshot {
         let comparison = Comparison::new(old, pending, today);
         // The approval will warn about the changes that a decision leaves pending.
         let warnings = if named.covers_all() { Vec::new() } else { comparison.surprises(named) };
-        let warnings = warnings.into_iter().map(|warning| format!("if approved, {warning}"));
+        let warnings = warnings.into_iter().map(|warning| warning.prefixed("if approved, "));
         (comparison.effects(detail).into_pending(), warnings.collect())
     }
 

@@ -42,6 +42,7 @@ use fasti_base::actor::Actor;
 use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::ids::EntryHash;
 use fasti_base::person::User;
+use fasti_base::warning::Warning;
 use fasti_events::edit_note::remove_edit_notes;
 use fasti_events::event::FieldEdits;
 use fasti_events::parsed::Event;
@@ -62,7 +63,6 @@ pub use self::change::Change;
 pub(crate) use self::import::Responses;
 use self::layers::{Layers, Replicated};
 pub(crate) use self::others::remove_responses;
-pub(crate) use self::ownership::STAYS_PRIVATE;
 pub(crate) use self::personal::is_only_rewritten;
 pub(crate) use self::privacy::PrivateUpdate;
 pub(crate) use self::target::{EditTarget, check_condition, check_not_part};
@@ -117,7 +117,7 @@ pub(crate) struct EditImpact {
     pub(crate) after: Event,
     /// The new ETag, unless only merging can tell.
     pub(crate) etag: Option<String>,
-    pub(crate) warnings: Vec<String>,
+    pub(crate) warnings: Vec<Warning>,
     /// For each saved field, whether it was applied.
     pub(crate) outcomes: Vec<FieldOutcome>,
     /// Whether it changes at most responses and personal data, which bookings do not follow.

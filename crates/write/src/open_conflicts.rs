@@ -15,6 +15,7 @@
 mod copies;
 mod resolution;
 
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::document::author;
 use fasti_events::event::FieldEdits;
 use fasti_events::{overwrite, undecided};
@@ -36,7 +37,7 @@ const RESERVED_BYTES: usize = REASON_BYTES_MAX + 4096;
 /// A conflict that an edit ended, in whole or in part, without a user's choice.
 pub(crate) struct EndedConflict {
     pub(crate) uid: String,
-    pub(crate) warning: String,
+    pub(crate) warning: Warning,
 }
 
 /// The circumstances of an edit that is about to be written.
@@ -58,7 +59,7 @@ pub(crate) struct OpenConflicts {
     /// The conflicts that get a warning if they are gone after the edit. One that has a warning of its own is taken out.
     watched: Vec<Conflict>,
     /// The warnings that are certain before the edit is written.
-    warnings: Vec<String>,
+    warnings: Vec<Warning>,
     /// The overwrite marks that were added only to leave a conflict open.
     pub(crate) added_marks: Vec<String>,
 }
@@ -98,16 +99,19 @@ impl OpenConflicts {
     /// Returns the warnings about the conflicts that the edit ended. Call it after the edit is written.
     ///
     /// The warnings quote no values, because a retry gets them even after an erasure.
-    pub(crate) fn into_warnings(mut self, scope: Scope<'_>, uid: &str) -> Vec<String> {
+    pub(crate) fn into_warnings(mut self, scope: Scope<'_>, uid: &str) -> Vec<Warning> {
         if self.watched.is_empty() {
             return self.warnings;
         }
 
         let remaining = conflicts::unsettled(scope.state, uid);
         for ended in self.watched.iter().filter(|conflict| !remaining.contains(conflict)) {
-            self.warnings.push(format!(
-                "this ends the open conflict in {:?}; its other choices are no longer offered",
-                labels::of(ended)
+            self.warnings.push(Warning::new(
+                WarningKind::Conflict,
+                format!(
+                    "this ends the open conflict in {:?}; its other choices are no longer offered",
+                    labels::of(ended)
+                ),
             ));
         }
         self.warnings
@@ -162,9 +166,12 @@ impl OpenConflicts {
         edits.insert(undecided::mark(path, &origins), None);
 
         if is_narrowed {
-            self.warnings.push(format!(
-                "this settles part of the open conflict in {:?}; other passages still clash",
-                labels::of_field(uid, path)
+            self.warnings.push(Warning::new(
+                WarningKind::Conflict,
+                format!(
+                    "this settles part of the open conflict in {:?}; other passages still clash",
+                    labels::of_field(uid, path)
+                ),
             ));
         }
     }
@@ -188,9 +195,12 @@ impl OpenConflicts {
                 // The marks keep the values, but not the choice of giving them to the later part of the split series.
                 self.watched.push(conflict);
             } else {
-                effect.warnings.push(format!(
-                    "the conflict in {:?} stays open, with this value as another choice",
-                    labels::of(&conflict)
+                effect.warnings.push(Warning::new(
+                    WarningKind::Conflict,
+                    format!(
+                        "the conflict in {:?} stays open, with this value as another choice",
+                        labels::of(&conflict)
+                    ),
                 ));
             }
         }

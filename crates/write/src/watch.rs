@@ -13,6 +13,7 @@ mod succession;
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::actor::Actor;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::FieldEdits;
 use fasti_events::parsed::Event;
 use fasti_model::command::ReasonOutcome;
@@ -44,7 +45,7 @@ pub struct Watch {
     /// For each requested field, whether it was applied. Handlers add these.
     pub outcomes: Vec<FieldOutcome>,
     /// The handler's own warnings, if its response has no field for them.
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Warning>,
     /// Whether the command's reason was stored, if it had one.
     pub reason: Option<ReasonOutcome>,
 }
@@ -152,7 +153,7 @@ impl Watch {
     }
 
     /// Adds the effects since the last call, and returns the warnings about them.
-    pub fn compare(&mut self, log: &mut Replica, calendars: &mut CalendarState) -> Vec<String> {
+    pub fn compare(&mut self, log: &mut Replica, calendars: &mut CalendarState) -> Vec<Warning> {
         // An erasure only queues its events for merging, and the snapshots need the result.
         for uid in self.touched.keys() {
             derive::merge_now(log, calendars, uid);
@@ -168,7 +169,10 @@ impl Watch {
 
         if warnings.len() > WARNINGS_MAX {
             let omitted = warnings.drain(WARNINGS_MAX..).count();
-            warnings.push(format!("{omitted} more effects are surprising too"));
+            warnings.push(Warning::new(
+                WarningKind::Other,
+                format!("{omitted} more effects are surprising too"),
+            ));
         }
         warnings
     }
@@ -211,7 +215,7 @@ impl Touched {
     }
 
     /// Returns the command's effects on this policy, and adds the warnings about them.
-    fn compare(self, state: State<'_>, uid: &str, warnings: &mut Vec<String>) -> Effects {
+    fn compare(self, state: State<'_>, uid: &str, warnings: &mut Vec<Warning>) -> Effects {
         let before = self.before;
         let record = record(state, uid, self.after);
         let after = record.as_ref().and_then(Snapshot::of);

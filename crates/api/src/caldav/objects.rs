@@ -21,7 +21,7 @@ use super::request::{Context, Refusal, prefers};
 use super::view::{Resource, View};
 use super::xml::Xml;
 use crate::http::conditions;
-use crate::http::response::{Warning, header_text};
+use crate::http::response::WarningHeader;
 use crate::listing;
 
 const SCHEDULE_TAG: HeaderName = HeaderName::from_static("schedule-tag");
@@ -201,7 +201,7 @@ pub(crate) async fn put(
 
     // There is no strong ETag, which would promise that the lines are stored in the order sent (RFC 4791, section 5.3.4).
     let status = if created { StatusCode::CREATED } else { StatusCode::NO_CONTENT };
-    let mut response = (header_text(&warnings).map(Warning), status).into_response();
+    let mut response = (WarningHeader::of(&warnings), status).into_response();
     if pending {
         // The change awaits approval. Without this, Outlook looks up the approved version's ETag, and takes its own copy for
         // that version.

@@ -1,6 +1,7 @@
 //! The response to a submitted draft of the network's Automerge document: what became of each changed value.
 
 use fasti_base::ids::EntryHash;
+use fasti_base::warning::{Warning, WarningLists};
 use fasti_policy::{FieldOutcome, OutcomeKind};
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -12,8 +13,9 @@ pub struct Submitted {
     /// One for each changed value, one for a policy whose changes were already written, and one for each earlier change that
     /// the policy lacks.
     pub outcomes: Vec<DraftOutcome>,
-    /// Surprising effects and probable mistakes.
-    pub warnings: Vec<String>,
+    /// Remarks about the writes.
+    #[serde(flatten, with = "WarningLists")]
+    pub warnings: Vec<Warning>,
     /// The heads that this office serves after the write, in hex. A copy that contains them shows the result. Absent while
     /// changes are held back, or if the office cannot serve the document.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -2,6 +2,7 @@
 
 use fasti_base::error::{CommandError, Written};
 use fasti_base::ids::EntryHash;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_document::draft::{CheckedDraft, PolicyEdit, Secret, Status};
 use fasti_model::command::{
     DraftEdit, DraftEntries, DraftSearch, DraftVersion, EditTerms, FindDraftEntries, KeptValue,
@@ -117,7 +118,10 @@ impl Writer<'_> {
                     submitted.outcomes.push(DraftOutcome::refused(Some(policy), &field, &reason));
                 }
                 if edit.is_empty() {
-                    submitted.warnings.push(format!("policy {policy:?} was not written: {reason}"));
+                    submitted.warnings.push(Warning::new(
+                        WarningKind::NotApplied,
+                        format!("policy {policy:?} was not written: {reason}"),
+                    ));
                 }
             }
             (Err(Failure::Temporary(error)), _) => return Err(error),

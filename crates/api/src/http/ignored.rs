@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use axum::body::to_bytes;
 use axum::http::header;
 use axum::response::{IntoResponse as _, Response};
+use fasti_base::warning::{Warning, WarningKind};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 
-use crate::http::response::{Warning, header_text};
+use crate::http::response::WarningHeader;
 
 /// The most names in one warning.
 const NAMED_MAX: usize = 20;
@@ -50,7 +51,10 @@ pub(super) async fn warn(response: Response, names: &[String], has_member: bool)
         return response;
     }
     let names = Vec::from_iter(names.iter().take(NAMED_MAX).map(|name| format!("{name:?}")));
-    let warning = format!("{}: ignored, because this route does not read it", names.join(", "));
+    let warning = Warning::new(
+        WarningKind::Ignored,
+        format!("{}: ignored, because this route does not read it", names.join(", ")),
+    );
 
     let (mut parts, mut body) = response.into_parts();
     if has_member {
@@ -58,11 +62,14 @@ pub(super) async fn warn(response: Response, names: &[String], has_member: bool)
         if let Ok(Value::Object(mut object)) = serde_json::from_slice(&bytes)
             && let Value::Array(warnings) = object.entry("warnings").or_insert(json!([]))
         {
-            warnings.push(warning.into());
+            warnings.push(warning.text.into());
+            if let Value::Array(codes) = object.entry("warning_codes").or_insert(json!([])) {
+                codes.push(warning.kind.code().into());
+            }
             parts.headers.remove(header::CONTENT_LENGTH);
             return Response::from_parts(parts, json!(object).to_string().into());
         }
         body = bytes.into();
     }
-    (header_text(&[warning]).map(Warning), Response::from_parts(parts, body)).into_response()
+    (WarningHeader::of(&[warning]), Response::from_parts(parts, body)).into_response()
 }

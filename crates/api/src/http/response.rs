@@ -11,6 +11,7 @@ use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 pub(crate) use axum::response::NoContent;
 use axum::response::{IntoResponse, IntoResponseParts, Response, ResponseParts};
 use axum::{Extension, Json};
+use fasti_base::warning::{Warning, WarningList as _};
 use schemars::{JsonSchema, json_schema};
 
 use crate::http::operation::{Header, Operation, Output, Success};
@@ -195,13 +196,20 @@ headers! {
     ETag = "ETag", "The entity tag, in double quotes.";
     Location = "Location", "The URL of the new resource, or the redirect target.";
     Pending = "Fasti-Pending", "`true` if the event is approved, so that the change awaits approval.";
-    Warning = "Fasti-Warning", "The warnings of a response that has no member for them, in ASCII.";
+    WarningHeader = "Fasti-Warning", "The warnings of a response that has no member for them, in ASCII.";
     EffectList = "Fasti-Effects", "The effects on a policy, in ASCII and separated by semicolons. A dry run has the whole list.";
     DroppedDeliveries = "Fasti-Dropped-Deliveries", "The number of pending and dead deliveries that are no longer sent.";
     DocumentUrl = "Fasti-Document", "The document's `automerge:` URL.";
     Disposition = "Content-Disposition", "Makes browsers save the file under its name.";
     Length = "Content-Length", "The size in bytes.";
     SetCookie = "Set-Cookie", "Sets or clears a cookie of the web UI.";
+}
+
+impl WarningHeader {
+    /// The header for these warnings, unless there are none.
+    pub(crate) fn of(warnings: &[Warning]) -> Option<Self> {
+        header_text(&warnings.texts()).map(Self)
+    }
 }
 
 /// Joins lines into a header's value, unless there are none. Proxies accept only short ASCII headers.

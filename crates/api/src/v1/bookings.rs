@@ -6,6 +6,7 @@
 use axum::Json;
 use fasti_base::error::Object;
 use fasti_base::ids::{OfficeId, ResourceId};
+use fasti_base::warning::{Warning, WarningListsIfAny};
 use fasti_booking::BookingState;
 use fasti_model::command::{
     BookRequest, BookingView, BookingsQuery, CancelBooking, EditResource, EventText, Free,
@@ -172,9 +173,8 @@ pub(crate) struct Resource {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<FreeView>")]
     free: Option<Vec<FreeView>>,
-    /// After an edit: warnings about the events that no longer fit. Absent if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningListsIfAny")]
+    warnings: Vec<Warning>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -209,9 +209,8 @@ pub(crate) struct BookingPage {
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct BookingList {
     bookings: Vec<BookingView>,
-    /// The event's collisions, and warnings about its calendar's name and its time zone. Absent if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningListsIfAny")]
+    warnings: Vec<Warning>,
     /// Whether nothing was changed. Then the IDs of new bookings mean nothing.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     dry_run: bool,

@@ -22,7 +22,7 @@ use crate::http::json::{JSON, JsonBody, MERGE_PATCH, nullable};
 use crate::http::operation::{Doc, Input, Operation};
 use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
-use crate::http::response::{Warning, header_text};
+use crate::http::response::WarningHeader;
 use crate::listing::text;
 use crate::state::AppState;
 
@@ -139,7 +139,7 @@ pub(crate) async fn edit(
     Extension(caller): Extension<Caller>,
     Id(name): Id,
     patch: CalendarPatch,
-) -> Result<(Option<Warning>, Json<Calendar>), Problem> {
+) -> Result<(Option<WarningHeader>, Json<Calendar>), Problem> {
     if !is_name(&name) {
         return Err(Problem::unprocessable(
             "a calendar ID must be 1 to 259 bytes without control characters",
@@ -170,8 +170,8 @@ pub(crate) async fn edit(
     Ok((warning(&names, &name), Json(app.handle.read(read).await?)))
 }
 
-fn warning(names: &CalendarNames, name: &str) -> Option<Warning> {
-    header_text(names.namesake_warning(name).as_slice()).map(Warning)
+fn warning(names: &CalendarNames, name: &str) -> Option<WarningHeader> {
+    WarningHeader::of(names.namesake_warning(name).as_slice())
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -195,7 +195,7 @@ pub(crate) async fn hide(
     Extension(caller): Extension<Caller>,
     Id(name): Id,
     JsonBody(HideCalendarBody { hidden }): JsonBody<HideCalendarBody>,
-) -> Result<(Option<Warning>, Json<CalendarVisibility>), Problem> {
+) -> Result<(Option<WarningHeader>, Json<CalendarVisibility>), Problem> {
     if caller.name.is_empty() {
         let detail =
             "only a user can hide a calendar; authenticate with a user name and app password";

@@ -6,6 +6,7 @@
 use axum::extract::{FromRequest, Request};
 use axum::{Extension, Json};
 use fasti_base::error::Condition;
+use fasti_base::warning::{Warning, WarningLists};
 use fasti_model::command::{
     ApproveSide, ApprovedSide, CONFLICTS_AT_ONCE, ConflictsQuery, Outcome, ReasonOutcome, Resolve,
 };
@@ -149,8 +150,8 @@ pub(crate) struct SideApproval {
     side: ApprovedSide,
     #[serde(flatten)]
     effects: Effects,
-    /// Messages to show to the approver.
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningLists")]
+    warnings: Vec<Warning>,
     /// Whether nothing was changed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     dry_run: bool,

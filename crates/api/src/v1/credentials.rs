@@ -10,6 +10,7 @@ use std::time::Instant;
 use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_base::account::Account;
+use fasti_base::warning::{Warning, WarningKind, WarningLists};
 use fasti_model::command::{UnusedTicket, UnusedTickets};
 use jiff::Timestamp;
 use schemars::JsonSchema;
@@ -82,8 +83,8 @@ impl Credential {
 #[derive(Default, Serialize, JsonSchema)]
 pub(crate) struct Revocations {
     revoked: Vec<Credential>,
-    /// Messages to show to the operator.
-    pub(super) warnings: Vec<String>,
+    #[serde(flatten, with = "WarningLists")]
+    pub(super) warnings: Vec<Warning>,
 }
 
 impl Revocations {
@@ -185,9 +186,10 @@ pub(super) async fn revoke_all(
     app.sessions.end_all(account.author());
     match issued_tickets(app).await {
         Ok(tickets) => existing.extend(tickets),
-        Err(problem) => result
-            .warnings
-            .push(format!("the user's tickets are still valid: {}", problem.detail())),
+        Err(problem) => result.warnings.push(Warning::new(
+            WarningKind::Access,
+            format!("the user's tickets are still valid: {}", problem.detail()),
+        )),
     }
     existing.retain(|credential| account.has_author(&credential.author));
 
@@ -197,10 +199,9 @@ pub(super) async fn revoke_all(
         let ended = if is_deleted { Ok(()) } else { end(app, &credential).await };
         match ended {
             Ok(()) => result.revoked.push(credential),
-            Err(problem) => result.warnings.push(format!(
-                "{} was not revoked: {}",
-                credential.id,
-                problem.detail()
+            Err(problem) => result.warnings.push(Warning::new(
+                WarningKind::Access,
+                format!("{} was not revoked: {}", credential.id, problem.detail()),
             )),
         }
     }

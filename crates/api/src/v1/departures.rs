@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::address;
 use fasti_model::command::{PrivateHandOver, Subscriptions};
 use fasti_model::systems::Target;
@@ -62,7 +63,10 @@ pub(super) async fn depart(app: &AppState, user: &User, existing: Vec<Credential
     let warnings = &mut revocations.warnings;
 
     let set_up = set_up_by(app, user).await.unwrap_or_else(|problem| {
-        warnings.push(format!("cannot list what the user set up: {}", problem.detail()));
+        warnings.push(Warning::new(
+            WarningKind::Access,
+            format!("cannot list what the user set up: {}", problem.detail()),
+        ));
         Vec::new()
     });
     warnings.extend(set_up_warnings(&set_up));
@@ -70,13 +74,13 @@ pub(super) async fn depart(app: &AppState, user: &User, existing: Vec<Credential
     let count = count_upcoming_events(app, user).await;
     if count > 0 {
         let id = user.account.id();
-        warnings.push(format!("upcoming events of this user: {count}; see fasti user hand-over {id} --to NAME --dry-run"));
+        warnings.push(Warning::new(WarningKind::Access, format!("upcoming events of this user: {count}; see fasti user hand-over {id} --to NAME --dry-run")));
     }
     Offboarding { revocations, set_up }
 }
 
 /// One warning for each kind of thing that the user set up.
-fn set_up_warnings(set_up: &[SetUp]) -> Vec<String> {
+fn set_up_warnings(set_up: &[SetUp]) -> Vec<Warning> {
     const ADVICE: [(&str, &str); 3] = [
         ("token", "replace each token of which they may have a copy"),
         ("subscription", "check their URLs, and rotate their secrets"),
@@ -89,8 +93,10 @@ fn set_up_warnings(set_up: &[SetUp]) -> Vec<String> {
         let names = Vec::from_iter(of_kind.map(|item| item.name.clone()));
         if !names.is_empty() {
             let names = audit::uids(&names);
-            warnings
-                .push(format!("the user set up the {kind}s {names}, which keep working; {advice}"));
+            warnings.push(Warning::new(
+                WarningKind::Access,
+                format!("the user set up the {kind}s {names}, which keep working; {advice}"),
+            ));
         }
     }
     warnings

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use axum::{Extension, Json};
 use fasti_base::ids::EntryHash;
+use fasti_base::warning::{Warning, WarningKind, WarningListsIfAny};
 use fasti_model::command::{
     DescribeErasures, Erase, ErasurePlan, ErasureView, HistoryErasureWarnings, Outcome,
     PersonErasureView, PersonErasures, PlanErasure, StatusWithoutConflicts, Subscriptions,
@@ -83,13 +84,12 @@ pub(crate) struct WithWarnings<T> {
     result: T,
     #[serde(flatten)]
     effects: Effects,
-    /// Names the policies that go out of force, the discarded changes, and the subscriptions that can keep erased data.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningListsIfAny")]
+    warnings: Vec<Warning>,
 }
 
 impl<T> WithWarnings<T> {
-    fn new<A>(result: T, outcome: &mut Outcome<A>, mut warnings: Vec<String>) -> Json<Self> {
+    fn new<A>(result: T, outcome: &mut Outcome<A>, mut warnings: Vec<Warning>) -> Json<Self> {
         warnings.append(&mut outcome.warnings);
         Json(Self { result, effects: std::mem::take(&mut outcome.effects), warnings })
     }
@@ -168,7 +168,7 @@ pub(crate) async fn add(
 async fn preview(
     app: &AppState,
     request: Erase,
-    warnings: Vec<String>,
+    warnings: Vec<Warning>,
 ) -> Result<EraseResponse, Problem> {
     let plan = app.handle.ask(PlanErasure { uids: request.uids.clone() }).await?;
     let mut outcome = Mode { dry_run: true }.write(app, request, WriteOptions::default()).await?;
@@ -179,7 +179,7 @@ async fn start(
     app: &AppState,
     header: &KeyHeader,
     request: Erase,
-    warnings: Vec<String>,
+    warnings: Vec<Warning>,
 ) -> Result<EraseResponse, Problem> {
     let key = header.key(&json!([request.uids, request.keep]));
     let options = WriteOptions { key, ..WriteOptions::default() };
@@ -188,13 +188,16 @@ async fn start(
     Ok(EraseResponse::Started(Accepted(WithWarnings::new(erasure, &mut outcome, warnings))))
 }
 
-async fn history_warnings(app: &AppState, uids: &BTreeSet<String>) -> Result<Vec<String>, Problem> {
+async fn history_warnings(
+    app: &AppState,
+    uids: &BTreeSet<String>,
+) -> Result<Vec<Warning>, Problem> {
     let warnings = app.handle.ask(HistoryErasureWarnings { uids: uids.clone() }).await?;
     Ok([warnings, subscription_warnings(app).await?].concat())
 }
 
 /// Names the subscriptions of all offices that keep their state for an event that outlives its erasure.
-pub(super) async fn subscription_warnings(app: &AppState) -> Result<Vec<String>, Problem> {
+pub(super) async fn subscription_warnings(app: &AppState) -> Result<Vec<Warning>, Problem> {
     let mut feeds = Vec::new();
     let mut mail = Vec::new();
     for own in app.handle.ask(Subscriptions).await? {
@@ -227,7 +230,7 @@ pub(super) async fn subscription_warnings(app: &AppState) -> Result<Vec<String>,
     Ok(warnings)
 }
 
-fn kept_data_warning(kept: &str, mut names: Vec<String>) -> Option<String> {
+fn kept_data_warning(kept: &str, mut names: Vec<String>) -> Option<Warning> {
     const NAMED_MAX: usize = 20;
     if names.is_empty() {
         return None;
@@ -235,9 +238,12 @@ fn kept_data_warning(kept: &str, mut names: Vec<String>) -> Option<String> {
 
     let more = if names.len() > NAMED_MAX { " and more" } else { "" };
     names.truncate(NAMED_MAX);
-    Some(format!(
-        "{kept} until the whole event is erased or the subscription is removed: {}{more}",
-        names.join(", ")
+    Some(Warning::new(
+        WarningKind::Coverage,
+        format!(
+            "{kept} until the whole event is erased or the subscription is removed: {}{more}",
+            names.join(", ")
+        ),
     ))
 }
 

@@ -32,7 +32,7 @@ use crate::http::operation::Doc;
 use crate::http::paging::{Next, Paging};
 use crate::http::problem::{Problem, invalid};
 use crate::http::response::{
-    Accepted, Created, ETag, EffectList, Location, NotModified, Pending, Rendered, Warning,
+    Accepted, Created, ETag, EffectList, Location, NotModified, Pending, Rendered, WarningHeader,
     header_text, responses,
 };
 use crate::http::{attachments, body};
@@ -521,7 +521,7 @@ pub(crate) async fn patch(
 
 responses! {
     pub(crate) enum CancelResponse {
-        Canceled((ETag, Option<Pending>, Option<Warning>, Option<EffectList>, Event)),
+        Canceled((ETag, Option<Pending>, Option<WarningHeader>, Option<EffectList>, Event)),
         DryRun(Accepted<WriteResult>),
     }
 }
@@ -543,7 +543,7 @@ pub(crate) async fn cancel(
     }
 
     let pending = outcome.answer.pending.then(|| Pending(HeaderValue::from_static("true")));
-    let warning = header_text(&outcome.answer.warnings).map(Warning);
+    let warning = WarningHeader::of(&outcome.answer.warnings);
     let effects = header_text(&outcome.effects.lines()).map(EffectList);
     let view = event(&app, uid, Version::Working).await?;
     let etag = typed_etag(&view.etag)?;

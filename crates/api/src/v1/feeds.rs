@@ -11,6 +11,7 @@ use axum::{Extension, Json};
 use data_encoding::BASE64URL_NOPAD;
 use fasti_base::account::Account;
 use fasti_base::person::{Person, PersonRole};
+use fasti_base::warning::{Warning, WarningListsIfAny};
 use fasti_query::{Reader, Viewer};
 use fasti_state::rules::names::calendar_title;
 use schemars::JsonSchema;
@@ -78,9 +79,8 @@ pub(crate) struct AddedFeed {
     calendar: String,
     /// The path and query, including the secret: `/feeds/policies.ics?token=...`.
     path: String,
-    /// Says if another calendar has the given ID as its title. Absent otherwise.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningListsIfAny")]
+    warnings: Vec<Warning>,
 }
 
 #[derive(Serialize, JsonSchema)]

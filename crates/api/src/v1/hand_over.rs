@@ -6,6 +6,7 @@
 use axum::{Extension, Json};
 use fasti_base::account::Account;
 use fasti_base::person::PersonRole;
+use fasti_base::warning::{Warning, WarningKind, WarningLists};
 use fasti_events::address;
 use fasti_model::command::{
     HandOver, HandOverOutcome, HandedEvent, PrivateHandOver, Subscriptions, UserAddresses,
@@ -52,8 +53,8 @@ pub(crate) struct HandedOver {
     to: String,
     /// Sorted by UID.
     events: Vec<HandedEvent>,
-    /// Messages to show to the operator.
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningLists")]
+    warnings: Vec<Warning>,
 }
 
 pub(crate) const HAND_OVER: Doc = Doc::new("handOver", "Give a user's meetings to another user")
@@ -112,7 +113,7 @@ async fn describe_access(
 }
 
 /// Mailed invitations keep their first organizer, because apps reject updates from another.
-async fn mail_warning(app: &AppState, from: &Account) -> Result<Option<String>, Problem> {
+async fn mail_warning(app: &AppState, from: &Account) -> Result<Option<Warning>, Problem> {
     let subscriptions = app.handle.ask(Subscriptions).await?;
     let sends_mail = subscriptions
         .iter()
@@ -124,7 +125,7 @@ async fn mail_warning(app: &AppState, from: &Account) -> Result<Option<String>, 
     let mailbox =
         address::of_account(from, "").into_iter().find(|own| !address::is_of_network(own));
     Ok(mailbox.map(|mailbox| {
-        format!("guests who were invited by mail still reply to {mailbox}, unless the mail subscription has the option replies; forward that mailbox")
+        Warning::new(WarningKind::Remainder, format!("guests who were invited by mail still reply to {mailbox}, unless the mail subscription has the option replies; forward that mailbox"))
     }))
 }
 

@@ -19,6 +19,7 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use fasti_base::error::CommandError;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_import::{Item, Mapping, Message, Report, Subject};
 use fasti_model::command::{
     ItemImport, ItemImported, Outcome, Predictions, ReasonOutcome, SourceItem, SourceOutcome,
@@ -95,8 +96,8 @@ impl ImportResult {
 
     /// Adds one warning for all items if the query's reason was not recorded.
     fn warn_of_reason(&mut self) {
-        if let Some(text) = self.reason.and_then(ReasonOutcome::warning) {
-            self.report.warnings.push(Message { is_error: false, ..file_message(text) });
+        if let Some(warning) = self.reason.and_then(ReasonOutcome::warning) {
+            self.report.warnings.push(Message::warning(warning));
         }
     }
 
@@ -266,12 +267,12 @@ fn ignored(mapping: &Mapping, is_read: impl Fn(&str, &Value) -> bool) -> Option<
     members.retain(|name, value| *value != serde_json::json!({}) && !is_read(name, value));
     let names = Vec::from_iter(members.keys().map(|name| format!("\"mapping/{name}\"")));
     let reason = format!("{}: ignored, because this import does not read it", names.join(", "));
-    (!names.is_empty()).then(|| Message { is_error: false, ..file_message(reason) })
+    (!names.is_empty()).then(|| Message::warning(Warning::new(WarningKind::Ignored, reason)))
 }
 
 /// An error about the whole file, rather than one item.
 fn file_message(reason: String) -> Message {
-    Message { source: None, line: 0, item: None, reason, is_error: true }
+    Message { source: None, line: 0, item: None, reason, code: None, is_error: true }
 }
 
 /// In a dry run, the items about one UID form a group, which is sent in one batch so that each sees the result of the one

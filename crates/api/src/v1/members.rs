@@ -7,6 +7,7 @@ use axum::{Extension, Json};
 use fasti_base::error::CommandError;
 use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_base::person::PersonRole;
+use fasti_base::warning::{Warning, WarningKind, WarningLists};
 use fasti_model::command::{
     EditMember, FormerMemberView, FormerMembers, MemberView, Members, Offices, StatusView,
 };
@@ -86,8 +87,8 @@ pub(crate) struct MemberChange {
 pub(crate) struct EditedMember {
     #[serde(flatten)]
     member: MemberView,
-    /// Messages to show to the user.
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningLists")]
+    warnings: Vec<Warning>,
 }
 
 pub(crate) const EDIT: Doc = Doc::new("editMember", "Change an office's name or roles")
@@ -128,16 +129,19 @@ async fn name_warnings(
     app: &AppState,
     others: &[MemberView],
     name: &str,
-) -> Result<Vec<String>, CommandError> {
+) -> Result<Vec<Warning>, CommandError> {
     let reused = reused_name_warning(app, name).await?;
     Ok(duplicate_warning(others, name).into_iter().chain(reused).collect())
 }
 
-fn duplicate_warning(others: &[MemberView], name: &str) -> Option<String> {
+fn duplicate_warning(others: &[MemberView], name: &str) -> Option<Warning> {
     let other = others.iter().find(|other| other.name.to_lowercase() == name.to_lowercase())?;
-    Some(format!(
-        "another office ({:?}) is already named {:?}; offices with the same name share no users, rooms or private events",
-        other.office, other.name
+    Some(Warning::new(
+        WarningKind::Duplicate,
+        format!(
+            "another office ({:?}) is already named {:?}; offices with the same name share no users, rooms or private events",
+            other.office, other.name
+        ),
     ))
 }
 
@@ -309,8 +313,8 @@ pub(crate) struct Invitation {
     ticket: String,
     /// The expiration time (Unix milliseconds).
     expires: i64,
-    /// Messages to show to the user.
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningLists")]
+    warnings: Vec<Warning>,
 }
 
 fn ttl_s() -> u64 {

@@ -5,6 +5,7 @@
 
 use axum::{Extension, Json};
 use fasti_base::error::CommandError;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::command::{
     AsOf, Compliance, Members, OfficeView, Offices, PolicyRange, PolicyView, ReadScope, ReplaceKey,
     ReportDetail, Resources, Subscriptions,
@@ -158,7 +159,7 @@ async fn add_policies(
 pub(super) async fn reused_name_warning(
     app: &AppState,
     name: &str,
-) -> Result<Option<String>, CommandError> {
+) -> Result<Option<Warning>, CommandError> {
     let mut removed = app.handle.ask(Offices).await?;
     removed.retain(|office| !office.member && office.name.to_lowercase() == name.to_lowercase());
     if removed.is_empty() {
@@ -186,10 +187,10 @@ pub(super) async fn reused_name_warning(
         policies.push(format!("and {omitted} more"));
     }
     Ok((!policies.is_empty()).then(|| {
-        format!(
+        Warning::new(WarningKind::Name, format!(
             "these policies list the removed office {name:?}, which is not this one: {}; add this office to them once it is a member; to bring back the removed office instead, use `fasti member replace-key`",
             policies.join(", ")
-        )
+        ))
     }))
 }
 

@@ -20,6 +20,7 @@ use axum::http::StatusCode;
 use axum::{Extension, Json};
 use fasti_base::account::Account;
 use fasti_base::ids::EntryHash;
+use fasti_base::warning::{Warning, WarningKind, WarningLists};
 use fasti_model::command::{
     ClaimKey, ErasePerson, EraseUser, ErasureView, IdempotencyKey, KeepReason,
     PERSON_EVENTS_AT_ONCE, PersonErasureView, RequestPersonErasure, UserErasurePlan, WriteOptions,
@@ -71,8 +72,8 @@ pub(crate) struct PersonOutcome {
     other_offices: Vec<String>,
     /// Describes the user of this office whom `person` matched, if any.
     matched: Option<String>,
-    /// Messages to show to the operator.
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningLists")]
+    warnings: Vec<Warning>,
     /// The request to the other offices.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "PersonErasureView")]
@@ -287,7 +288,7 @@ impl<'a> Selector<'a> {
 }
 
 /// Warns of the data that the erasure misses, and of the data that it destroys beyond its plan.
-fn coverage_warnings(selector: &Selector<'_>, outcome: &PersonOutcome) -> Vec<String> {
+fn coverage_warnings(selector: &Selector<'_>, outcome: &PersonOutcome) -> Vec<Warning> {
     let kept = &outcome.plan.plan.kept;
     let has_other_offices = !outcome.other_offices.is_empty();
     let mut warnings = Vec::new();
@@ -296,25 +297,25 @@ fn coverage_warnings(selector: &Selector<'_>, outcome: &PersonOutcome) -> Vec<St
         && !selector.person.contains('@')
         && let Some(address) = selector.account_addresses.first()
     {
-        warnings.push(format!("repeat the erasure with {address} too, because a display name no longer leads to an erased address"));
+        warnings.push(Warning::new(WarningKind::Coverage, format!("repeat the erasure with {address} too, because a display name no longer leads to an erased address")));
     }
     if kept.contains_key(&KeepReason::Private) {
-        warnings.push("another office may destroy its private events in this plan, unless it finds them in a held calendar; repeat the erasure after the hold to erase their shared history".into());
+        warnings.push(Warning::new(WarningKind::Coverage, "another office may destroy its private events in this plan, unless it finds them in a held calendar; repeat the erasure after the hold to erase their shared history"));
     }
 
     if selector.is_name && outcome.matched.is_none() {
-        warnings.push("this name matches no user here, so no user's own appointments are covered; to finish a user's earlier erasure, give their address or ID (fasti user removed)".into());
+        warnings.push(Warning::new(WarningKind::Coverage, "this name matches no user here, so no user's own appointments are covered; to finish a user's earlier erasure, give their address or ID (fasti user removed)"));
     }
     if selector.is_name && has_other_offices {
-        warnings.push("a name erases no account or private appointment at another office; that requires an address".into());
+        warnings.push(Warning::new(WarningKind::Coverage, "a name erases no account or private appointment at another office; that requires an address"));
     }
 
     let addresses = selector.selected_addresses();
     if has_other_offices && !addresses.is_empty() {
-        warnings.push(format!(
+        warnings.push(Warning::new(WarningKind::Coverage, format!(
             "if a user at another office has the address {}, that office destroys their private appointments, which this plan cannot list",
             addresses.join(" or ")
-        ));
+        )));
     }
     warnings
 }
@@ -369,12 +370,12 @@ pub(super) async fn search(
 async fn unsearched_names(
     app: &AppState,
     searched: &BTreeSet<String>,
-) -> Result<Option<String>, Problem> {
+) -> Result<Option<Warning>, Problem> {
     let addresses = searched.iter().filter(|name| name.contains('@')).cloned().collect();
     let names = subject::known_as(app, addresses).await?;
     let others: Vec<String> = names.difference(searched).map(|name| format!("{name:?}")).collect();
     Ok((!others.is_empty()).then(|| {
-        format!("events also call this person {}; to find that name in the text of other events, erase by that name too", others.join(" and "))
+        Warning::new(WarningKind::Coverage, format!("events also call this person {}; to find that name in the text of other events, erase by that name too", others.join(" and ")))
     }))
 }
 

@@ -14,6 +14,7 @@
 mod in_range;
 
 use axum::{Extension, Json};
+use fasti_base::warning::{Warning, WarningListsIfAny};
 use fasti_model::command::{
     Approve, ApproveChanges, DatedPolicy, Outcome, PendingCollisions, PolicyRange, PolicyState,
     PolicyView, Propose, ReadScope, Reason, ReasonOutcome, Reinstate, Reject, RejectChanges,
@@ -145,9 +146,8 @@ pub(crate) struct DecidedPolicy {
     policy: DatedPolicy,
     #[serde(flatten)]
     effects: Effects,
-    /// The surprising effects and the collisions. Absent if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningListsIfAny")]
+    warnings: Vec<Warning>,
     /// Whether nothing was changed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     dry_run: bool,

@@ -2,6 +2,7 @@
 
 use axum::{Extension, Json};
 use fasti_base::error::CommandError;
+use fasti_base::warning::{Warning, WarningLists};
 use fasti_model::command::{Members, RecordView};
 use fasti_model::lists::Page;
 use fasti_query::RECORDS_MAX;
@@ -49,8 +50,8 @@ pub(crate) struct PersonRecords {
     other_offices: Vec<String>,
     /// Describes the user of this office whom `person` matched, if any.
     matched: Option<String>,
-    /// Messages to show to the operator.
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningLists")]
+    warnings: Vec<Warning>,
     #[serde(flatten)]
     next: Next,
 }

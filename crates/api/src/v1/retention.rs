@@ -14,7 +14,7 @@ use crate::guard::private_access;
 use crate::http::json::{JsonBody, nullable};
 use crate::http::operation::Doc;
 use crate::http::problem::{Problem, invalid};
-use crate::http::response::{NoContent, Warning, header_text, responses};
+use crate::http::response::{NoContent, WarningHeader, responses};
 use crate::state::AppState;
 
 /// A change to the retention of a calendar or an event. Absent fields keep their values.
@@ -67,7 +67,7 @@ impl KeepBody {
 responses! {
     pub(crate) enum KeepResponse {
         Plan(Json<RetentionPreview>),
-        Applied((Option<Warning>, NoContent)),
+        Applied((Option<WarningHeader>, NoContent)),
     }
 }
 
@@ -98,7 +98,7 @@ pub(crate) async fn edit(
         Some(reason) => app.handle.ask(ReleaseHold { what: edit.what, reason }).await?,
         None => app.handle.ask(edit).await?,
     }
-    Ok((done, KeepResponse::Applied((header_text(&warnings).map(Warning), NoContent))))
+    Ok((done, KeepResponse::Applied((WarningHeader::of(&warnings), NoContent))))
 }
 
 /// Merges all parts of a change's plan.

@@ -4,6 +4,7 @@
 
 use axum::{Extension, Json};
 use fasti_base::ids::EntryHash;
+use fasti_base::warning::{Warning, WarningListsIfAny};
 use fasti_model::command::{
     AnswerRequests, AnsweredRequests, Outcome, RetractSignOff, SignOff, SignOffView, WriteOptions,
 };
@@ -42,10 +43,8 @@ impl Expected for SignOffPolicyBody {
 pub(crate) struct SignOffResult {
     #[serde(flatten)]
     answered: AnsweredRequests,
-    /// Names the earlier, missed requests that it answers without naming them, and the version's documents that this office
-    /// does not have.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningListsIfAny")]
+    warnings: Vec<Warning>,
     /// Whether nothing was changed. Then a new sign-off's `entry` is all zeros.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     dry_run: bool,

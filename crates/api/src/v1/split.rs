@@ -2,6 +2,7 @@
 
 use axum::Json;
 use fasti_base::error::{CommandError, Object};
+use fasti_base::warning::{Warning, WarningListsIfAny};
 use fasti_model::command::{EventView, Outcome, Split, WriteOptions};
 use fasti_policy::Effects;
 use jiff::civil::DateTime;
@@ -41,9 +42,8 @@ pub(crate) struct SeriesParts {
     /// For a policy's meeting, which is changed by an amendment.
     #[serde(flatten)]
     effects: Effects,
-    /// The surprising effects and the collisions. Absent if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningListsIfAny")]
+    warnings: Vec<Warning>,
 }
 
 responses! {

@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::account::Account;
 use fasti_base::person::Person;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::address;
 use fasti_model::command::{AddressNames, OwnKeys, UserAddresses};
 use fasti_query::Subject;
@@ -27,7 +28,7 @@ pub(super) struct Match {
     pub(super) account_addresses: Vec<String>,
     /// An address of each user at another office whom a name can mean, if it matched no user here.
     pub(super) remote_users: Vec<String>,
-    pub(super) warnings: Vec<String>,
+    pub(super) warnings: Vec<Warning>,
 }
 
 /// All addresses of one person, starting with the primary one.
@@ -76,10 +77,10 @@ pub(super) async fn find(app: &AppState, person: &str) -> Result<Match, Problem>
         _ => {
             let first: Vec<&str> =
                 candidates.iter().filter_map(|all| all.first()).map(String::as_str).collect();
-            found.warnings.push(format!(
+            found.warnings.push(Warning::new(WarningKind::Coverage, format!(
                 "this name is used with {}, who may be different people, so no user's own appointments are covered; give an address",
                 first.join(" and ")
-            ));
+            )));
         }
     }
 
@@ -89,10 +90,10 @@ pub(super) async fn find(app: &AppState, person: &str) -> Result<Match, Problem>
             remote_users(app, &found.subject, &candidates, &users, &office).await?;
     }
     if !found.remote_users.is_empty() {
-        found.warnings.push(format!(
+        found.warnings.push(Warning::new(WarningKind::Coverage, format!(
             "this name can mean a user at another office ({}), and the records may be those of different people; give an address",
             found.remote_users.join(" or ")
-        ));
+        )));
     }
     Ok(found)
 }
@@ -250,14 +251,14 @@ impl Match {
                 subject.names.insert(name);
                 continue;
             };
-            self.warnings.push(format!("text was searched for the user's addresses but not for {name:?}, which can also mean {whom}"));
+            self.warnings.push(Warning::new(WarningKind::Coverage, format!("text was searched for the user's addresses but not for {name:?}, which can also mean {whom}")));
         }
 
         // An earlier release could give users with similar names the same internal address.
         if let Some(shared) = address::shared_by(account, office)
             && subject.excluded.contains(&shared)
         {
-            self.warnings.push(format!("{shared} was not searched for, because several users share it; assign it with fasti user addresses"));
+            self.warnings.push(Warning::new(WarningKind::Coverage, format!("{shared} was not searched for, because several users share it; assign it with fasti user addresses")));
         }
 
         self.account_addresses = address::of_account(account, office);

@@ -24,6 +24,7 @@ use std::time::Duration;
 use axum::{Extension, Json};
 use fasti_base::error::CommandError;
 use fasti_base::ids::{OfficeId, ResourceId};
+use fasti_base::warning::{Warning, WarningListsIfAny};
 use fasti_model::command::{self, EditSubscription, SubscriptionView, Subscriptions, Unsubscribe};
 use fasti_model::systems::{
     Direction, Format, NewSubscription, Secret, Start, SubscriptionEdit, Target,
@@ -127,9 +128,8 @@ pub(crate) struct Subscription {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "i64")]
     old_secret_until: Option<i64>,
-    /// After creation or an edit: a name in the filter that matches nothing, or is ambiguous.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningListsIfAny")]
+    warnings: Vec<Warning>,
 }
 
 #[derive(Serialize, JsonSchema)]

@@ -2,6 +2,7 @@
 
 use axum::http::StatusCode;
 use axum::{Extension, Json};
+use fasti_base::warning::{Warning, WarningLists};
 use fasti_model::command::{SignatureView, UnusedTicket, UnusedTickets};
 use fasti_replication::statement::Role;
 use schemars::JsonSchema;
@@ -52,8 +53,8 @@ pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<TicketLis
 pub(crate) struct RevokedTicket {
     /// The invited office's name.
     name: String,
-    /// Messages to show to the operator.
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningLists")]
+    warnings: Vec<Warning>,
 }
 
 pub(crate) const REVOKE: Doc = Doc::new("revokeTicket", "Revoke an unused ticket")

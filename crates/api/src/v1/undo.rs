@@ -4,6 +4,7 @@
 //! `person` is the name in a user's edits, and is empty for edits that were made without a user.
 
 use axum::{Extension, Json};
+use fasti_base::warning::{Warning, WarningKind, WarningListsIfAny};
 use fasti_model::command::{
     OtherEditingOffices, Reason, ReasonOutcome, Undo, UndoOutcome, UndoWithEffects,
 };
@@ -43,9 +44,8 @@ pub(crate) struct UndoResult {
     events: Vec<UndoOutcome>,
     #[serde(flatten)]
     effects: Effects,
-    /// The surprising effects, and the kinds of changes that cannot be undone. Absent if there are none.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningListsIfAny")]
+    warnings: Vec<Warning>,
     /// If there was nothing to undo: the other offices at which the given `person` edited in the period. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     other_offices: Vec<String>,
@@ -151,12 +151,15 @@ async fn explain_empty(
     if !result.other_offices.is_empty() {
         let who =
             if person.is_empty() { "tokens or systems".into() } else { format!("{person:?}") };
-        result.warnings.push(format!(
+        result.warnings.push(Warning::new(WarningKind::Remainder, format!(
             "undo covers only this office's edits; for those of {who} in that period, run it at {}",
             result.other_offices.join(" and at ")
-        ));
+        )));
     } else if is_user_name && app.people.resolve(&person).is_none() {
-        result.warnings.push(format!("this office has no user {person:?}; see fasti user list"));
+        result.warnings.push(Warning::new(
+            WarningKind::Name,
+            format!("this office has no user {person:?}; see fasti user list"),
+        ));
     }
     Ok(())
 }

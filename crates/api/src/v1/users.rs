@@ -5,6 +5,7 @@
 
 use axum::{Extension, Json};
 use fasti_base::person::PersonRole;
+use fasti_base::warning::{Warning, WarningKind, WarningLists};
 use fasti_events::address;
 use fasti_model::command::Members;
 use fasti_replication::statement::Role;
@@ -147,8 +148,8 @@ pub(crate) struct AddedUser {
     role: PersonRole,
     #[schemars(with = "String")]
     password: Zeroizing<String>,
-    /// Messages to show to the operator.
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningLists")]
+    warnings: Vec<Warning>,
 }
 
 pub(crate) const ADD: Doc = Doc::new("addUser", "Add a user with an app password")
@@ -235,10 +236,16 @@ pub(crate) async fn edit(
     let warnings = &mut effects.revocations.warnings;
     warnings.extend(role_warning);
     if disabled == Some(false) && user.passwords.is_empty() && user.signs_on.is_none() {
-        warnings.push("the user has no password; create one with fasti user reset-password".into());
+        warnings.push(Warning::new(
+            WarningKind::Access,
+            "the user has no password; create one with fasti user reset-password",
+        ));
     }
     if changes_expiry && disabled.is_none() && user.is_disabled() {
-        warnings.push("the user stays disabled; to change that, run fasti user enable".into());
+        warnings.push(Warning::new(
+            WarningKind::Access,
+            "the user stays disabled; to change that, run fasti user enable",
+        ));
     }
     if user.name != before.name {
         app.sessions.end_all(before.account.author());
@@ -322,7 +329,7 @@ pub(crate) async fn remove(
 
     let mut effects = depart(&app, &user, existing).await;
     if user.signs_on.is_some() {
-        effects.revocations.warnings.push("single sign-on admits this person again unless the identity provider refuses them; only a disabled user is refused here".into());
+        effects.revocations.warnings.push(Warning::new(WarningKind::Access, "single sign-on admits this person again unless the identity provider refuses them; only a disabled user is refused here"));
     }
     let done = audit::did(format!("removed {}{}", user.label(), effects.for_audit()));
     Ok((done, Json(RemovedUser { id: user.account.id().to_string(), name: user.name, effects })))
@@ -358,22 +365,25 @@ fn future_time(milliseconds: i64) -> Result<Timestamp, Problem> {
     })
 }
 
-fn namesake_warning(user: &User) -> Option<String> {
+fn namesake_warning(user: &User) -> Option<Warning> {
     let author = user.account.author();
-    (author != user.name).then(|| format!("another user has or had this name or a similar one; this user gets none of their events or addresses, and appears in history as {author:?}"))
+    (author != user.name).then(|| Warning::new(WarningKind::Name, format!("another user has or had this name or a similar one; this user gets none of their events or addresses, and appears in history as {author:?}")))
 }
 
 /// Warns of a new approver at an office whose approvals the network refuses.
-async fn role_warning(app: &AppState, role: Option<PersonRole>) -> Result<Option<String>, Problem> {
+async fn role_warning(
+    app: &AppState,
+    role: Option<PersonRole>,
+) -> Result<Option<Warning>, Problem> {
     if role != Some(PersonRole::Approver) {
         return Ok(None);
     }
     let own = app.handle.ask(Members).await?.into_iter().find(|member| member.this);
     let without_role = own.filter(|office| !office.roles.contains(&Role::Approver));
     Ok(without_role.map(|office| {
-        format!(
+        Warning::new(WarningKind::Access, format!(
             "this user cannot approve policies yet, because {} is not an approver office; an admin office can give it that role",
             office.name
-        )
+        ))
     }))
 }

@@ -14,6 +14,7 @@
 use fasti_base::actor::Actor;
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::EntryHash;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::command::{
     Answer, Call, ClaimKey, Command, Handled, Handler, IdempotencyKey, Outcome, Reason,
     ReasonOutcome, ReleaseKey, Reply, Task, Work, WriteOptions,
@@ -198,7 +199,7 @@ impl Dispatcher<'_> {
     }
 
     /// Records the effects on the watched policies, and returns the warnings about them.
-    fn compare_policies(&mut self) -> Vec<String> {
+    fn compare_policies(&mut self) -> Vec<Warning> {
         match &mut self.notes.watch {
             Some(watch) => watch.compare(self.log, self.calendars),
             None => Vec::new(),
@@ -221,6 +222,6 @@ impl Handler<ReleaseKey> for Dispatcher<'_> {
 
 fn warn_of_reuse(answer: &mut Answer) {
     if let Answer::Written(written) = answer {
-        written.warnings.push(idempotency::REUSED_ID.into());
+        written.warnings.push(Warning::new(WarningKind::SenderFault, idempotency::REUSED_ID));
     }
 }

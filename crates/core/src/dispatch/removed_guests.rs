@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 
 use fasti_base::actor::Actor;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::address;
 use fasti_outbox::mailer;
 use fasti_state::rules::removed_guests::{Inviter, RemovedGuests};
@@ -22,7 +23,7 @@ impl Dispatcher<'_> {
         actor: &Actor,
         removals: BTreeMap<String, RemovedGuests>,
         is_from_app: bool,
-    ) -> Vec<String> {
+    ) -> Vec<Warning> {
         let mut warnings = Vec::new();
         for (uid, guests) in removals {
             let has_mail = mailer::mails_attendees(self.outbox, self.step_context(), &uid);
@@ -40,7 +41,7 @@ impl Dispatcher<'_> {
             if is_from_app {
                 events::warn_app(&mut self.transaction(actor), &uid, &warning);
             }
-            warnings.push(warning);
+            warnings.push(Warning::new(WarningKind::NotDelivered, warning));
         }
         warnings
     }

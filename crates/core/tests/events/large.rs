@@ -4,6 +4,7 @@
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::{ActivateLevel, Put};
 use serde_json::{Map, Value, json};
 
@@ -64,9 +65,9 @@ fn a_new_attachment_that_does_not_fit_becomes_a_note() {
     let file = |data: &str, bytes| json!({ "href": format!("data:image/png;base64,{}", data.repeat(bytes)) });
     let mut event =
         json!({ "start": "2030-04-01T09:00:00", "links": { "old": file("A", 1_000_000) } });
-    assert_eq!(world.put(office, "a", event.clone()).warnings, [""; 0]);
+    assert_eq!(world.put(office, "a", event.clone()).warnings.texts(), [""; 0]);
     event["links"]["new"] = file("B", 2_500_000);
-    let warnings = world.put(office, "a", event.clone()).warnings;
+    let warnings = world.put(office, "a", event.clone()).warnings.texts();
     assert!(warnings.iter().any(|warning| warning.contains("attachments")), "{warnings:?}");
     let links = &world.event(office, "a").unwrap().event["links"];
     assert_eq!(links["old"], event["links"]["old"]);

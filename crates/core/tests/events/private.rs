@@ -5,6 +5,7 @@ use common::World;
 use fasti_base::disk::{Disk as _, Table};
 use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::ids::OfficeId;
+use fasti_base::warning::WarningList as _;
 use fasti_events::collection::Place;
 use fasti_model::command::{Discard, EditCalendar, Event, KeepEdit, Patch, Put, Resolve, Save};
 use fasti_replication::bodies::retention::Kept;
@@ -85,7 +86,7 @@ fn publishing_another_offices_private_event_warns() {
         world.settle();
         let patch = object(json!({ "privacy": null }));
         let request = Patch { uid: "a".into(), patch, condition: Condition::Always };
-        let warnings = world.ask(office, request).unwrap().warnings;
+        let warnings = world.ask(office, request).unwrap().warnings.texts();
         assert_eq!(warnings.concat().contains("keeps its own version"), warns);
     }
     world.settle();

@@ -22,6 +22,7 @@ use fasti_base::error::{CommandError, Condition, Written};
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
 use fasti_base::person::{Person, PersonRole};
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::{
     ActivateLevel, Approve, ApproveChanges, Call, ConflictKind, ConflictView, Outcome, Reject,
     RejectChanges, Reply, Request, Resolve, WriteOptions,
@@ -152,7 +153,7 @@ impl Network {
         let reject =
             Reject { policy: "A".into(), reason: "No".into(), condition: Condition::Always };
         let request = RejectChanges { reject, only: vec![only.into()] };
-        self.write_as(self.core, "pat", request).unwrap().warnings
+        self.write_as(self.core, "pat", request).unwrap().warnings.texts()
     }
 
     /// The working copy's original terms, with its amendments under their days.

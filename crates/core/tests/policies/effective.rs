@@ -6,6 +6,7 @@ mod series;
 
 use fasti_base::error::{CommandError, Condition};
 use fasti_base::person::PersonRole;
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::{
     AgendaQuery, Approve, DeleteObject, ImportEdit, Patch, PolicyState, Reject, Revoke, Version,
 };
@@ -215,7 +216,7 @@ fn ending_or_canceling_an_approved_policy_is_pending_and_says_so() {
     {
         let mut offices = Offices::approved();
         let written = offices.publish(kind, payload).unwrap();
-        assert!(written.pending && written.warnings[0].contains("pending"), "{written:?}");
+        assert!(written.pending && written.warnings.texts()[0].contains("pending"), "{written:?}");
         let shown = offices.shown();
         assert_eq!([&shown["duration"], &shown["status"]], ["P91D", "confirmed"]);
     }

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use fasti_base::error::{Condition, Written};
 use fasti_base::ids::OfficeId;
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::{
     Approve, AsOf, Erase, Outcome, Propose, ReadScope, Reject, ReportDetail, Request, Resolve,
     SignOff, WriteOptions,
@@ -34,7 +35,7 @@ fn publication(mut payload: Value) -> PolicyEvent {
 }
 
 fn told(outcome: Outcome<Written>) -> Told {
-    let mut warnings = outcome.answer.warnings;
+    let mut warnings = outcome.answer.warnings.texts();
     warnings.retain(|text| !text.contains("is pending") && !text.starts_with("no new sign-off"));
     (outcome.effects.lines(), warnings)
 }
@@ -72,8 +73,8 @@ impl Network {
         assert_eq!(self.world.offices[&at].disk.rows().len(), rows);
         let outcome = self.world.write(at, request).unwrap();
         assert_eq!(
-            (&predicted.effects, &predicted.warnings),
-            (&outcome.effects, &outcome.warnings)
+            (&predicted.effects, &predicted.warnings.texts()),
+            (&outcome.effects, &outcome.warnings.texts())
         );
         self.world.settle_for(2);
         outcome
@@ -88,7 +89,7 @@ impl Network {
         let supersedes = supersedes.iter().map(|id| (*id).to_owned()).collect();
         let request = Approve { policy: id.into(), supersedes, condition: Condition::Always };
         let outcome = self.ask(self.core, request);
-        (outcome.effects.lines(), outcome.warnings)
+        (outcome.effects.lines(), outcome.warnings.texts())
     }
 
     fn sign_off(&mut self, at: OfficeId) {
@@ -328,7 +329,7 @@ fn a_first_proposal_and_an_erasure_warn_that_the_policy_goes_out_of_force() {
     let outcome =
         network.ask(network.core, Propose { policy: "A".into(), condition: Condition::Always });
     assert_warns(
-        &outcome.warnings,
+        &outcome.warnings.texts(),
         &[&["out of force", "from 2023-01-01: in force -> not adopted"]],
     );
     let (effects, warnings) = network.approve("A", &[]);
@@ -336,7 +337,7 @@ fn a_first_proposal_and_an_erasure_warn_that_the_policy_goes_out_of_force() {
     assert_warns(&warnings, &[]);
     let outcome =
         network.ask(network.core, Erase { uids: ["policy-A".into()].into(), keep: false });
-    assert_warns(&outcome.warnings, &[&["out of force", "in force -> none"]]);
+    assert_warns(&outcome.warnings.texts(), &[&["out of force", "in force -> none"]]);
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod pasted;
 
 use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::person::PersonRole;
+use fasti_base::warning::WarningList as _;
 use fasti_calendar::ical;
 use fasti_core::Input;
 use fasti_events::collection::{CalendarObject, Place};
@@ -132,7 +133,7 @@ impl Meeting {
                 let text = item.unwrap().unwrap().event["description"].as_str().unwrap().to_owned();
                 text.replace("Required by policy YSP.", "")
             }
-            Ok(Answer::Written(written)) => written.warnings.join(" "),
+            Ok(Answer::Written(written)) => written.warnings.texts().join(" "),
             Ok(_) => unreachable!(),
             Err(error) => format!("refused: {error}"),
         }

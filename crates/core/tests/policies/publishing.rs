@@ -3,6 +3,7 @@
 
 use fasti_base::disk::{Disk as _, Table};
 use fasti_base::error::CommandError;
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::{Call, Command, IdempotencyKey, Policies, Request as _, WriteOptions};
 use fasti_policy::PolicyEvent;
 use serde_json::{Value, json};
@@ -36,12 +37,12 @@ fn near_misses_are_reported_and_custom_fields_are_not() {
     for name in
         ["endDate", "End Date", "end-date", "end_dat", "end_dtae", "date_end", "end", "Title"]
     {
-        let warnings = start(&json!({name: "2030-12-31"})).unwrap().warnings;
+        let warnings = start(&json!({name: "2030-12-31"})).unwrap().warnings.texts();
         assert!(warnings.len() == 1 && warnings[0].contains(name), "{name}: {warnings:?}");
     }
     let custom =
         json!({"id": 1, "state": 1, "due_date": 1, "time": 1, "mandate": 1, "start_time": 1});
-    assert_eq!(start(&custom).unwrap().warnings, [""; 0]);
+    assert_eq!(start(&custom).unwrap().warnings.texts(), [""; 0]);
     let payload = json!({"policy_id": "YSP", "startDate": "2030-04-01"});
     let error = PolicyEvent::from_json(json!({"type": "policy_start", "payload": payload}));
     assert!(error.unwrap_err().to_string().contains(r#"rename "startDate" to "start_date""#));
@@ -52,14 +53,14 @@ fn misspelled_terms_are_reported_with_the_valid_names() {
     let valid = "fasti:offices, fasti:meeting, fasti:deadlines, fasti:implement_by";
     for name in ["fasti:office", "fasti:implementBy", "Fasti:Offices", "fasti_meeting", "fasti:due"]
     {
-        let warnings = start(&json!({name: "Denver"})).unwrap().warnings;
+        let warnings = start(&json!({name: "Denver"})).unwrap().warnings.texts();
         assert!(
             matches!(&warnings[..], [one] if one.contains(name) && one.contains(valid)),
             "{name}: {warnings:?}"
         );
     }
     let correct = json!({"fasti:offices": [], "offices": 3, "implement_by": 1, "name": 1, "to": 1});
-    assert_eq!(start(&correct).unwrap().warnings, [""; 0]);
+    assert_eq!(start(&correct).unwrap().warnings.texts(), [""; 0]);
 }
 
 #[test]

@@ -4,6 +4,7 @@
 use fasti_base::error::{Condition, Written};
 use fasti_base::ids::OfficeId;
 use fasti_base::person::{Person, PersonRole};
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::{
     Call, Outcome, Patch, Propose, Put, ReadScope, Reason, ReasonOutcome, Reject, Request, Undo,
     WriteOptions,
@@ -108,7 +109,10 @@ fn no_office_stores_a_reason_for_an_ordinary_or_private_event() {
         let moved = patch(privacy, &json!({ "start": "2030-01-02T09:00:00" }));
         let moved = ask_as(&mut world, boston, "ann", "Biopsy", moved);
         for Written { warnings, .. } in [created.answer, moved.answer] {
-            assert!(warnings.concat().contains("only policies have reasons"), "{warnings:?}");
+            assert!(
+                warnings.texts().concat().contains("only policies have reasons"),
+                "{warnings:?}"
+            );
         }
     }
     let undo = Undo {

@@ -12,6 +12,7 @@ mod sign_off_events;
 use fasti_base::disk::DiskError;
 use fasti_base::error::{CommandError, Condition, Written};
 use fasti_base::ids::OfficeId;
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::{
     AgendaQuery, Approve, AsOf, Compliance, EditPolicySettings, Erase, EvidenceQuery, Patch,
     ReadScope, Reject, ReportDetail, Resolve, RetractSignOff, Revoke, SignOff, Version,
@@ -219,7 +220,7 @@ fn a_correction_changes_the_period_that_supplies_each_field() {
     network.update(json!({"fasti:from": "2024-01-01", "limit": 90}));
     let written =
         network.update(json!({"title": "Meals", "limit": 80, "rates": {"day": 4, "night": 5}}));
-    assert!(written.warnings[0].contains("2024-01-01 overrides"), "{written:?}");
+    assert!(written.warnings.texts()[0].contains("2024-01-01 overrides"), "{written:?}");
     let shown = Reader::office(&*disk(&network.world, network.branch))
         .event_in("policy-A", Version::Effective)
         .unwrap()
@@ -364,7 +365,7 @@ fn a_whole_record_that_repeats_a_stay_writes_nothing_and_warns() {
     let mut record = network.terms("2023-11-14").1;
     let echo = network.update_at_branch(record.clone()).unwrap();
     assert_eq!(echo.etag, stayed.etag);
-    assert!(echo.warnings.concat().contains("was not recorded"), "{echo:?}");
+    assert!(echo.warnings.texts().concat().contains("was not recorded"), "{echo:?}");
     record["fasti:amendments"] = json!({"2023-11-03": null});
     network.update(record);
     assert_eq!(network.terms("2023-11-14").0, Standing::Suspended);
@@ -395,7 +396,10 @@ fn meetings_follow_the_terms_and_standing_of_their_own_day() {
     network.update(json!({"fasti:from": "2023-11-22", "fasti:meeting": meeting("FREQ=WEEKLY;BYDAY=TH", "09:00")}));
     network.update(json!({"fasti:amendments": {"2023-11-28": {"fasti:suspended": true}, "2023-12-02": {"fasti:suspended": false}}}));
     let written = network.update(json!({"fasti:moved_meetings": {"2023-11-20": "2023-11-21T10:00", "2023-11-27": "2023-11-28T10:00"}}));
-    assert_eq!(written.warnings, ["there is no meeting on 2023-11-27, so moving it has no effect"]);
+    assert_eq!(
+        written.warnings.texts(),
+        ["there is no meeting on 2023-11-27, so moving it has no effect"]
+    );
     network.go_to("2023-12-10T12:00:00Z");
     network.publish(network.core, "policy_cancel", json!({})).unwrap();
     network.go_to("2023-12-18T12:00:00Z");
@@ -448,14 +452,14 @@ fn sign_offs_answer_requests_and_can_be_retracted() {
     let mut network = Network::new(json!({"title": "Meels", "fasti:implement_by": "2023-11-02"}));
     network.sign_off();
     let written = network.update(json!({"title": "Meals"}));
-    assert!(written.warnings[0].contains("no new sign-off was requested"));
+    assert!(written.warnings.texts()[0].contains("no new sign-off was requested"));
     assert_eq!(network.duties(), [DutyState::Late]);
     network.update(json!({"fasti:implement_by": "2023-11-20"}));
     assert_eq!(network.duties(), [DutyState::Signed]);
     let payload = json!({"policy_id": "A", "limit": 75, "fasti:implement_by": "2023-11-25"});
     let renewal = PolicyEvent::from_json(json!({"type": "policy_update", "payload": payload}));
     let written = network.world.write(network.core, renewal.unwrap()).unwrap().answer;
-    assert!(written.warnings.concat().contains("stops a sign-off from counting"));
+    assert!(written.warnings.texts().concat().contains("stops a sign-off from counting"));
     network.update(
         json!({"fasti:from": "2024-07-01", "limit": 80, "fasti:implement_by": "2024-06-20"}),
     );
@@ -580,9 +584,9 @@ fn a_rejection_does_not_make_the_approver_the_author_of_the_restored_terms() {
 fn a_delay_warns_of_the_dates_that_it_passes() {
     let mut network = Network::new(json!({"fasti:implement_by": "2023-11-20"}));
     network.update(json!({"fasti:from": "2023-12-15", "title": "Second"}));
-    let warnings = network.update(json!({"start_date": "2023-11-20"})).warnings.concat();
+    let warnings = network.update(json!({"start_date": "2023-11-20"})).warnings.texts().concat();
     assert!(!warnings.contains("first day"), "{warnings}");
-    let warnings = network.update(json!({"start_date": "2024-01-01"})).warnings.concat();
+    let warnings = network.update(json!({"start_date": "2024-01-01"})).warnings.texts().concat();
     assert!(
         warnings.contains("due on 2023-11-20") && warnings.contains("from 2023-12-15"),
         "{warnings}"

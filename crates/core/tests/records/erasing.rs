@@ -7,6 +7,7 @@ use common::World;
 use fasti_base::disk::{Disk as _, Table};
 use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::OfficeId;
+use fasti_base::warning::WarningList as _;
 use fasti_core::Input;
 use fasti_model::command::{
     Approve, Cancel, Erase, ErasureState, ErasureView, Erasures, History, KeepEdit, Policy,
@@ -356,7 +357,11 @@ fn erasing_a_history_warns_of_the_conflicting_values_that_it_discards() {
     world.settle();
     let warnings = |world: &mut World| {
         let uids = ["lunch".to_owned()].into();
-        world.ask(ids[0], fasti_model::command::HistoryErasureWarnings { uids }).unwrap().concat()
+        world
+            .ask(ids[0], fasti_model::command::HistoryErasureWarnings { uids })
+            .unwrap()
+            .texts()
+            .concat()
     };
     assert_eq!(warnings(&mut world), "");
     world.cut(ids[0], ids[1]);

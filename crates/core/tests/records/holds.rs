@@ -4,6 +4,7 @@
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_base::person::{Person, PersonRole};
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::{
     Call, Command, Discard, EditCalendar, ErasePerson, KeepEdit, PreviewRetention, ReleaseHold,
     Request as _,
@@ -132,7 +133,10 @@ fn only_its_exact_title_reveals_another_users_private_calendar_to_an_operator() 
         assert_eq!(plan(&mut world, operator, "Doctors").matched, ["zebra"]);
     }
     let mistyped = plan(&mut world, "omar", "Doctor");
-    assert!(mistyped.matched.is_empty() && !mistyped.warnings[0].contains("zebra"), "{mistyped:?}");
+    assert!(
+        mistyped.matched.is_empty() && !mistyped.warnings.texts()[0].contains("zebra"),
+        "{mistyped:?}"
+    );
     world.ask(admin, calendar("clinic", "Doctors", "public")).unwrap();
     assert_eq!(plan(&mut world, "dana", "Doctors").matched, ["clinic"]);
     world.call(admin, by("omar", hold("Doctors", Some("case 5")).into())).unwrap();

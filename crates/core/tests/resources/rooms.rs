@@ -10,6 +10,7 @@ mod series;
 
 use fasti_base::error::Condition;
 use fasti_base::person::PersonRole;
+use fasti_base::warning::WarningList as _;
 use fasti_booking::BookingState;
 use fasti_calendar::ical;
 use fasti_events::collection::{CalendarObject, Place};
@@ -104,7 +105,7 @@ impl Offices {
         let mut meeting = json!({"time": "09:00", "timeZone": "Etc/UTC", "duration": "PT1H", "rule": rule, "title": id});
         room.inspect(|room| meeting["room"] = json!(room));
         let payload = json!({"policy_id": id, "start_date": "2024-01-01", "end_date": "2024-01-14", "fasti:meeting": meeting});
-        self.publish("policy_start", payload).unwrap().warnings.concat()
+        self.publish("policy_start", payload).unwrap().warnings.texts().concat()
     }
 }
 
@@ -334,7 +335,7 @@ fn a_successor_keeps_the_times_that_it_shares_with_its_predecessor() {
             (payload["fasti:review"], payload["fasti:replaces"]) =
                 (json!("proposal"), json!("YSP"));
         }
-        let warnings = offices.publish("policy_start", payload).unwrap().warnings.concat();
+        let warnings = offices.publish("policy_start", payload).unwrap().warnings.texts().concat();
         assert_eq!(warnings.contains("taken"), !is_proposed, "{warnings}");
         offices.world.settle_for(10);
         let supersedes = if is_proposed { Vec::new() } else { vec!["YSP".into()] };

@@ -1,6 +1,7 @@
 //! The response to a write that reports its effects on policies.
 
 use fasti_base::error::CommandError;
+use fasti_base::warning::Warning;
 use fasti_policy::FieldOutcome;
 use fasti_policy::effects::Effects;
 
@@ -18,7 +19,7 @@ pub struct Outcome<T> {
     pub outcomes: Vec<FieldOutcome>,
     /// Warnings about effects that the author may not expect. A [`Written`](fasti_base::error::Written) has them among its own
     /// warnings instead.
-    pub warnings: Vec<String>,
+    pub warnings: Vec<Warning>,
     /// Whether the request's reason was stored, if it has one and is not a retry. A [`Written`](fasti_base::error::Written) also
     /// has the warning.
     pub reason: Option<ReasonOutcome>,

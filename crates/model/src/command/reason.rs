@@ -1,6 +1,7 @@
 //! The reason that any write to a policy, and any decision, can have.
 
 use fasti_base::error::{CommandError, invalid};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_replication::bodies::approval::REASON_BYTES_MAX;
 
 /// An author's explanation, which all offices can read. The default is none.
@@ -42,7 +43,7 @@ impl Reason {
 
 impl ReasonOutcome {
     /// The warning for the author, unless the reason was stored.
-    pub fn warning(self) -> Option<String> {
+    pub fn warning(self) -> Option<Warning> {
         let cause = match self {
             Self::Recorded => return None,
             Self::Unchanged => ", because no policy changed",
@@ -50,6 +51,9 @@ impl ReasonOutcome {
                 " for private or ordinary events, because only policies have reasons"
             }
         };
-        Some(format!("the reason was not recorded{cause}"))
+        Some(Warning::new(
+            WarningKind::ReasonNotRecorded,
+            format!("the reason was not recorded{cause}"),
+        ))
     }
 }

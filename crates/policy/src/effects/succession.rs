@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::ids::{OfficeId, OfficeIdentity, ResourceId};
+use fasti_base::warning::{Warning, WarningKind};
 use jiff::civil::Date;
 
 use super::{Days, Facts, office_list};
@@ -32,7 +33,7 @@ pub fn on_lost_deadlines(
     after: &Facts,
     successors: &[Facts],
     today: Date,
-) -> Vec<String> {
+) -> Vec<Warning> {
     let mut warnings = Vec::new();
     for (name, day) in parts::deadlines(&after.content).into_iter().filter(|(_, day)| *day >= today)
     {
@@ -44,10 +45,10 @@ pub fn on_lost_deadlines(
                 && !heirs.iter().any(|later| later.timeline.deadline_applies(office, day))
         });
         warnings.extend(offices.map(|offices| {
-            format!(
+            Warning::new(WarningKind::DeadlineCanceled, format!(
                 "this cancels the deadline {name:?} of {:?}: {offices}, on {day}; to keep it, add it to the successor",
                 after.id
-            )
+            ))
         }));
     }
     warnings
@@ -60,14 +61,17 @@ pub fn on_released_room(
     successor: &Facts,
     room: &OwnRoom,
     today: Date,
-) -> Option<String> {
+) -> Option<Warning> {
     let released = BothMeet::all(before, after, successor, today).into_iter().find(|days| {
         let keeps_room = days.new_room.as_ref().is_some_and(|named| named.id == room.id);
         is_handed_over([before, after, successor], &room.office, days.first) && !keeps_room
     })?;
-    Some(format!(
-        "this releases the room {:?}, which was booked for the meeting of {:?}: {}, from {}; to keep it, that office must book it for {:?}",
-        room.name, after.id, room.office_name, released.first, successor.id
+    Some(Warning::new(
+        WarningKind::RoomReleased,
+        format!(
+            "this releases the room {:?}, which was booked for the meeting of {:?}: {}, from {}; to keep it, that office must book it for {:?}",
+            room.name, after.id, room.office_name, released.first, successor.id
+        ),
     ))
 }
 
@@ -77,15 +81,15 @@ pub fn on_dropped_room(
     after: &Facts,
     successor: &Facts,
     today: Date,
-) -> Option<String> {
+) -> Option<Warning> {
     let policies = [before, after, successor];
     BothMeet::all(before, after, successor, today).into_iter().find_map(|days| {
         let (Some(room), None) = (days.old_room, days.new_room) else { return None };
         let offices = offices_where(&policies, |office| is_handed_over(policies, office, days.first))?;
-        Some(format!(
+        Some(Warning::new(WarningKind::RoomReleased, format!(
             "this releases the room {:?}, which the meeting of {:?} names: {offices}, from {}; to keep it, name it in the meeting of {:?}",
             room.name, after.id, days.first, successor.id
-        ))
+        )))
     })
 }
 
@@ -134,7 +138,7 @@ pub fn on_cancellation(
     after: &Facts,
     predecessor: &Facts,
     today: Date,
-) -> Option<String> {
+) -> Option<Warning> {
     // The cancellation may still await approval, so the predecessor's timeline may lack it.
     let mut timeline = predecessor.timeline.clone();
     let successor = timeline.successors.iter_mut().find(|later| later.id == after.id)?;
@@ -145,14 +149,17 @@ pub fn on_cancellation(
             && after.timeline.standing(office, today) == Standing::Cancelled
             && is_displaced_by_nothing(&timeline, office, today)
     })?;
-    Some(format!(
-        "this leaves neither {:?} nor its predecessor {:?} in force: {offices}, from {today}; to bring the predecessor back, approve it again",
-        after.id, predecessor.id
+    Some(Warning::new(
+        WarningKind::Succession,
+        format!(
+            "this leaves neither {:?} nor its predecessor {:?} in force: {offices}, from {today}; to bring the predecessor back, approve it again",
+            after.id, predecessor.id
+        ),
     ))
 }
 
 /// Warns if a predecessor returns, from `before` to `after`, on days on which its former successor is in force too.
-pub fn on_return(before: &Facts, after: &Facts, successor: &Facts) -> Option<String> {
+pub fn on_return(before: &Facts, after: &Facts, successor: &Facts) -> Option<Warning> {
     let offices_on = |day| {
         offices_where(&[before, after, successor], |office| {
             before.timeline.standing(office, day) == Standing::Superseded
@@ -168,16 +175,19 @@ pub fn on_return(before: &Facts, after: &Facts, successor: &Facts) -> Option<Str
     let runs = Days::runs(turning_days.into_iter().map(|day| (day, offices_on(day))));
     let (days, offices) =
         runs.into_iter().rev().find_map(|(days, offices)| Some((days, offices?)))?;
-    Some(format!(
-        "this puts both {:?} and its successor {:?} in force: {offices}, {days}",
-        after.id, successor.id
+    Some(Warning::new(
+        WarningKind::Succession,
+        format!(
+            "this puts both {:?} and its successor {:?} in force: {offices}, {days}",
+            after.id, successor.id
+        ),
     ))
 }
 
 /// Warns if approving a predecessor without a change does not bring it back, although its successor is canceled.
 ///
 /// That is so for the first approval of a policy that was only published, because it repeats no earlier one.
-pub fn on_unchanged_approval(policy: &Facts, today: Date) -> Option<String> {
+pub fn on_unchanged_approval(policy: &Facts, today: Date) -> Option<Warning> {
     let timeline = &policy.timeline;
     let is_canceled = |office: &OfficeIdentity| {
         timeline.successor(office, today).is_some_and(|later| later.timeline.is_canceled(today))
@@ -185,9 +195,12 @@ pub fn on_unchanged_approval(policy: &Facts, today: Date) -> Option<String> {
     let offices = offices_where(&[policy], |office| {
         is_canceled(office) && is_displaced_by_nothing(timeline, office, today)
     })?;
-    Some(format!(
-        "{:?} stays superseded, although no successor is in force: {offices}, from {today}; to bring it back, revoke the successor unless it is revoked, and approve this policy once more",
-        policy.id
+    Some(Warning::new(
+        WarningKind::Succession,
+        format!(
+            "{:?} stays superseded, although no successor is in force: {offices}, from {today}; to bring it back, revoke the successor unless it is revoked, and approve this policy once more",
+            policy.id
+        ),
     ))
 }
 

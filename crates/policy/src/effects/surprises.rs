@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
+use fasti_base::warning::{Warning, WarningKind};
 use jiff::civil::Date;
 use serde_json::Value;
 
@@ -101,7 +102,7 @@ pub(super) fn find(
     offices: &OfficeChanges<'_>,
     named: &Named,
     today: Date,
-) -> Vec<String> {
+) -> Vec<Warning> {
     let Pair { before: Some(before), after } = sides else { return Vec::new() };
     let unnamed = after.map_or_else(Vec::new, |after| unnamed_past(before, after, named, today));
     let check = Check { before, offices, named, unnamed, today };
@@ -140,7 +141,7 @@ impl Check<'_> {
         after: Option<&Facts>,
         change: &StandingChange,
         offices: &BTreeSet<usize>,
-    ) -> Option<String> {
+    ) -> Option<Warning> {
         use Standing::{Draft, InForce, NotApplicable, Suspended, Upcoming};
         let id = &self.before.id;
         let days = change.days;
@@ -151,22 +152,31 @@ impl Check<'_> {
         match (change.standings.before, change.standings.after) {
             // A stay of only Boston replaces one of Denver, and so lifts that.
             (Some(Suspended), Some(InForce)) if !self.names_end_of_stay(after?, days.from) => {
-                Some(format!(
-                    "this lifts a stay of {id:?}: {}; to keep it, list these offices in {} too",
-                    line(days),
-                    SUSPENDED.name
+                Some(Warning::new(
+                    WarningKind::StayLifted,
+                    format!(
+                        "this lifts a stay of {id:?}: {}; to keep it, list these offices in {} too",
+                        line(days),
+                        SUSPENDED.name
+                    ),
                 ))
             }
             (Some(InForce), None | Some(Upcoming | Draft | NotApplicable))
                 if days.contains(self.today) =>
             {
-                Some(format!("this takes {id:?} out of force, by its standing: {}", line(days)))
+                Some(Warning::new(
+                    WarningKind::OutOfForce,
+                    format!("this takes {id:?} out of force, by its standing: {}", line(days)),
+                ))
             }
             // A draft has no past to change.
             (Some(Draft), _) => None,
             _ => {
                 let past = self.unnamed.iter().find_map(|past| past.intersection(days))?;
-                Some(format!("this changes the standing of {id:?} on past days: {}", line(past)))
+                Some(Warning::new(
+                    WarningKind::PastChanged,
+                    format!("this changes the standing of {id:?} on past days: {}", line(past)),
+                ))
             }
         }
     }
@@ -189,7 +199,7 @@ impl Check<'_> {
 
     /// A cancellation applies from today, even if it comes with a later last day. A whole record that repeats the stored
     /// last day does not ask to wait for it.
-    fn early_cancellation(&self, after: &Facts) -> Option<String> {
+    fn early_cancellation(&self, after: &Facts) -> Option<Warning> {
         let old = &self.before.timeline;
         let new = &after.timeline;
         let last = new.last.filter(|last| *last >= self.today)?;
@@ -197,15 +207,15 @@ impl Check<'_> {
         let cancels = !old.is_canceled(self.today) && new.is_canceled(self.today);
         let names_last_day = self.named.has_only_last_day || old.last != new.last;
         (self.before.has_applied && cancels && names_last_day).then(|| {
-            format!(
+            Warning::new(WarningKind::OutOfForce, format!(
                 "this cancels {:?} from today, not after its last day, {last}; to keep it until then, publish policy_end instead, or policy_start to reinstate it",
                 after.id
-            )
+            ))
         })
     }
 
     /// New days or a new amendment do not reinstate a canceled policy. A correction of only its past is no surprise.
-    fn canceled_days(&self, after: &Facts) -> Option<String> {
+    fn canceled_days(&self, after: &Facts) -> Option<Warning> {
         let old = &self.before.timeline;
         let new = &after.timeline;
         let stays_canceled = old.is_canceled(self.today) && new.is_canceled(self.today);
@@ -221,14 +231,17 @@ impl Check<'_> {
             let mut added = new.amendments.difference(&old.amendments);
             format!("the amendment from {} binds", added.find(|day| new.is_canceled(**day))?)
         };
-        Some(format!(
-            "{:?} stays canceled, so {change} no office from today on; to reinstate it, publish policy_start",
-            after.id
+        Some(Warning::new(
+            WarningKind::NoEffect,
+            format!(
+                "{:?} stays canceled, so {change} no office from today on; to reinstate it, publish policy_start",
+                after.id
+            ),
         ))
     }
 
     /// Warns if a change discards an office's sign-off, or the record that it was not on time.
-    fn duty(&self, change: &DutyChange, offices: &BTreeSet<usize>) -> Option<String> {
+    fn duty(&self, change: &DutyChange, offices: &BTreeSet<usize>) -> Option<Warning> {
         let is_marked = |duty: Option<Duty>| {
             let state = duty.map(|duty| duty.state);
             matches!(state, Some(DutyState::Late | DutyState::Overdue | DutyState::Missed))
@@ -246,11 +259,14 @@ impl Check<'_> {
 
         let id = &self.before.id;
         let line = change.effect(id, self.offices.names(offices)).text;
-        Some(format!("this {problem} under {id:?} ({}): {line}", DUE.name))
+        Some(Warning::new(
+            WarningKind::DutyCleared,
+            format!("this {problem} under {id:?} ({}): {line}", DUE.name),
+        ))
     }
 
     /// Deadlines have one value for all days, so the request's day does not limit a change.
-    fn deadlines(&self, after: &Facts) -> Vec<String> {
+    fn deadlines(&self, after: &Facts) -> Vec<Warning> {
         let old = BTreeMap::from_iter(parts::deadlines(&self.before.content));
         let new = BTreeMap::from_iter(parts::deadlines(&after.content));
         let from = self.named.from.filter(|from| *from > after.timeline.first);
@@ -273,18 +289,18 @@ impl Check<'_> {
                 _ if has_passed => "after it has passed".into(),
                 _ => continue,
             };
-            warnings.push(format!(
+            warnings.push(Warning::new(WarningKind::PastChanged, format!(
                 "this changes the deadline {name:?} of {:?} {problem}: All offices, all days: {} -> {}",
                 after.id,
                 describe(old_day),
                 describe(new_day)
-            ));
+            )));
         }
         warnings
     }
 
     /// A deadline before the first day follows the standing on that day, so it can change although no past standing does.
-    fn early_deadlines(&self, after: &Facts) -> Vec<String> {
+    fn early_deadlines(&self, after: &Facts) -> Vec<Warning> {
         let old = &self.before.timeline;
         let new = &after.timeline;
         let kept = parts::deadlines(&after.content);
@@ -300,17 +316,17 @@ impl Check<'_> {
                 old.deadline_applies(office, day) != new.deadline_applies(office, day)
             };
             let Some(offices) = self.offices.select(changes_at) else { continue };
-            warnings.push(format!(
+            warnings.push(Warning::new(WarningKind::PastChanged, format!(
                 "this changes whether the deadline {name:?} of {:?} applies, after it has passed: {}, on {day}",
                 after.id,
                 office_list(self.offices.names(&offices).as_deref())
-            ));
+            )));
         }
         warnings
     }
 
     /// Names the first meeting on an unnamed past day that changes.
-    fn meetings(&self, after: &Facts) -> Option<String> {
+    fn meetings(&self, after: &Facts) -> Option<Warning> {
         let old = Meeting::by_period(&self.before.content, self.before.timeline.first);
         let new = Meeting::by_period(&after.content, after.timeline.first);
 
@@ -334,22 +350,25 @@ impl Check<'_> {
     }
 
     /// The warning about a changed meeting. `None` unless the policy is in force at some office on that day in both states.
-    fn meeting(&self, after: &Facts, day: Date) -> Option<String> {
+    fn meeting(&self, after: &Facts, day: Date) -> Option<Warning> {
         let offices = self.offices.select(|office| {
             self.before.timeline.standing(office, day) == Standing::InForce
                 && after.timeline.standing(office, day) == Standing::InForce
         })?;
-        Some(format!(
-            "this changes past meetings of {:?} ({}): {}, first on {day}; to keep them, date the change with {}",
-            after.id,
-            MEETING.name,
-            office_list(self.offices.names(&offices).as_deref()),
-            FROM.name
+        Some(Warning::new(
+            WarningKind::PastChanged,
+            format!(
+                "this changes past meetings of {:?} ({}): {}, first on {day}; to keep them, date the change with {}",
+                after.id,
+                MEETING.name,
+                office_list(self.offices.names(&offices).as_deref()),
+                FROM.name
+            ),
         ))
     }
 
     /// A meeting is replaced as a whole, so a request that has only its new time also drops its room and its skipped days.
-    fn dropped_meeting_options(&self, after: &Facts) -> Option<String> {
+    fn dropped_meeting_options(&self, after: &Facts) -> Option<Warning> {
         if self.named.has_base {
             return None;
         }
@@ -367,12 +386,12 @@ impl Check<'_> {
             let dropped =
                 Meeting::dropped_options(meetings.before?, meetings.after?, days.from..=days.until);
             (!dropped.is_empty()).then(|| {
-                format!(
+                Warning::new(WarningKind::RoomReleased, format!(
                     "this drops the meeting's {} under {:?}: All offices, {days}; to keep them, repeat them in {}",
                     dropped.join(" and "),
                     after.id,
                     MEETING.name
-                )
+                ))
             })
         })
     }
@@ -380,7 +399,7 @@ impl Check<'_> {
     /// Names the fields of existing amendments that a request replaces without having seen them.
     ///
     /// Omits the values, because a retry gets the stored warnings even after an erasure.
-    fn overwrites(&self, after: &Facts) -> Vec<String> {
+    fn overwrites(&self, after: &Facts) -> Vec<Warning> {
         if self.named.has_base {
             return Vec::new();
         }
@@ -395,11 +414,11 @@ impl Check<'_> {
                     && new.get(*name).is_some_and(|new| !contains(new, value))
             });
             warnings.extend(lost.map(|(name, _)| {
-                format!(
+                Warning::new(WarningKind::Overwritten, format!(
                     "this overwrites {:?} in the existing amendment of {:?} from {day}, for all offices",
                     display::label(name),
                     after.id
-                )
+                ))
             }));
         }
         warnings

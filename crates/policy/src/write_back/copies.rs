@@ -10,6 +10,7 @@
 //! [`PolicyEvent::data`] is the `payload` of the first shape, or the `data` of the second.
 
 use fasti_base::error::Object;
+use fasti_base::warning::{Warning, WarningKind};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -43,15 +44,15 @@ impl Copies {
     }
 
     /// A warning for each copy that a write-back returns with changes.
-    pub fn edited(&self, salt: Salt, request: &PolicyEvent) -> Vec<String> {
+    pub fn edited(&self, salt: Salt, request: &PolicyEvent) -> Vec<Warning> {
         let data = &request.data;
         let warning = |(name, delivered): (&str, Digest)| {
             // A CloudEvent has `event` in its data. A plain delivery has both copies in its envelope.
             let is_in_data = name == "event" && data.contains_key(PAYLOAD);
             let copy = if is_in_data { data.get(name)? } else { data.get(ENVELOPE)?.get(name)? };
-            (!copy.is_null() && salt.digest_value(copy) != delivered).then(|| format!(
+            (!copy.is_null() && salt.digest_value(copy) != delivered).then(|| Warning::new(WarningKind::NotApplied, format!(
                 "the changes to {name:?} were not written, because it is a read-only copy; edit the payload, and use fasti:amendments there for amendments"
-            ))
+            )))
         };
         NAMES.into_iter().zip(self.0).filter_map(warning).collect()
     }

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_base::actor::Actor;
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::ids::OfficeId;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event;
 use fasti_events::place::{CALENDAR, CALENDAR_UIDS, DEFAULT_CALENDAR, is_calendar};
 use fasti_events::privacy::Privacy;
@@ -81,7 +82,7 @@ impl CalendarNames {
     }
 
     /// A warning if the name is one calendar's exact ID and another calendar's title.
-    pub fn namesake_warning(&self, name: &str) -> Option<String> {
+    pub fn namesake_warning(&self, name: &str) -> Option<Warning> {
         let folded = fold(name);
         let others = self.iter().filter(|(id, title, _)| *id != name && fold(title) == folded);
         let others = Vec::from_iter(others.take(LISTED_MAX).map(|(id, ..)| format!("{id:?}")));
@@ -89,17 +90,20 @@ impl CalendarNames {
             return None;
         }
 
-        Some(format!(
-            "{name:?} selects only the calendar with that ID, but it is also the title of {}; see fasti calendar list",
-            others.join(" and ")
+        Some(Warning::new(
+            WarningKind::Name,
+            format!(
+                "{name:?} selects only the calendar with that ID, but it is also the title of {}; see fasti calendar list",
+                others.join(" and ")
+            ),
         ))
     }
 
     /// The warning for a write to a named calendar: the ID that is stored in place of the name, or a namesake.
-    pub fn write_warning(&self, name: &str) -> Option<String> {
+    pub fn write_warning(&self, name: &str) -> Option<Warning> {
         match self.find(name).ok()? {
             id if id == name => self.namesake_warning(name),
-            id => Some(format!("{name:?} is the calendar {id:?}")),
+            id => Some(Warning::new(WarningKind::Name, format!("{name:?} is the calendar {id:?}"))),
         }
     }
 
@@ -206,7 +210,7 @@ pub fn event_calendar(
     state: State<'_>,
     actor: &Actor,
     name: &str,
-) -> Result<(String, Option<String>), CommandError> {
+) -> Result<(String, Option<Warning>), CommandError> {
     let folded = fold(name);
     let projection = state.calendars.projection();
 

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::ids::{OfficeId, OfficeIdentity};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::policy_terms::office_keys;
 use fasti_policy::fields::{AMENDMENTS, OFFICES, SUSPENDED};
 use fasti_replication::replica::Replica;
@@ -58,7 +59,7 @@ pub fn resolve(log: &Replica, path: &str, name: &str) -> Result<NamedOffice, Com
 }
 
 /// A warning for each former name or closed office in a write's audiences and stays. `terms` has the members of `fasti:policy`.
-pub fn warnings(log: &Replica, terms: &Object) -> Vec<String> {
+pub fn warnings(log: &Replica, terms: &Object) -> Vec<Warning> {
     let amendments = terms.get(AMENDMENTS.member).and_then(Value::as_object).into_iter().flatten();
     let amended_lists = amendments
         .flat_map(|(_, fields)| [OFFICES.name, SUSPENDED.name].map(|name| fields.get(name)));
@@ -73,17 +74,21 @@ pub fn warnings(log: &Replica, terms: &Object) -> Vec<String> {
 }
 
 /// `None` for a member's current name, and for a name that does not resolve.
-fn warning(log: &Replica, name: &str) -> Option<String> {
+fn warning(log: &Replica, name: &str) -> Option<Warning> {
     let office = resolve(log, "", name).ok()?;
     let key = log.roster().current_key(&office.identity.first_key());
 
     match log.roster().member(&key) {
-        None => Some(format!(
-            "the office {name:?} was removed from the network; it stays listed, but receives nothing"
+        None => Some(Warning::new(
+            WarningKind::Name,
+            format!(
+                "the office {name:?} was removed from the network; it stays listed, but receives nothing"
+            ),
         )),
-        Some(member) if office.is_former_name => {
-            Some(format!("the office {name:?} was renamed, and is now {:?}", member.name))
-        }
+        Some(member) if office.is_former_name => Some(Warning::new(
+            WarningKind::Name,
+            format!("the office {name:?} was renamed, and is now {:?}", member.name),
+        )),
         Some(_) => None,
     }
 }

@@ -4,6 +4,7 @@
 //! compute the same times, even after the office changes its zone or hands the room over.
 
 use fasti_base::ids::ResourceId;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_booking::ResourceBookings;
 use fasti_events::overrides;
 use fasti_events::parsed::Event;
@@ -69,15 +70,16 @@ pub fn warning(
     room: ResourceBookings<'_>,
     event: &Event,
     now: i64,
-) -> Option<String> {
+) -> Option<Warning> {
     if !has_floating_time(event) {
         return None;
     }
     let name = &room.description().name;
     let used = event.schedule().booking_zone().unwrap_or("UTC");
     let Some(local) = of_room(state.calendars, room) else {
-        return Some(format!(
-            "{name} is booked in {used}, because its office has not announced a time zone"
+        return Some(Warning::new(
+            WarningKind::TimeZone,
+            format!("{name} is booked in {used}, because its office has not announced a time zone"),
         ));
     };
 
@@ -86,17 +88,20 @@ pub fn warning(
         zone != used && Times::live(event, now).ok() != Times::live(&in_zone(event, zone), now).ok()
     };
     if differs_in(local) {
-        return Some(format!("{name} is booked in {used}, but its office is in {local}"));
+        return Some(Warning::new(
+            WarningKind::TimeZone,
+            format!("{name} is booked in {used}, but its office is in {local}"),
+        ));
     }
 
     // A server on UTC says nothing about its office. If the network's days begin elsewhere, the room's probably do too.
     let network = state.calendars.settings().zone(state.log.graph(), &|_| true);
     let is_doubtful = state.calendars.directory().is_zone_unset(&room.owner()) && !network.is_utc();
     is_doubtful.then(|| {
-        format!(
+        Warning::new(WarningKind::TimeZone, format!(
             "{name} is booked in {used}, because its office has not set a time zone, although the network's is {}",
             network.name()
-        )
+        ))
     })
 }
 

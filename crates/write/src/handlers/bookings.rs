@@ -7,6 +7,7 @@
 
 use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::ids::ResourceId;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_booking::Key;
 use fasti_calendar::Zone;
 use fasti_events::overrides::OVERRIDES;
@@ -153,7 +154,7 @@ fn default_zone(
 }
 
 /// Bookings follow the effective version, so an approved event has its room's zone only after the next approval.
-fn zone_warning(tx: &Transaction<'_>, resource: ResourceId, uid: &str) -> Option<String> {
+fn zone_warning(tx: &Transaction<'_>, resource: ResourceId, uid: &str) -> Option<Warning> {
     let event = rules::effective::scheduled(tx.state(), uid)?;
     let room = tx.calendars().bookings().register(&resource)?;
     room_zones::warning(tx.state(), room, &event, tx.time())
@@ -228,9 +229,9 @@ fn release_own_part(
 
     claims::release(tx, uid, booked)?;
     let office = tx.log().current_name(&office_of(tx.state(), uid).first_key());
-    tx.warn(format!(
+    tx.warn(Warning::new(WarningKind::Remainder, format!(
         "the event was not canceled, because it belongs to {office}; to cancel it, use `fasti event cancel`"
-    ));
+    )));
     Ok(())
 }
 

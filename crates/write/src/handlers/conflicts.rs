@@ -11,6 +11,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Condition, Object, Written, invalid};
 use fasti_base::ids::{EntryHash, LogId};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::{self, FieldEdits, Leaf};
 use fasti_events::overrides;
 use fasti_events::status::Status;
@@ -75,7 +76,7 @@ pub(super) fn decide(
     if bars_approval {
         let needs_approval = written.pending || !tx.policy(&written.uid).lifecycle.was_adopted();
         if needs_approval {
-            written.warnings.push(MAKES_AUTHOR.into());
+            written.warnings.push(Warning::new(WarningKind::FourEyes, MAKES_AUTHOR));
         }
     }
     Ok(written)

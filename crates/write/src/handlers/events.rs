@@ -9,6 +9,7 @@
 mod uploads;
 
 use fasti_base::error::{CommandError, Condition, Object, Written, invalid};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::address;
 use fasti_events::meeting::Meeting;
 use fasti_events::place::{CALENDAR, CALENDAR_UIDS, Place};
@@ -26,7 +27,7 @@ pub use self::uploads::warn_app;
 pub(super) use self::uploads::{show_note, upload};
 use super::adoption::{carry, submission};
 use super::rooms::claims;
-use crate::interpret::{Change, EditImpact, Interpretation, Reply, STAYS_PRIVATE};
+use crate::interpret::{Change, EditImpact, Interpretation, Reply};
 use crate::transaction::Transaction;
 
 /// Interprets a change and applies it.
@@ -165,12 +166,15 @@ pub(super) fn apply(
 
 /// Warns if a new policy's ID differs from another's only in letter case. An imported file's reader has the same text for two
 /// such rows, so its report lists it once.
-pub(super) fn spelling_warning(tx: &Transaction<'_>, id: &str) -> Option<String> {
+pub(super) fn spelling_warning(tx: &Transaction<'_>, id: &str) -> Option<Warning> {
     let state = tx.state();
     state.calendars.projection().policy_spellings(id).iter().find_map(|uid| {
         let other = policies::id_of(state, uid).filter(|other| *other != id)?;
         meetings::check_visible(state, tx.actor(), uid).ok()?;
-        Some(format!("{id:?} and {other:?} differ only in letter case, and are two policies"))
+        Some(Warning::new(
+            WarningKind::Duplicate,
+            format!("{id:?} and {other:?} differ only in letter case, and are two policies"),
+        ))
     })
 }
 
@@ -179,8 +183,10 @@ pub(super) fn log_diagnostics(tx: &mut Transaction<'_>, written: &Written) {
     if written.warnings.is_empty() {
         return;
     }
-    if written.warnings.iter().any(|warning| warning == STAYS_PRIVATE) {
-        tx.alarm(format!("event {:?}: {STAYS_PRIVATE}", written.uid));
+    for warning in
+        written.warnings.iter().filter(|warning| warning.kind == WarningKind::PrivateElsewhere)
+    {
+        tx.alarm(format!("event {:?}: {warning}", written.uid));
     }
 
     let Ok(copy) = tx.event(&written.uid) else { return };
@@ -207,8 +213,14 @@ fn note_pending(tx: &Transaction<'_>, mut written: Written, edit: Option<Index>)
     let is_published = record.stage() == PolicyStage::Published;
     written.pending = !is_published || edit.is_none_or(|at| record.lifecycle.holds_back(at));
     written.warnings.push(match written.pending {
-        true => format!("this change to {id:?} is pending; {effect} until it is approved"),
-        false => format!("this change applies; other changes to {id:?} still await approval"),
+        true => Warning::new(
+            WarningKind::Pending,
+            format!("this change to {id:?} is pending; {effect} until it is approved"),
+        ),
+        false => Warning::new(
+            WarningKind::Remainder,
+            format!("this change applies; other changes to {id:?} still await approval"),
+        ),
     });
     written
 }

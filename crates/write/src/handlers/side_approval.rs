@@ -23,6 +23,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Object};
+use fasti_base::warning::WarningKind;
 use fasti_events::event;
 use fasti_events::status::Status;
 use fasti_model::{ApproveSide, ApprovedSide, ChangedTerm, Conflict};
@@ -139,10 +140,8 @@ impl Choice {
         tx.set_resolution(Resolution { conflict: self.conflict.clone(), is_choice: true, offered });
 
         let mut written = conflicts::apply(tx, &self.conflict, &self.keep)?;
-        if written.pending {
-            // The last warning says that the choice awaits the approval that follows.
-            written.warnings.pop();
-        }
+        // The choice awaits only the approval that follows.
+        written.warnings.retain(|warning| warning.kind != WarningKind::Pending);
         for warning in written.warnings {
             tx.warn(warning);
         }

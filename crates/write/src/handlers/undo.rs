@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_base::person::{Person, PersonRole, Tag, is_author};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::place::is_calendar;
 use fasti_model::UndoOutcome;
 use fasti_model::command::{OtherEditingOffices, Undo};
@@ -61,7 +62,10 @@ pub fn undo(
         omitted.insert(PRIVATE);
     }
     if is_first_batch && !omitted.is_empty() {
-        tx.warn(format!("these cannot be undone: {}", Vec::from_iter(omitted).join(", ")));
+        tx.warn(Warning::new(
+            WarningKind::Remainder,
+            format!("these cannot be undone: {}", Vec::from_iter(omitted).join(", ")),
+        ));
     }
 
     // The caller continues after the last result, so a batch must not end without one.

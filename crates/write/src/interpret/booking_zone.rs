@@ -7,6 +7,7 @@
 //! to 0.6 recorded none, and booked in UTC. Such a *legacy* booking stays in UTC until its event moves, because a zone would shift
 //! it, perhaps into another event's hours.
 
+use fasti_base::warning::Warning;
 use fasti_booking::ResourceBookings;
 use fasti_calendar::Kind;
 use fasti_events::event::{self, Leaf};
@@ -24,7 +25,7 @@ pub(super) fn record(
     request: Request<'_>,
     target: &EditTarget<'_>,
     resolved: &mut Resolved,
-) -> Option<String> {
+) -> Option<Warning> {
     let Request { state, channel, time, .. } = request;
     let calendars = state.calendars;
     let (Resolved::Current(edits) | Resolved::Concurrent { edits, .. }) = resolved else {

@@ -4,6 +4,7 @@
 
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
+use fasti_base::warning::Warning;
 use fasti_events::event::{Flat, Leaf};
 use fasti_events::place::{CALENDAR, is_name};
 use fasti_state::State;
@@ -43,7 +44,7 @@ pub(super) fn resolve(
     naming: Naming,
     fields: &Flat,
     resolved: &mut Resolved,
-) -> Result<Option<String>, CommandError> {
+) -> Result<Option<Warning>, CommandError> {
     let (Resolved::Current(edits) | Resolved::Concurrent { edits, .. }) = &*resolved else {
         return Ok(None);
     };

@@ -14,6 +14,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Object};
+use fasti_base::warning::Warning;
 use fasti_events::event::{self, FieldEdits, Leaf};
 use fasti_events::origin::INVITE;
 use fasti_events::overrides::{self, remove_orphans};
@@ -135,7 +136,7 @@ fn prepare(
     request: Request<'_>,
     target: &EditTarget<'_>,
     edits: &mut FieldEdits,
-) -> Result<Vec<String>, CommandError> {
+) -> Result<Vec<Warning>, CommandError> {
     let Request { state, user, channel, .. } = request;
 
     schedule_input::normalize(target.fields(), edits)?;
@@ -158,7 +159,7 @@ fn complete(
     request: Request<'_>,
     target: &EditTarget<'_>,
     edits: &mut FieldEdits,
-    warnings: &mut Vec<String>,
+    warnings: &mut Vec<Warning>,
 ) -> Result<Completed, CommandError> {
     // Each step reads the edits that the earlier ones added. Overrides follow a moved series before their responses are reset.
     let mut after = target.after(edits)?;

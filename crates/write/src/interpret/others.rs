@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Object};
 use fasti_base::person::User;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::{self, FieldEdits, Flat};
 use fasti_events::meeting::Meeting;
 use fasti_events::participant::{Participant, Response};
@@ -134,7 +135,8 @@ pub(super) fn report(requested: &Object, effect: &mut EditImpact) -> Result<(), 
             *outcome = OutcomeKind::NotApplied;
         }
     }
-    effect.warnings.extend(warning(requested, effect.after.object()));
+    let problem = warning(requested, effect.after.object());
+    effect.warnings.extend(problem.map(|text| Warning::new(WarningKind::NotApplied, text)));
     Ok(())
 }
 

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Object};
 use fasti_base::person::{SYSTEM_PREFIX, User};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::address;
 use fasti_events::event::{self, FieldEdits, Leaf};
 use fasti_events::meeting::Meeting;
@@ -21,7 +22,7 @@ use fasti_state::rules::{history, privacy};
 use super::Request;
 use super::target::EditTarget;
 
-pub(crate) const STAYS_PRIVATE: &str = "another office made this event private and keeps its own version; ask an operator there to make it public";
+const STAYS_PRIVATE: &str = "another office made this event private and keeps its own version; ask an operator there to make it public";
 
 /// The addresses that a warning lists.
 const LISTED_MAX: usize = 10;
@@ -72,14 +73,14 @@ pub(super) fn warn_of_private_version(
     state: State<'_>,
     uid: &str,
     edits: &FieldEdits,
-) -> Option<String> {
+) -> Option<Warning> {
     let is_public = !Privacy::is_restricted(edits.get(Privacy::FIELD)?.as_ref());
     if !is_public {
         return None;
     }
     let is_private_elsewhere =
         privacy::owners(state, uid).iter().any(|owner| *owner != state.log.origin());
-    is_private_elsewhere.then(|| STAYS_PRIVATE.to_owned())
+    is_private_elsewhere.then(|| Warning::new(WarningKind::PrivateElsewhere, STAYS_PRIVATE))
 }
 
 /// Turns mail off for a meeting that an app saves on an outsider's behalf, and for a second copy of a meeting. Turns it on
@@ -145,7 +146,7 @@ pub(super) fn warn_of_remote_invitees(
     state: State<'_>,
     after: &Object,
     is_secret: bool,
-) -> Option<String> {
+) -> Option<Warning> {
     let own_domain = address::of_person("_", &state.log.address_name_of(&state.log.office()));
     let is_remote = |address: &&str| {
         let has_other_offices_domain = address::is_of_network(address)
@@ -164,5 +165,8 @@ pub(super) fn warn_of_remote_invitees(
         listed += &format!(" and {} more", remote.len() - LISTED_MAX);
     }
     let result = if is_secret { "will not see it" } else { "will see only \"Busy\"" };
-    Some(format!("this event is private, so invitees at other offices {result}: {listed}"))
+    Some(Warning::new(
+        WarningKind::StaysPrivate,
+        format!("this event is private, so invitees at other offices {result}: {listed}"),
+    ))
 }

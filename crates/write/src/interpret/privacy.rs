@@ -9,6 +9,7 @@
 //! The overlay never leaves this node.
 
 use fasti_base::error::{CommandError, invalid};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};
 use fasti_events::overrides;
 use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, REMOVED, is_calendar};
@@ -113,7 +114,7 @@ pub(super) fn protect_occurrences(
     state: State<'_>,
     target: &EditTarget<'_>,
     edits: &mut FieldEdits,
-) -> Result<Option<String>, CommandError> {
+) -> Result<Option<Warning>, CommandError> {
     if !edits.keys().any(|path| path == Privacy::FIELD || overrides::recurrence_id(path).is_some())
     {
         return Ok(None);
@@ -163,7 +164,10 @@ pub(super) fn protect_occurrences(
         return Ok(None);
     }
     edits.insert(Privacy::FIELD.into(), Some(wanted.leaf()));
-    Ok(Some(format!("the whole series is {}, because one of its occurrences is", wanted.as_str())))
+    Ok(Some(Warning::new(
+        WarningKind::SeriesHidden,
+        format!("the whole series is {}, because one of its occurrences is", wanted.as_str()),
+    )))
 }
 
 /// The fields of a deleted calendar.

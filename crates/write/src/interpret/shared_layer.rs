@@ -5,6 +5,7 @@
 //! 3. Pass them to [`completion`], which validates them and creates the edit.
 
 use fasti_base::error::{CommandError, Condition, Object};
+use fasti_base::warning::Warning;
 use fasti_events::event::{self, FieldEdits};
 use fasti_events::parsed::Event;
 use fasti_events::policy_terms::Policy;
@@ -55,7 +56,7 @@ pub(super) fn edit(
 }
 
 /// Warns about the office names in the policy terms of a whole event or a patch.
-fn office_warnings(log: &Replica, change: &Change<'_>) -> Vec<String> {
+fn office_warnings(log: &Replica, change: &Change<'_>) -> Vec<Warning> {
     let (Change::Replace(event) | Change::Patch(event)) = change else { return Vec::new() };
     match event.get(Policy::FIELD).and_then(|terms| terms.as_object()) {
         Some(terms) => office_names::warnings(log, terms),
@@ -69,7 +70,7 @@ fn edit_current_version(
     target: EditTarget<'_>,
     mut edits: FieldEdits,
     remarks: Remarks,
-    warnings: Vec<String>,
+    warnings: Vec<Warning>,
 ) -> Result<Interpretation, CommandError> {
     let with_others_responses = apply_meeting_rules(request, &target, &mut edits)?;
     let mut result = completion::of_current_version(request, target, edits)?;

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::warning::Warning;
 use fasti_events::parsed::Event;
 use fasti_policy::effects::Named;
 use fasti_policy::outcomes::{self, FieldOutcome, OutcomeKind};
@@ -19,7 +20,7 @@ impl Transaction<'_> {
         &mut self,
         mut outcomes: Vec<FieldOutcome>,
         is_pending: bool,
-        warnings: &mut Vec<String>,
+        warnings: &mut Vec<Warning>,
     ) {
         warnings.extend(outcomes::warnings(&outcomes));
         for field in &mut outcomes {
@@ -41,7 +42,7 @@ impl Transaction<'_> {
     }
 
     /// Adds a warning to a command that reports its effects.
-    pub(crate) fn warn(&mut self, warning: String) {
+    pub(crate) fn warn(&mut self, warning: Warning) {
         if let Some(watch) = &mut self.notes.watch {
             watch.warnings.push(warning);
         }

@@ -20,6 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::actor::Actor;
 use fasti_base::mutation::{Mutation, is};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::{self, FieldEdits, Flat, Leaf, LeafExt as _};
 use fasti_events::status::Status;
 use fasti_events::time_fields::{FIRST_DAY, LAST_DAY, OPEN_END};
@@ -50,7 +51,7 @@ pub(super) struct Writer {
 #[derive(Default)]
 pub(super) struct Overwrites {
     /// The warnings omit values and users' names, because a retry gets the stored warnings even after an erasure.
-    pub(super) warnings: Vec<String>,
+    pub(super) warnings: Vec<Warning>,
     /// The parts of the policy that the warnings name, with the keys of [`selection`].
     pub(super) parts: BTreeSet<String>,
 }
@@ -216,7 +217,7 @@ impl Writer {
 
 impl Group {
     /// `id` is the policy's ID, and `labels` name the overwritten fields.
-    fn warning(self, id: &str, labels: BTreeSet<String>) -> String {
+    fn warning(self, id: &str, labels: BTreeSet<String>) -> Warning {
         let Self { loss, office } = self;
         let condition = if loss == Loss::IfApproved { "if approved, " } else { "" };
         let state = if loss == Loss::Pending { "pending " } else { "" };
@@ -228,8 +229,11 @@ impl Group {
         }
         let labels = listed.join(", ");
 
-        format!(
-            "{condition}this overwrites another user's {state}change to {id:?}, made at {office}: {labels}; to keep such changes, send If-Match or the record's fasti:base"
+        Warning::new(
+            WarningKind::Overwritten,
+            format!(
+                "{condition}this overwrites another user's {state}change to {id:?}, made at {office}: {labels}; to keep such changes, send If-Match or the record's fasti:base"
+            ),
         )
     }
 }

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::warning::Warning;
 use fasti_policy as policy;
 use fasti_policy::effects::succession::OwnRoom;
 use fasti_policy::effects::{Facts, differs, succession};
@@ -26,7 +27,7 @@ pub(super) struct Act<'a> {
 }
 
 impl Act<'_> {
-    pub(super) fn warnings(&self) -> Vec<String> {
+    pub(super) fn warnings(&self) -> Vec<Warning> {
         let before = &self.before.adopted;
         let after = &self.after.adopted;
 
@@ -36,7 +37,7 @@ impl Act<'_> {
         {
             let was_pending = self.before.pending.as_ref().unwrap_or(before);
             let possible = self.on_cancellation(was_pending, pending);
-            warnings.extend(possible.iter().map(|warning| format!("if approved, {warning}")));
+            warnings.extend(possible.iter().map(|warning| warning.prefixed("if approved, ")));
         }
 
         warnings.extend(self.on_return());
@@ -51,7 +52,7 @@ impl Act<'_> {
     }
 
     /// Names the predecessors that do not return if the policy is canceled or revoked.
-    fn on_cancellation(&self, before: &Facts, after: &Facts) -> Vec<String> {
+    fn on_cancellation(&self, before: &Facts, after: &Facts) -> Vec<Warning> {
         let today = self.state.calendars.today();
         if before.timeline.is_canceled(today) || !after.timeline.is_canceled(today) {
             return Vec::new();
@@ -64,7 +65,7 @@ impl Act<'_> {
     }
 
     /// Names the former successors that stay in force beside the policy.
-    fn on_return(&self) -> Vec<String> {
+    fn on_return(&self) -> Vec<Warning> {
         let before = &self.before.adopted;
         let after = &self.after.adopted;
         let is_kept = |id: &String| after.timeline.successors.iter().any(|later| later.id == *id);
@@ -76,7 +77,7 @@ impl Act<'_> {
     }
 
     /// Names the deadlines and the rooms that end where a successor takes over.
-    fn on_takeover(&self) -> Vec<String> {
+    fn on_takeover(&self) -> Vec<Warning> {
         let before = &self.before.adopted;
         let after = &self.after.adopted;
         let today = self.state.calendars.today();

@@ -6,6 +6,7 @@ use axum::http::{HeaderMap, header};
 use axum::{Extension, Json};
 use fasti_base::error::{CommandError, Who};
 use fasti_base::person::PersonRole;
+use fasti_base::warning::{Warning, WarningKind, WarningListsIfAny};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -40,9 +41,8 @@ pub(crate) struct AutomergeUrl {
     submit: Option<String>,
     /// What anyone with the URL can read.
     reveals: String,
-    /// Names the URL that this one has replaced. Absent otherwise.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    warnings: Vec<String>,
+    #[serde(flatten, with = "WarningListsIfAny")]
+    warnings: Vec<Warning>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -103,8 +103,11 @@ pub(crate) async fn add_url(
     let Stored { id, secret, replaced } =
         feeds::store(&app, AUTOMERGE.into(), user, kind, name).await?;
     let warning = |old| {
-        format!(
-            "this URL replaces {old}, which no longer works; give each device's URL its own name"
+        Warning::new(
+            WarningKind::Access,
+            format!(
+                "this URL replaces {old}, which no longer works; give each device's URL its own name"
+            ),
         )
     };
     let warnings = replaced.into_iter().map(warning).collect();

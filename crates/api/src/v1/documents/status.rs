@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use fasti_base::disk::DiskError;
 use fasti_base::ids::OfficeId;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::command::MemberView;
 use fasti_policy::documents::{Document, DocumentHash};
 use fasti_query::{DocumentReference, Reader};
@@ -163,7 +164,7 @@ pub(crate) async fn metrics(app: &AppState) -> Vec<Metric> {
 }
 
 /// A warning for each document that a sign-off covers and this office lacks.
-pub(crate) async fn sign_off_warnings(app: &AppState, documents: Vec<Document>) -> Vec<String> {
+pub(crate) async fn sign_off_warnings(app: &AppState, documents: Vec<Document>) -> Vec<Warning> {
     let Ok(inventory) = app.handle.inventory() else { return Vec::new() };
     if documents.is_empty() {
         return Vec::new();
@@ -174,8 +175,11 @@ pub(crate) async fn sign_off_warnings(app: &AppState, documents: Vec<Document>) 
             documents.iter().filter(|found| inventory.files().size(found.sha256).is_none());
         let names: BTreeSet<&String> = missing.map(|document| &document.name).collect();
         let warn = |name| {
-            format!(
-                "the sign-off covers the document {name:?}, which this office does not have yet"
+            Warning::new(
+                WarningKind::DocumentMissing,
+                format!(
+                    "the sign-off covers the document {name:?}, which this office does not have yet"
+                ),
             )
         };
         Vec::from_iter(names.into_iter().map(warn))

@@ -5,6 +5,7 @@ use std::cmp::Reverse;
 
 use axum::Json;
 use axum::http::StatusCode;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_import::{Mapping, Message, OtherSource, Subject};
 use fasti_model::command::{ImportSource, ItemContext, ItemImport, Predictions, SourceItem};
 use fasti_query::Reader;
@@ -121,7 +122,7 @@ pub(super) async fn omitted_calendar(
     } else {
         return Ok(None);
     };
-    Ok(Some(Message { source: None, line: 0, item: None, reason: reason.into(), is_error: false }))
+    Ok(Some(Message::warning(Warning::new(WarningKind::Name, reason))))
 }
 
 async fn stored_page(
@@ -156,16 +157,18 @@ pub(super) async fn resolve_calendar(
         Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", error.to_string())
     })?;
 
-    let reason = match found {
+    let warning = match found {
         Some(id) => {
             let typed = std::mem::replace(name, id.into());
             names.write_warning(&typed)
         }
         // With only the two built-in calendars, a new name is no misspelling.
         None if names.iter().count() <= 2 => None,
-        None => names.find(name).err().map(|error| format!("the import adds a calendar: {error}")),
+        None => names.find(name).err().map(|error| {
+            Warning::new(WarningKind::Name, format!("the import adds a calendar: {error}"))
+        }),
     };
-    Ok(reason.map(|reason| Message { source: None, line: 0, item: None, reason, is_error: false }))
+    Ok(warning.map(Message::warning))
 }
 
 /// The owner's author name. Refuses an owner who does not exist, or whom the caller may not name.

@@ -4,6 +4,7 @@
 //! with a `place`, a message without a text. That message locates the item in the file, and is the template for each message
 //! about it.
 
+use fasti_base::warning::Warning;
 use fasti_calendar::merge::Incoming;
 use fasti_import::{Item, Message, Report, Subject};
 use fasti_model::command::{
@@ -161,7 +162,8 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, ItemImport) {
         }
     };
 
-    let place = Message { source, line, item: name, reason: String::new(), is_error: false };
+    let place =
+        Message { source, line, item: name, reason: String::new(), code: None, is_error: false };
     let predictions = Predictions::default();
     (place, ItemImport { item: Box::new(item), dry_run: false, predictions, context })
 }
@@ -185,7 +187,9 @@ pub(super) fn count(report: &mut Report, place: &Message, outcome: Outcome<ItemI
     }
     report.former_keys.extend(imported.former_key);
     report.kept += usize::from(imported.kept_edits);
-    report.warnings.extend(imported.warnings.into_iter().chain(warnings).map(message));
+    for Warning { kind, text } in imported.warnings.into_iter().chain(warnings) {
+        report.warnings.push(Message { code: Some(kind), ..message(text) });
+    }
 
     match imported.outcome {
         SourceOutcome::Created => report.created += 1,

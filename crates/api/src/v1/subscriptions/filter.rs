@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::ids::OfficeId;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::command::Offices;
 use fasti_model::systems::{Target, TargetKind};
 use fasti_replication::notice::systems::Filter;
@@ -88,11 +89,12 @@ impl FilterNames {
         filter: &Filter,
         target: &Target,
         subscription: &str,
-    ) -> Vec<String> {
+    ) -> Vec<Warning> {
         let mut calendars = filter.calendars.clone();
         calendars.extend(import_calendar(target, subscription));
         let namesakes = calendars.iter().filter_map(|name| self.calendars.namesake_warning(name));
-        self.unmatched(filter).into_iter().map(|(_, warning)| warning).chain(namesakes).collect()
+        let unmatched = self.unmatched(filter).into_iter();
+        unmatched.map(|(_, text)| Warning::new(WarningKind::Name, text)).chain(namesakes).collect()
     }
 }
 

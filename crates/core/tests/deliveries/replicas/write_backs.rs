@@ -6,6 +6,7 @@ mod stale;
 mod times;
 
 use fasti_base::error::{CommandError, Written};
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::{Erase, Resolve, SyncLoops};
 use fasti_model::systems::Delivery;
 use fasti_policy::{PolicyEvent, published_amendments, published_fields};
@@ -84,7 +85,7 @@ fn an_echo_of_any_delivery_writes_nothing() {
     network.world.settle();
     let entries = network.world.status(network.branch).entries;
     for delivery in all.iter().filter(|delivery| delivery.payload.is_some()) {
-        assert_eq!(network.write_back(delivery, json!({})).warnings, [""; 0]);
+        assert_eq!(network.write_back(delivery, json!({})).warnings.texts(), [""; 0]);
     }
     assert_eq!(network.run([]), []);
     assert_eq!(network.world.status(network.branch).entries, entries);
@@ -142,7 +143,7 @@ fn a_collision_goes_to_the_write_back_and_every_office_keeps_the_other_value() {
             // Its node's clock is behind.
             network.world.pass(-60_000);
             let written = network.write_back(&base, json!({ name: ours }));
-            assert!(written.warnings.concat().contains("conflict"), "{written:?}");
+            assert!(written.warnings.texts().concat().contains("conflict"), "{written:?}");
             assert_eq!(network.stored()[name], ours);
             network.world.offices[&network.other].disk.fold_anew();
             network.world.restart(network.other);
@@ -217,7 +218,7 @@ fn a_difference_that_is_not_written_gets_a_warning_and_a_delivery() {
         let (mut network, base) =
             delivered(json!({"title": "Travel", "limits": {"meals": {"lunch": 1, "dinner": 2}}}));
         let before = network.stored();
-        let warning = network.send(kind, &base, changes).unwrap().warnings.concat();
+        let warning = network.send(kind, &base, changes).unwrap().warnings.texts().concat();
         assert!(warning.contains(expected), "{expected}: {warning}");
         assert_eq!(network.run([]).len(), 1, "{expected}");
         assert_eq!(network.stored(), before);
@@ -230,7 +231,7 @@ fn clearing_a_successors_end_gets_a_warning() {
     network.run([approve()]);
     let all = network.run(supersede("2090-07-01"));
     let base = all.iter().rfind(|delivery| delivery.uid == "policy-A").unwrap();
-    let warning = network.write_back(base, json!({"end_date": null})).warnings.concat();
+    let warning = network.write_back(base, json!({"end_date": null})).warnings.texts().concat();
     assert!(warning.contains("successor"), "{warning}");
     assert_eq!(network.run([]).len(), 1);
 }
@@ -263,7 +264,9 @@ fn a_pending_change_gets_the_approved_version_back_without_looping() {
         network.write_back(&base, json!({}));
         assert_eq!(network.stored()["budget"], 2);
     }
-    assert!(network.write_back(&base, json!({"budget": 2})).warnings.concat().contains("loop"));
+    assert!(
+        network.write_back(&base, json!({"budget": 2})).warnings.texts().concat().contains("loop")
+    );
     assert_eq!(network.run([]), []);
     assert_eq!(network.world.status(network.branch).deliveries.pending, 1);
     assert_eq!(network.world.ask(network.branch, SyncLoops).unwrap(), ["A"]);
@@ -281,7 +284,7 @@ fn a_system_corrects_its_own_pending_value_without_a_conflict() {
         let base = network.run([approve()]).remove(0);
         network.write_back(&base, json!({ name: first }));
         let base = network.run([]).remove(0);
-        let warnings = network.write_back(&base, json!({ name: second })).warnings.concat();
+        let warnings = network.write_back(&base, json!({ name: second })).warnings.texts().concat();
         assert!(warnings.contains("same system") && !warnings.contains("conflict"), "{warnings}");
         assert_eq!(network.stored()[name], second);
         let base = network.run([approve()]).pop().unwrap();
@@ -291,7 +294,7 @@ fn a_system_corrects_its_own_pending_value_without_a_conflict() {
         network.world.ask_at_once(network.branch, [update(json!({ name: old }))])[0]
             .as_ref()
             .unwrap();
-        let warnings = network.write_back(&base, json!({ name: first })).warnings.concat();
+        let warnings = network.write_back(&base, json!({ name: first })).warnings.texts().concat();
         assert!(warnings.contains("conflict"), "{warnings}");
     }
 }
@@ -318,7 +321,7 @@ fn an_amendment_after_the_last_day_warns_that_systems_receive_it() {
     let end = json!({"end_date": "2030-12-31"});
     for [first, second] in [[&amend, &end], [&end, &amend]] {
         let (mut network, base) = delivered(first.clone());
-        let warnings = network.write_back(&base, second.clone()).warnings.concat();
+        let warnings = network.write_back(&base, second.clone()).warnings.texts().concat();
         assert!(warnings.contains("from 2031-01-01 binds no office"), "{warnings}");
     }
 }
@@ -378,17 +381,20 @@ fn a_dated_write_back_names_the_values_that_it_did_not_amend() {
     let (mut network, base) = delivered(json!({"limit": 50, "cap": 1}));
     let raise = |day: &str| json!({"limit": 60, "fasti:from": day});
     for _ in 0..2 {
-        assert_eq!(network.write_back(&base, raise("2090-02-01")).warnings, [""; 0]);
+        assert_eq!(network.write_back(&base, raise("2090-02-01")).warnings.texts(), [""; 0]);
     }
-    let warning = network.write_back(&base, raise("2090-01-01")).warnings.concat();
+    let warning = network.write_back(&base, raise("2090-01-01")).warnings.texts().concat();
     assert!(
         warning.contains("not amended from 2090-01-01") && warning.contains("limit"),
         "{warning}"
     );
 
     let base = network.run([]).into_iter().find(|call| call.uid == "policy-A").unwrap();
-    let warning =
-        network.write_back(&base, json!({"cap": 2, "fasti:from": "2090-06-01"})).warnings.concat();
+    let warning = network
+        .write_back(&base, json!({"cap": 2, "fasti:from": "2090-06-01"}))
+        .warnings
+        .texts()
+        .concat();
     assert!(warning.contains("limit") && !warning.contains("cap"), "{warning}");
     assert_eq!(
         network.stored()["amendments"],
@@ -439,10 +445,10 @@ fn an_undated_write_back_after_a_dated_one_warns_that_the_amendment_stays() {
     for limit in [50, 7] {
         let (mut network, base) = delivered(json!({"limit": 50}));
         network.write_back(&base, json!({"limit": 7, "fasti:from": "2090-03-01"}));
-        let warning = network.write_back(&base, json!({"limit": limit})).warnings.concat();
+        let warning = network.write_back(&base, json!({"limit": limit})).warnings.texts().concat();
         assert!(warning.contains("amendment from 2090-03-01. It stays"), "{warning}");
         for changes in [json!({"fasti:amendments": {"2090-03-01": null}}), json!({})] {
-            assert_eq!(network.write_back(&base, changes).warnings, [""; 0]);
+            assert_eq!(network.write_back(&base, changes).warnings.texts(), [""; 0]);
         }
         let stored = network.stored();
         assert_eq!((&stored["limit"], stored["amendments"].get("2090-03-01")), (&json!(50), None));
@@ -467,7 +473,7 @@ fn stale_amendments_change_only_what_the_system_edited() {
     network.write_back(&base, json!({"fasti:amendments": published_amendments(&base.event)}));
     for note in ["a", "b"] {
         let fields = json!({"limit": 60, "cap": null, "note": note});
-        assert_eq!(network.write_back(&base, listed(&fields)).warnings, [""; 0]);
+        assert_eq!(network.write_back(&base, listed(&fields)).warnings.texts(), [""; 0]);
         network.world.restart(network.branch);
     }
     let expected = json!({"limit": 70, "cap": 1, "note": "b"});
@@ -481,7 +487,7 @@ fn a_collision_in_an_amendment_is_a_conflict() {
     {
         let (mut network, base) = amended("2090-03-01");
         network.run([update(listed(&json!({"limit": 70})))]);
-        assert!(network.write_back(&base, changes).warnings.concat().contains("conflict"));
+        assert!(network.write_back(&base, changes).warnings.texts().concat().contains("conflict"));
         assert_eq!(network.disputed(), json!([[80, 70]]));
         network.keep(json!(70));
         assert_eq!(network.stored()["amendments"]["2090-03-01"]["limit"], 70);
@@ -493,7 +499,7 @@ fn removing_an_amendment_warns_only_if_it_changed_since_the_base() {
     for limit in [60, 70] {
         let (mut network, base) = amended("2090-03-01");
         network.run([update(json!({"fasti:amendments": {"2090-03-01": {"limit": limit}}}))]);
-        let warnings = network.write_back(&base, listed(&Value::Null)).warnings.concat();
+        let warnings = network.write_back(&base, listed(&Value::Null)).warnings.texts().concat();
         assert_eq!(warnings.contains("lacked"), limit == 70, "{warnings}");
         assert_eq!(network.stored()["amendments"], json!({}));
     }
@@ -508,7 +514,7 @@ fn an_edit_of_a_removed_amendment_conflicts_with_the_removal() {
         network.run([update(json!({"fasti:amendments": {"2022-01-01": null}}))]);
         for limit in [80, 90] {
             let written = network.write_back(&base, json!({"limit": limit}));
-            assert!(written.warnings.concat().contains("conflict"), "{written:?}");
+            assert!(written.warnings.texts().concat().contains("conflict"), "{written:?}");
         }
         network.world.settle();
         let conflicts = network.world.conflicts(network.other);
@@ -526,7 +532,10 @@ fn another_day_for_a_written_change_gets_a_warning_and_a_delivery() {
         network.write_back(&base, first);
         network.run([]);
         let written = network.write_back(&base, json!({"limit": 7, "fasti:from": "2090-04-01"}));
-        assert!(written.warnings.concat().contains("not amended from 2090-04-01"), "{written:?}");
+        assert!(
+            written.warnings.texts().concat().contains("not amended from 2090-04-01"),
+            "{written:?}"
+        );
         assert_eq!(network.run([]).len(), 1);
     }
 }
@@ -539,10 +548,10 @@ fn a_retried_change_to_an_amendment_writes_nothing() {
         let (mut network, base) = amended("2090-03-01");
         network.write_back(&base, changes.clone());
         let written = network.stored();
-        assert_eq!(network.write_back(&base, changes.clone()).warnings, [""; 0]);
+        assert_eq!(network.write_back(&base, changes.clone()).warnings.texts(), [""; 0]);
         assert_eq!(network.stored(), written);
         network.run([update(listed(&json!({"limit": 88})))]);
-        assert!(!network.write_back(&base, changes).warnings.concat().contains("removed"));
+        assert!(!network.write_back(&base, changes).warnings.texts().concat().contains("removed"));
         assert_eq!(network.stored()["amendments"]["2090-03-01"]["limit"], 88);
     }
 }
@@ -553,7 +562,7 @@ fn an_omitted_amendment_or_field_stays_with_a_warning_and_a_delivery() {
     for list in [Value::Null, json!({}), day("2090-03-01"), day("2090-04-01")] {
         let (mut network, base) = amended("2090-03-01");
         let written = network.write_back(&base, json!({"fasti:amendments": list}));
-        assert!(written.warnings.concat().contains("omits"), "{list}: {written:?}");
+        assert!(written.warnings.texts().concat().contains("omits"), "{list}: {written:?}");
         assert!(network.run([]).iter().any(|delivery| delivery.uid == "policy-A"));
         assert_eq!(network.stored()["amendments"]["2090-03-01"], json!({"limit": 60, "cap": null}));
     }
@@ -595,7 +604,12 @@ fn another_day_and_a_removal_move_an_amendment() {
         json!({"limit": 90, "fasti:from": "2090-10-01", "fasti:amendments": {"2090-03-01": null}});
     for _ in 0..2 {
         assert!(
-            !network.write_back(&base, moved.clone()).warnings.concat().contains("not amended")
+            !network
+                .write_back(&base, moved.clone())
+                .warnings
+                .texts()
+                .concat()
+                .contains("not amended")
         );
         assert_eq!(network.stored()["amendments"], json!({"2090-10-01": {"limit": 90}}));
     }

@@ -1,6 +1,7 @@
 //! A series' changed days follow its new time, whichever input moves it.
 
 use fasti_base::error::Object;
+use fasti_base::warning::WarningList as _;
 use fasti_calendar::ical;
 use fasti_events::collection::Place;
 use fasti_model::command::{CopyOwner, ImportEdit, Save};
@@ -172,7 +173,7 @@ fn a_day_that_cannot_follow_is_reported_and_never_doubled() {
 
     let (mut offices, _) = Offices::synced(file(OLD, Some(DAYS[0]), ""));
     let later = json!({ "start": "2030-01-21T16:00:00" });
-    let warnings = offices.world.patch(offices.boston, SERIES, later).warnings.concat();
+    let warnings = offices.world.patch(offices.boston, SERIES, later).warnings.texts().concat();
     assert!(warnings.contains("1 of its changed occurrences, first 2030-01-14"), "{warnings}");
     offices.conflict(ConflictKind::Occurrence);
 }

@@ -81,7 +81,10 @@ fn removing_or_undoing_a_change_does_the_same() {
                 "dana",
                 json!({"fasti:amendments": {FEBRUARY: null}}),
             );
-            assert!(!result.answer.warnings.concat().contains("may still contain"), "{result:?}");
+            assert!(
+                !result.answer.warnings.texts().concat().contains("may still contain"),
+                "{result:?}"
+            );
             assert_eq!(result.answer.etag, network.world.event(network.erie, UID).unwrap().etag);
         },
         |network| {
@@ -316,7 +319,7 @@ fn an_amendment_keeps_what_its_author_wrote_first_and_what_is_approved() {
     network.approve(&[]).unwrap();
     let result =
         network.propose(network.erie, "dana", json!({"fasti:amendments": {FEBRUARY: null}}));
-    assert!(result.answer.warnings.concat().contains("may still contain"), "{result:?}");
+    assert!(result.answer.warnings.texts().concat().contains("may still contain"), "{result:?}");
     assert_eq!(network.terms()[MARCH], text(march));
 }
 

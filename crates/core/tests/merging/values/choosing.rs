@@ -45,7 +45,7 @@ impl Network {
         let request = Resolve { conflict: conflict.id, keep: keep.into() };
         let written = self.write_as(self.core, user, request).unwrap().answer;
         assert!(written.pending, "{written:?}");
-        let warns = written.warnings.concat().contains("counts as writing");
+        let warns = written.warnings.texts().concat().contains("counts as writing");
         assert_eq!(
             card.choices.iter().all(|choice| choice.keep != keep || choice.makes_author),
             warns
@@ -133,7 +133,7 @@ fn a_rejection_or_a_discard_ends_the_conflict() {
         network.propose(network.core, "kim", text(&travel(70, &[TYPO])));
         let warnings = match rejects {
             true => network.reject("description"),
-            false => network.update(network.erie, text(TRAVEL)).answer.warnings,
+            false => network.update(network.erie, text(TRAVEL)).answer.warnings.texts(),
         };
         assert!(warnings.concat().contains("ends the open conflict in \"Text\""), "{warnings:?}");
         assert_eq!(network.disputed(), json!([]));

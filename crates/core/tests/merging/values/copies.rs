@@ -279,7 +279,7 @@ fn the_hidden_side_of_a_schedule_can_be_chosen_after_a_save() {
     let start = json!("2024-01-08T10:00:00");
     let mut network = with_rivals([json!({"start": start}), json!({"duration": "PT2H"})]);
     let written = patch_with_etag(&mut network, &json!({"duration": "PT3H"}));
-    assert!(written.warnings.concat().contains("stays open"), "{written:?}");
+    assert!(written.warnings.texts().concat().contains("stays open"), "{written:?}");
 
     network.resolve(network.core, start.clone());
     assert_eq!(network.disputed(), json!([]));
@@ -312,7 +312,7 @@ fn a_value_of_a_removed_guest_or_occurrence_stays_listed_but_cannot_be_chosen() 
 fn a_conflict_keeps_no_detail_of_an_event_that_becomes_private() {
     let mut network = with_rivals([json!({"title": "One"}), json!({"title": "Two"})]);
     let written = patch_with_etag(&mut network, &json!({"privacy": "private"}));
-    assert!(written.warnings.concat().contains("ends the open conflict"), "{written:?}");
+    assert!(written.warnings.texts().concat().contains("ends the open conflict"), "{written:?}");
     assert_eq!(network.disputed(), json!([]));
 }
 

@@ -35,7 +35,7 @@ impl Network {
 }
 
 fn warns(result: &Outcome<Written>) -> bool {
-    result.answer.warnings.concat().contains("conflict")
+    result.answer.warnings.texts().concat().contains("conflict")
 }
 
 #[test]
@@ -75,7 +75,10 @@ fn generated_edits_of_other_sections_keep_the_conflict() {
     let write = |network: &mut Network, office, texts: Vec<String>| {
         for (nth, text) in texts.iter().enumerate() {
             let event = json!({"start": "2024-01-08T09:00:00", "description": text});
-            assert_eq!(network.world.put(office, &format!("e{nth:02}"), event).warnings, [""; 0]);
+            assert_eq!(
+                network.world.put(office, &format!("e{nth:02}"), event).warnings.texts(),
+                [""; 0]
+            );
         }
         network.world.pass(1000);
     };
@@ -246,7 +249,7 @@ fn a_file_import_warns_exactly_if_it_ends_a_conflict() {
             context: Box::default(),
         };
         request.context.overwrites = true;
-        let warnings = network.world.ask(network.reno, request).unwrap().warnings.concat();
+        let warnings = network.world.ask(network.reno, request).unwrap().warnings.texts().concat();
         assert_eq!(warnings.contains("ends the open conflict"), meals == 60, "{warnings}");
         assert_eq!(network.conflicts_at(network.reno).len(), open);
     }

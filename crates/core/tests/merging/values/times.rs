@@ -75,7 +75,7 @@ fn a_queued_publication_loses_to_a_newer_write_back() {
     let payload = json!({"start_date": "2023-10-01", "limit": 1});
     let result = network.send_from(network.core, "platform", start + MINUTE, payload);
     assert_eq!(outcomes(&result), json!({"start_date": "not_applied", "limit": "applied"}));
-    assert!(result.answer.warnings.concat().contains("newer"));
+    assert!(result.answer.warnings.texts().concat().contains("newer"));
     assert_eq!(network.terms()["start_date"], "2023-10-02");
 }
 
@@ -166,7 +166,10 @@ fn a_time_counts_as_now_only_beyond_five_minutes() {
         let mut network = Network::new(json!({}));
         let now = network.world.wall();
         let result = network.update_at(network.core, now + lead, json!({"limit": 1}));
-        assert_eq!(result.answer.warnings.concat().contains("five minutes ahead"), expected == 2);
+        assert_eq!(
+            result.answer.warnings.texts().concat().contains("five minutes ahead"),
+            expected == 2
+        );
         network.update_at(network.core, now + 3 * MINUTE, json!({"limit": 2}));
         assert_eq!(network.terms()["limit"], expected);
     }

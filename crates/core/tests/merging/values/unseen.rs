@@ -44,7 +44,7 @@ fn a_system_ends_a_conflict_only_by_sending_the_other_value() {
         let result = network.write_back(network.core, (&record, None), json!({"budget": sent}));
 
         assert_eq!(network.disputed()[0].as_array().map_or(0, Vec::len), expected);
-        let warnings = result.answer.warnings.concat();
+        let warnings = result.answer.warnings.texts().concat();
         assert_eq!(warnings.contains("stays open"), expected > 0, "{warnings}");
         assert!(!warnings.contains("after its base"), "{warnings}");
     }

@@ -181,7 +181,9 @@ fn an_older_write_back_loses_only_the_passages_that_clash() {
     let result =
         network.write_back(network.erie, (&delivery, time), text("Pay 7. Ask HR. Apply by June."));
     assert_eq!(outcomes(&result), json!({"description": "not_applied"}));
-    assert!(result.answer.warnings.concat().contains("other edits of this value were merged"));
+    assert!(
+        result.answer.warnings.texts().concat().contains("other edits of this value were merged")
+    );
     assert_eq!(network.terms()["description"], "Pay 6. Ask HR. Apply by June.");
     assert_eq!(network.disputed(), json!([]));
 }

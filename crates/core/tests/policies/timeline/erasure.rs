@@ -94,7 +94,7 @@ impl Network {
 
     fn erasure_warnings(&mut self) -> String {
         let request = HistoryErasureWarnings { uids: [UID.to_owned()].into() };
-        self.world.ask(self.core, request).unwrap().concat()
+        self.world.ask(self.core, request).unwrap().texts().concat()
     }
 }
 

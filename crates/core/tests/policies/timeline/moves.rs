@@ -63,7 +63,7 @@ fn a_meeting_moves_out_of_a_stay_and_a_move_into_one_warns() {
     let moves = json!({"2023-12-18": "2023-12-21T09:00", "2023-12-25": "2023-12-19T09:00"});
     let written = network.update(json!({ "fasti:moved_meetings": moves }));
     assert_eq!(
-        written.warnings,
+        written.warnings.texts(),
         [
             "the policy is not in force on 2023-12-19, so the meeting of 2023-12-25 does not take place"
         ]

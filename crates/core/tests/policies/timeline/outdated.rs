@@ -141,7 +141,7 @@ fn an_edit_that_ends_a_waiting_conflict_warns() {
         steps(JULY, ["a", "B", "c"]),
     );
     assert_eq!(network.field_conflicts().len(), 1);
-    let warnings = network.update(steps(SEPTEMBER, ["A", "b", "D"])).warnings.concat();
+    let warnings = network.update(steps(SEPTEMBER, ["A", "b", "D"])).warnings.texts().concat();
     assert!(warnings.contains("2024-09-01 undoes a concurrent change"), "{warnings}");
 }
 
@@ -187,9 +187,9 @@ fn overlapping_changes_offer_no_merge_and_an_edit_that_ends_the_conflict_warns()
     network.diverge(&[amendment(MAY, "a B c")], amendment(JULY, "a X c"));
     let conflict = network.field_conflicts().remove(0).id;
     assert!(network.world.ask(network.core, Resolve { conflict, keep: json!("both") }).is_err());
-    assert_eq!(network.update(amendment(JULY, "a X C")).warnings, [""; 0]);
+    assert_eq!(network.update(amendment(JULY, "a X C")).warnings.texts(), [""; 0]);
     assert_eq!(network.field_conflicts().len(), 1);
-    let warnings = network.update(amendment(JULY, "a Y C")).warnings;
+    let warnings = network.update(amendment(JULY, "a Y C")).warnings.texts();
     assert!(warnings.iter().any(|warning| warning.contains("closes a conflict")), "{warnings:?}");
     network.assert_text(JULY, "a Y C");
 }
@@ -245,7 +245,7 @@ fn a_change_that_does_not_reach_a_later_amendment_warns() {
             let mut network = Network::new(json!({field: value("a b c")}));
             network.update(from(MAY, "x b c"));
             network.update(from(JULY, july));
-            let warnings = network.update(change.clone()).warnings.concat();
+            let warnings = network.update(change.clone()).warnings.texts().concat();
             assert!(warnings.contains(expected), "{field}, {change}: {warnings}");
             assert_eq!(warnings.is_empty(), expected.is_empty(), "{field}, {change}: {warnings}");
         }

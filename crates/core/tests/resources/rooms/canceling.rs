@@ -1,5 +1,6 @@
 //! Canceling a booking ends only what the office names, and a refusal ends nothing.
 
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::CancelBooking;
 
 use super::{Offices, offices};
@@ -33,7 +34,9 @@ fn an_owner_takes_back_its_room_and_leaves_the_other_offices_meeting() {
 
     let released: Vec<&str> = outcome.answer.iter().map(|view| &*view.resource_name).collect();
     assert_eq!(released, ["Hall"]);
-    assert!(outcome.warnings.concat().contains("not canceled, because it belongs to Office 2"));
+    assert!(
+        outcome.warnings.texts().concat().contains("not canceled, because it belongs to Office 2")
+    );
 }
 
 #[test]

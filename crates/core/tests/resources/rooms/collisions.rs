@@ -2,6 +2,7 @@
 
 use fasti_base::error::Condition;
 use fasti_base::person::PersonRole;
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::{
     AgendaQuery, Call, CancelBooking, EditResource, Put, Request as _, ResourceEdit, Revoke, Task,
     Version, WriteOptions,
@@ -35,8 +36,8 @@ impl Offices {
         let dry_run = Call::dry_run(vec![Task::new(put.clone(), WriteOptions::default())]);
         let predicted = self.world.call(self.all[office], dry_run).unwrap();
         let dry = Put::from_reply(predicted.into_predictions().unwrap().remove(0));
-        let warnings = self.world.ask(self.all[office], put).unwrap().warnings;
-        assert_eq!(dry.unwrap().warnings, warnings);
+        let warnings = self.world.ask(self.all[office], put).unwrap().warnings.texts();
+        assert_eq!(dry.unwrap().warnings.texts(), warnings);
         self.world.settle();
         warnings
     }
@@ -69,7 +70,7 @@ impl Offices {
         let meeting = json!({"time": "09:00", "timeZone": "Etc/UTC", "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=MO"});
         let mut payload = json!({"policy_id": id, "start_date": "2024-01-01", "end_date": "2024-01-31", "fasti:meeting": meeting});
         payload.as_object_mut().unwrap().extend(terms.as_object().cloned().unwrap_or_default());
-        self.publish("policy_start", payload).unwrap().warnings
+        self.publish("policy_start", payload).unwrap().warnings.texts()
     }
 }
 
@@ -178,7 +179,7 @@ fn a_lower_capacity_gets_a_warning_and_labels_the_later_booking() {
     let set_capacity = |offices: &mut Offices, capacity| {
         let edit = ResourceEdit { capacity: Some(capacity), ..ResourceEdit::default() };
         let request = EditResource { resource: "Hall".into(), edit };
-        let warnings = offices.world.write(offices.all[0], request).unwrap().warnings;
+        let warnings = offices.world.write(offices.all[0], request).unwrap().warnings.texts();
         offices.world.settle();
         warnings
     };

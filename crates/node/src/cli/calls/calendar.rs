@@ -29,8 +29,8 @@ pub(crate) fn selector(
     let mut wanted = name.map(str::to_owned);
     if let Some(name) = name {
         let names = names(client)?;
-        if let Some(text) = names.namesake_warning(name) {
-            warning(&text);
+        if let Some(namesake) = names.namesake_warning(name) {
+            warning(&namesake.text);
         }
         match names.find(name) {
             Ok(id) => wanted = Some(id.to_owned()),

@@ -170,11 +170,6 @@ fn flag(option: &str) -> String {
     }
 }
 
-/// A warning about the whole import, and not about one line.
-fn general_warning(reason: String) -> Message {
-    Message { source: None, line: 0, item: None, reason, is_error: false }
-}
-
 impl Job<'_> {
     /// Reads the file, sends its items, and reports the result. `client` connects on demand.
     fn run(
@@ -216,12 +211,12 @@ impl Job<'_> {
         // A reason is recorded only with a change. The node cannot warn of that, because it sees one batch at a time.
         let is_unchanged =
             report.created + report.changed + report.canceled + report.pending_cancellations == 0;
-        if let Some(reason) = ReasonOutcome::Unchanged.warning()
+        if let Some(warning) = ReasonOutcome::Unchanged.warning()
             && self.reason.is_some()
             && is_unchanged
             && !is_offline
         {
-            report.warnings.push(general_warning(reason));
+            report.warnings.push(Message::warning(warning));
         }
         report.finish(summary.messages);
         self.conclude(&report, is_offline, json)
@@ -392,6 +387,7 @@ impl Job<'_> {
                     line: first.line,
                     item: None,
                     reason: error.to_string(),
+                    code: None,
                     is_error: true,
                 });
                 return Ok(());

@@ -4,6 +4,7 @@
 //! confirmation.
 
 use anyhow::bail;
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::{KeptView, RetentionPreview};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -123,7 +124,8 @@ fn change(client: &Client, args: &KeepArgs, body: &Value, as_json: bool) -> anyh
             "matched": preview.matched,
             "held": preview.held,
             "released": preview.released,
-            "warnings": preview.warnings,
+            "warnings": preview.warnings.texts(),
+            "warning_codes": preview.warnings.codes(),
         })));
     }
     Ok(text + &list(client, false)?)

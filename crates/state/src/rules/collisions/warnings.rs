@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_booking::{ResourceBookings, Span};
 use fasti_calendar::Zone;
 use fasti_events::parsed::Event;
@@ -86,7 +87,7 @@ pub fn may_collide(event: &Event) -> bool {
 }
 
 /// The warnings of a command. `now` is a Unix time in milliseconds.
-pub fn of_write(state: State<'_>, written: &BTreeMap<String, Written>, now: i64) -> Vec<String> {
+pub fn of_write(state: State<'_>, written: &BTreeMap<String, Written>, now: i64) -> Vec<Warning> {
     let Some(finder) = Finder::new(state, now) else { return Vec::new() };
     let titles = written.values().filter_map(|action| match action {
         Written::Edited(event) => Some(event.title()),
@@ -107,7 +108,7 @@ pub fn of_write(state: State<'_>, written: &BTreeMap<String, Written>, now: i64)
             break;
         }
     }
-    bounded(warnings)
+    bounded(warnings).into_iter().map(|text| Warning::new(WarningKind::Collision, text)).collect()
 }
 
 /// The collisions that approving the working copy would leave. Empty if nothing awaits approval.
@@ -152,7 +153,7 @@ pub fn of_typed_rooms(state: State<'_>, uid: &str, now: i64) -> Option<TypedRoom
 }
 
 /// A warning about the upcoming events that a room's capacity has no space for. `now` is a Unix time in milliseconds.
-pub fn of_capacity(state: State<'_>, room: ResourceBookings<'_>, now: i64) -> Option<String> {
+pub fn of_capacity(state: State<'_>, room: ResourceBookings<'_>, now: i64) -> Option<Warning> {
     let calendars = state.calendars;
     let future = Span { start: now.div_euclid(1000), end: i64::MAX };
     let mut uids = BTreeSet::new();
@@ -180,7 +181,10 @@ pub fn of_capacity(state: State<'_>, room: ResourceBookings<'_>, now: i64) -> Op
         1 => "1 upcoming event".to_owned(),
         count => format!("{count} upcoming events"),
     };
-    Some(format!("{name} is now too small for {events}; `fasti agenda` shows which"))
+    Some(Warning::new(
+        WarningKind::Collision,
+        format!("{name} is now too small for {events}; `fasti agenda` shows which"),
+    ))
 }
 
 /// The warnings about one event, for the version that the command concerned.

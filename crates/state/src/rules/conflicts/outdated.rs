@@ -14,6 +14,7 @@ mod search;
 
 use fasti_base::error::Object;
 use fasti_base::level::Level;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::{self, FieldEdits};
 use fasti_events::merge::Shape;
 use fasti_policy::fields::{DOCUMENTS, MOVES, SUSPENDED};
@@ -159,7 +160,7 @@ impl Outdated {
     }
 
     /// The warning for edits that end the conflict without including the concurrent change.
-    pub fn warning(mut self, edits: &FieldEdits) -> Option<String> {
+    pub fn warning(mut self, edits: &FieldEdits) -> Option<Warning> {
         let edit = edits.get(&self.path)?;
         self.value = edit.as_ref()?.to_json();
 
@@ -168,7 +169,10 @@ impl Outdated {
         if stays_open || !self.lacks_change() {
             return None;
         }
-        Some(format!("this edit closes a conflict, so check the result: {}", self.problem()))
+        Some(Warning::new(
+            WarningKind::Conflict,
+            format!("this edit closes a conflict, so check the result: {}", self.problem()),
+        ))
     }
 
     /// Whether a user can let the earlier period's passages win.

@@ -21,6 +21,7 @@
 use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::EntryHash;
 use fasti_base::mutation::{Mutation, is};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::{self, FieldEdits, Flat, Leaf, LeafExt as _};
 use fasti_events::merge::Shape;
 use fasti_events::overwrite;
@@ -57,9 +58,9 @@ pub(crate) fn commit(
             effect.etag = carried.etag;
         }
         Ok(None) => {}
-        Err(error) => warnings.push(format!(
+        Err(error) => warnings.push(Warning::new(WarningKind::OtherTerms, format!(
             "later amendments may still contain the discarded change; check them before approval: {error}"
-        )),
+        ))),
     }
 
     // The response to a rejection or an undo has no warnings of its own.
@@ -92,7 +93,7 @@ struct Carried {
     edits: FieldEdits,
     /// The rivals of the values in `edits`.
     notes: FieldNotes,
-    warnings: Vec<String>,
+    warnings: Vec<Warning>,
 }
 
 /// A policy's working copy around the withdrawal of a change.
@@ -249,9 +250,9 @@ impl Withdrawal<'_, '_> {
         let path = path_in(day, name);
 
         if rival.is_some() && self.adopted.get(&path) != Some(&value) {
-            carried.warnings.push(format!(
+            carried.warnings.push(Warning::new(WarningKind::Conflict, format!(
                     "{label:?} in the amendment from {day} clashes with the discarded change; resolve that conflict before approval"
-            ));
+            )));
             carried.notes.insert(path.clone(), FieldNote { rival, ..FieldNote::default() });
         }
         carried.edits.insert(path, Some(value));
@@ -326,10 +327,13 @@ impl Withdrawal<'_, '_> {
 }
 
 /// The warning for an adopted amendment that may have inherited the change to the period from `source`.
-fn adopted_warning(day: Date, label: &str, source: Date) -> String {
+fn adopted_warning(day: Date, label: &str, source: Date) -> Warning {
     let source =
         if source == ORIGINAL { "in the original terms".into() } else { format!("from {source}") };
-    format!(
-        "the amendment from {day} may still contain the change to {label:?} {source}; check it and any later ones"
+    Warning::new(
+        WarningKind::OtherTerms,
+        format!(
+            "the amendment from {day} may still contain the change to {label:?} {source}; check it and any later ones"
+        ),
     )
 }

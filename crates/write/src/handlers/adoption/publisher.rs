@@ -8,6 +8,7 @@
 
 use fasti_base::error::{CommandError, Who, Written, only};
 use fasti_base::person::Person;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::report_rules::Ignoring;
 use fasti_policy::PolicyEvent;
 use fasti_policy::fields::REVIEW;
@@ -134,10 +135,10 @@ fn check_approval_fits(log: &Replica, uid: &str, content: &[u8]) -> Result<(), C
 
 /// The prediction's warnings are certain. Those of the working copy alone apply only if its pending changes are approved.
 fn warnings(
-    of_edit: Vec<String>,
+    of_edit: Vec<Warning>,
     prediction: Option<Interpretation>,
     leaves_pending: bool,
-) -> Vec<String> {
+) -> Vec<Warning> {
     let (mut warnings, mut possible) = match prediction {
         None => (of_edit, Vec::new()),
         Some(Interpretation::Edit(edit)) => (edit.effect().warnings.clone(), of_edit),
@@ -149,11 +150,12 @@ fn warnings(
         warnings.extend(
             possible
                 .iter()
-                .map(|warning| format!("if the pending changes are approved, {warning}")),
+                .map(|warning| warning.prefixed("if the pending changes are approved, ")),
         );
-        warnings.push(
-            "this publication is adopted; other changes to the policy still await approval".into(),
-        );
+        warnings.push(Warning::new(
+            WarningKind::Remainder,
+            "this publication is adopted; other changes to the policy still await approval",
+        ));
     }
     warnings
 }

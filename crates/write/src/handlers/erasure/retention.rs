@@ -9,6 +9,7 @@
 
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::person::PersonRole;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::{KeepEdit, ReleaseHold};
 use fasti_replication::bodies::retention::{HOLD_BYTES_MAX, Keep, Kept, MONTHS_MAX};
 use fasti_state::retention::reasons;
@@ -25,7 +26,7 @@ pub(super) struct Resolution {
     pub(super) matched: Vec<Kept>,
     /// The reasons of the holds that the edit ends.
     pub(super) released: Vec<String>,
-    pub(super) warnings: Vec<String>,
+    pub(super) warnings: Vec<Warning>,
 }
 
 /// A release ends the hold with the reason `only`, or else all holds.
@@ -143,19 +144,27 @@ fn check_sound(requested: &Keep) -> Result<(), CommandError> {
     Err(invalid("", problem))
 }
 
-fn several_remain_warning(holds: &Holds) -> Option<String> {
+fn several_remain_warning(holds: &Holds) -> Option<Warning> {
     let remaining = reasons(holds.values().flatten());
     if remaining.len() < 2 {
         return None;
     }
-    Some(format!(
-        "several legal holds apply: {remaining:?}; release each by its reason, because a release without one ends them all"
+    Some(Warning::new(
+        WarningKind::Remainder,
+        format!(
+            "several legal holds apply: {remaining:?}; release each by its reason, because a release without one ends them all"
+        ),
     ))
 }
 
-fn several_released_warning(released: &[String]) -> Option<String> {
+fn several_released_warning(released: &[String]) -> Option<Warning> {
     let count = released.len();
-    (count > 1).then(|| format!("this releases {count} legal holds: {released:?}"))
+    (count > 1).then(|| {
+        Warning::new(
+            WarningKind::HoldsReleased,
+            format!("this releases {count} legal holds: {released:?}"),
+        )
+    })
 }
 
 /// The part of an edit whose name matches nothing at this office.
@@ -165,17 +174,24 @@ enum Unmatched {
     Period,
 }
 
-fn unknown_name_warning(name: &Kept, visible: &CalendarNames, rule: Unmatched) -> Option<String> {
+fn unknown_name_warning(name: &Kept, visible: &CalendarNames, rule: Unmatched) -> Option<Warning> {
     let choices = visible.choices();
     match (name, rule) {
-        (Kept::Calendar(name), Unmatched::Hold) => {
-            Some(format!("no calendar at this office is named {name:?}; {choices}"))
-        }
-        (Kept::Calendar(name), Unmatched::Period) => Some(format!(
-            "the period is stored under the ID {name:?}, which no calendar at this office has; {choices}"
+        (Kept::Calendar(name), Unmatched::Hold) => Some(Warning::new(
+            WarningKind::RuleUnmatched,
+            format!("no calendar at this office is named {name:?}; {choices}"),
         )),
-        (Kept::Event(name), Unmatched::Hold) => Some(format!(
-            "no event or policy at this office has the ID {name:?}; see fasti event list and fasti policy list"
+        (Kept::Calendar(name), Unmatched::Period) => Some(Warning::new(
+            WarningKind::RuleUnmatched,
+            format!(
+                "the period is stored under the ID {name:?}, which no calendar at this office has; {choices}"
+            ),
+        )),
+        (Kept::Event(name), Unmatched::Hold) => Some(Warning::new(
+            WarningKind::RuleUnmatched,
+            format!(
+                "no event or policy at this office has the ID {name:?}; see fasti event list and fasti policy list"
+            ),
         )),
         (Kept::Event(_), Unmatched::Period) => None,
     }
@@ -197,7 +213,7 @@ fn calendar_of_edit(
     visible: &CalendarNames,
     name: Kept,
     sets_period: bool,
-) -> (Kept, Option<String>) {
+) -> (Kept, Option<Warning>) {
     let Kept::Calendar(typed) = &name else { return (name, None) };
     let Some(id) = visible.find(typed).ok().filter(|id| sets_period && id != typed) else {
         let warning = visible.namesake_warning(typed);
@@ -207,8 +223,10 @@ fn calendar_of_edit(
     // A stored rule may be about another office's private calendar, so its name counts as an ID.
     let Keep { months, hold, .. } = stored(tx, &name);
     if months.is_some() || hold.is_some() || is_calendar_id(tx.state(), typed) {
-        let warning =
-            format!("this does not change the period of the calendar {id:?}; use that ID");
+        let warning = Warning::new(
+            WarningKind::RuleUnmatched,
+            format!("this does not change the period of the calendar {id:?}; use that ID"),
+        );
         return (name, Some(warning));
     }
     (Kept::Calendar(id.to_owned()), visible.write_warning(typed))

@@ -16,6 +16,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeIdentity;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::{self, Flat, Leaf, LeafExt as _};
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
@@ -38,7 +39,7 @@ use crate::transaction::Transaction;
 pub(super) struct Rewrite {
     /// Oldest first.
     pub(super) versions: Vec<Flat>,
-    pub(super) warnings: Vec<String>,
+    pub(super) warnings: Vec<Warning>,
     /// The paths of the amendments' values that a conflict keeps from being approved.
     blocked: Vec<String>,
     /// Whether the versions are written as a draft, so that none takes effect.
@@ -53,9 +54,9 @@ impl Rewrite {
         let record = PolicyRecord::now(state, uid);
         let mut rewrite = Self::of(&record, state.calendars.shared_fields(state.log.graph(), uid));
         if conflicts::has_conflicting_edits(state, uid) {
-            rewrite.warnings.push(format!(
+            rewrite.warnings.push(Warning::new(WarningKind::ChangeDiscarded, format!(
                 "the erasure discards the other values in the conflicts of {uid:?}; resolve them first to choose"
-            ));
+            )));
         }
         rewrite
     }
@@ -94,7 +95,7 @@ impl Rewrite {
             // An error must not keep the erasure's other events from being written.
             if let Err(error) = tx.append(Approval::Propose(Propose { uid: uid.into(), content })) {
                 let problem = format!("{uid:?} could not be proposed after its erasure: {error}");
-                tx.warn(problem.clone());
+                tx.warn(Warning::new(WarningKind::Remainder, &problem));
                 tx.alarm(problem);
             }
         }
@@ -129,9 +130,9 @@ impl Rewrite {
         let mut warnings = Vec::new();
         if is_policy && before.exceeds(&after, &offices) {
             let reason = draft_reason.unwrap_or("the erasure restores its supersession");
-            warnings.push(format!(
+            warnings.push(Warning::new(WarningKind::OutOfForce, format!(
                 "policy {name:?} goes out of force, also on past days, until it is approved again: {reason}"
-            ));
+            )));
         }
 
         // A policy can get both versions back.
@@ -147,9 +148,9 @@ impl Rewrite {
 
         // An ordinary event gets only one version, and that cannot be a draft.
         if let Some(adopted) = adopted {
-            warnings.push(format!(
+            warnings.push(Warning::new(WarningKind::ChangeDiscarded, format!(
                 "the erasure discards the pending change to {name:?}; approve it first to keep it"
-            ));
+            )));
             working = adopted;
         }
         if is_canceled {
@@ -163,7 +164,7 @@ impl Rewrite {
 }
 
 /// The warnings for an erasure of these events' history.
-pub fn warnings(state: State<'_>, uids: &BTreeSet<String>) -> Vec<String> {
+pub fn warnings(state: State<'_>, uids: &BTreeSet<String>) -> Vec<Warning> {
     let uids = uids.iter().take(ERASED_MAX);
     uids.flat_map(|uid| Rewrite::before_erasure(state, uid).warnings).collect()
 }

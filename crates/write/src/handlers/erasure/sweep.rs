@@ -331,7 +331,7 @@ fn reinstate(tx: &mut Transaction<'_>) {
         }
 
         let rewrite = Rewrite::after_erasure(tx.state(), &uid);
-        rewrite.warnings.iter().for_each(|warning| tx.alarm(warning.clone()));
+        rewrite.warnings.iter().for_each(|warning| tx.alarm(warning.text.clone()));
         match rewrite.write(tx, &uid) {
             Ok(()) => {
                 reinstated.insert(uid);

@@ -3,6 +3,7 @@
 //! The event gets a note in place of each omitted file.
 
 use fasti_base::error::{CommandError, Object, Written};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::attachments;
 use fasti_model::ImportEdit;
 
@@ -20,7 +21,9 @@ pub fn retry_without<'a>(
     match (write(tx, event), smaller) {
         (Err(CommandError::TooLarge { .. }), Some(smaller)) => {
             let mut written = write(tx, smaller)?;
-            written.warnings.push(attachments::WARNING.into());
+            written
+                .warnings
+                .push(Warning::new(WarningKind::AttachmentsDropped, attachments::WARNING));
             Ok(written)
         }
         (result, _) => result,

@@ -24,12 +24,13 @@ mod source;
 mod store;
 
 use fasti_base::error::CommandError;
+use fasti_base::warning::{WarningKind, WarningList as _};
 use fasti_model::{
     ItemContext, ItemImport, ItemImported, Predictions, RowStatus, SourceItem, SourceOutcome,
 };
 use fasti_policy::timeline::Standing;
 
-use self::notes::{AffectedPolicy, Notes, PENDING};
+use self::notes::{AffectedPolicy, Notes};
 use self::placement::Placement;
 use self::source::Source;
 use crate::transaction::Transaction;
@@ -85,9 +86,9 @@ fn response(
     // A row that is marked as a draft is not meant to take effect, so it is not reported as pending.
     let is_draft_row = context.status == Some(RowStatus::Draft);
     if is_draft_row && standing_after == Some(Standing::Draft) {
-        warnings.retain(|warning| warning != PENDING);
+        warnings.retain(|warning| warning.kind != WarningKind::Pending);
     }
-    let is_pending = warnings.iter().any(|warning| warning == PENDING);
+    let is_pending = warnings.has_kind(WarningKind::Pending);
 
     ItemImported {
         outcome,

@@ -7,6 +7,7 @@
 
 use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::ids::ResourceId;
+use fasti_base::warning::Warning;
 use fasti_booking::Key;
 use fasti_calendar::{SplitError, ical};
 use fasti_events::event::{self, FieldEdits, Flat};
@@ -127,7 +128,7 @@ fn replace(
     uid: &str,
     mut event: Object,
     condition: &Condition,
-) -> Result<Vec<String>, CommandError> {
+) -> Result<Vec<Warning>, CommandError> {
     remove_derived(&mut event);
     let target = EditTarget::load(tx.state(), uid);
     let edits = event::replace(target.fields(), &event::flatten(&event)?);

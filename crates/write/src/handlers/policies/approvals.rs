@@ -7,6 +7,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Condition, Object, invalid};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::policy_terms::Policy;
 use fasti_model::{Approve, PolicyStage};
 use fasti_policy::fields::REVIEW;
@@ -70,7 +71,10 @@ pub fn approve(
         && let Some(by) = approval::retraction(&record)
     {
         let user = by.person.unwrap_or(by.name);
-        tx.warn(format!("this approves a change to {id:?} whose request {user} had retracted"));
+        tx.warn(Warning::new(
+            WarningKind::Other,
+            format!("this approves a change to {id:?} whose request {user} had retracted"),
+        ));
     }
     sign_version(tx, &uid, version, supersedes)
 }
@@ -169,9 +173,9 @@ pub fn retract(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
 fn warn_if_still_pending(tx: &mut Transaction<'_>, uid: &str) {
     if tx.policy(uid).view().changed {
         let id = policies::label(tx.state(), uid);
-        tx.warn(format!(
+        tx.warn(Warning::new(WarningKind::Remainder, format!(
             "the change to {id:?} still awaits approval; to discard it, find it in `fasti conflicts` and resolve it with --keep restore"
-        ));
+        )));
     }
 }
 

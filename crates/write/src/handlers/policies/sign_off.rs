@@ -5,6 +5,7 @@
 
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::EntryHash;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::status_words::standing_words;
 use fasti_model::{
     AnswerRequests, AnsweredRequests, DutyView, PolicyView, RequestView, RetractSignOff,
@@ -193,17 +194,17 @@ fn statement(
 }
 
 /// The warning for a sign-off that names no request, and so answers missed ones together with the latest.
-fn missed_requests(id: &str, answered: &[DutyView]) -> Option<String> {
+fn missed_requests(id: &str, answered: &[DutyView]) -> Option<Warning> {
     let (latest, earlier) = answered.split_last()?;
     let missed =
         earlier.iter().filter(|duty| matches!(duty.state, DutyState::Overdue | DutyState::Missed));
     let missed = Vec::from_iter(missed.map(|duty| format!("{} (due {})", duty.request, duty.due)));
     (!missed.is_empty()).then(|| {
-        format!(
+        Warning::new(WarningKind::MissedRequests, format!(
             "this sign-off of {id:?} also answers earlier requests that this office missed, which then count as signed late: {}; a sign-off that names only the request {} leaves them unanswered",
             missed.join(", "),
             latest.request
-        )
+        ))
     })
 }
 

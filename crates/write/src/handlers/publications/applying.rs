@@ -4,6 +4,7 @@
 //! version.
 
 use fasti_base::error::{CommandError, Object, Written};
+use fasti_base::warning::Warning;
 use fasti_events::event::{Flat, Leaf};
 use fasti_policy::fields::{FROM, SUSPENDED};
 use fasti_policy::marks::under;
@@ -73,7 +74,7 @@ pub(super) fn apply_as(
 }
 
 /// The publication's own warnings, except about a `fasti:status` that the sender may only have received.
-fn parsing_warnings(tx: &Transaction<'_>, publication: &PolicyEvent) -> Vec<String> {
+fn parsing_warnings(tx: &Transaction<'_>, publication: &PolicyEvent) -> Vec<Warning> {
     let mut warnings = publication.warnings.clone();
     if !warnings.is_empty() {
         for status in delivered_statuses(tx, &publication.uid()) {
@@ -108,7 +109,7 @@ fn with_payload_name(error: CommandError) -> CommandError {
 }
 
 /// The warnings that follow from comparing a publication with the policy that it is about to change.
-fn advice_before(tx: &Transaction<'_>, publication: &PolicyEvent) -> Vec<String> {
+fn advice_before(tx: &Transaction<'_>, publication: &PolicyEvent) -> Vec<Warning> {
     if publication.terms.is_empty() && advice::nulls(publication).next().is_none() {
         return Vec::new();
     }

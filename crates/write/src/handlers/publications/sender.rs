@@ -11,6 +11,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::mutation::{Mutation, is};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::document::author;
 use fasti_events::event::{self, Flat, Leaf};
 use fasti_policy::sender_time::{AHEAD, LEAD_MAX, Sender, Sent};
@@ -61,8 +62,9 @@ pub(super) fn load(
 }
 
 /// The warning for a time that is so far in the future that it counts as now.
-pub(super) fn warning(tx: &Transaction<'_>, request: &PolicyEvent) -> Option<String> {
-    is_too_far_ahead(tx, Sent::of(request)?.time).then(|| AHEAD.to_owned())
+pub(super) fn warning(tx: &Transaction<'_>, request: &PolicyEvent) -> Option<Warning> {
+    is_too_far_ahead(tx, Sent::of(request)?.time)
+        .then(|| Warning::new(WarningKind::SenderFault, AHEAD))
 }
 
 /// Records the times of a publication that has succeeded.

@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Condition, Written};
 use fasti_base::ids::EntryHash;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::{FieldEdits, Flat};
 use fasti_events::overwrite;
 use fasti_policy::sender_time::{OUTDATED, Sender};
@@ -108,7 +109,7 @@ pub fn write_back(
     };
     let Applied { mut written, outcomes, latest: new_record, .. } = apply(tx, request, origin)?;
     if own.is_changed(tx, &request.uid()) {
-        written.warnings.push(CORRECTED.into());
+        written.warnings.push(Warning::new(WarningKind::Merged, CORRECTED));
     }
 
     // A running policy is delivered without a status, or as proposed. Any other status is the system's edit.
@@ -165,7 +166,7 @@ pub(super) fn apply(
     };
 
     if has_overwritten(tx, first_new_entry) {
-        written.warnings.push(OVERWROTE.into());
+        written.warnings.push(Warning::new(WarningKind::Conflict, OVERWROTE));
     }
 
     sender::store(tx, &uid, sender);

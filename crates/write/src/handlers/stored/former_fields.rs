@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use fasti_base::error::Object;
 use fasti_base::person::Tag;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::ItemContext;
 use fasti_policy::fields::{DUE, END, OFFICES, START};
 use serde_json::{Value, json};
@@ -41,7 +42,7 @@ pub(crate) fn add_cells(
 }
 
 /// Warnings about text fields that are named like a term in `changes`, and that the row does not update.
-pub(crate) fn warnings(context: &ItemContext, changes: &Object, original: &Object) -> Vec<String> {
+pub(crate) fn warnings(context: &ItemContext, changes: &Object, original: &Object) -> Vec<Warning> {
     let mut warnings = Vec::new();
     for (name, value) in original {
         let follows_column = !is_export(context) && context.former_fields.contains_key(name);
@@ -55,9 +56,9 @@ pub(crate) fn warnings(context: &ItemContext, changes: &Object, original: &Objec
                 && term.columns.split(' ').any(|column| column == header)
         });
         if let Some(term) = changed_term {
-            warnings.push(format!(
-                "{} changes, but the custom field {name} keeps its text",
-                term.label
+            warnings.push(Warning::new(
+                WarningKind::ValueKept,
+                format!("{} changes, but the custom field {name} keeps its text", term.label),
             ));
         }
     }

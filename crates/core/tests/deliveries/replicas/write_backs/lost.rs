@@ -1,6 +1,7 @@
 //! Queued write-backs whose node has no record of their delivery.
 
 use fasti_base::error::CommandError;
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::{EditSubscription, Erase, Unsubscribe};
 use fasti_model::systems::{Delivery, SubscriptionEdit, Target};
 use fasti_policy::PolicyEvent;
@@ -68,7 +69,7 @@ fn a_restored_node_defers_every_write_back_until_it_has_caught_up() {
     }
 
     heal(&mut network.world);
-    assert_eq!(network.write_back(&lost, json!({"cap": 5})).warnings, [""; 0]);
+    assert_eq!(network.write_back(&lost, json!({"cap": 5})).warnings.texts(), [""; 0]);
     assert_eq!(budget_and_cap(&mut network), json!([2, 5]));
 }
 
@@ -175,7 +176,7 @@ fn an_echo_of_any_lost_delivery_writes_nothing() {
 
         let before = network.stored();
         for delivery in all.into_iter().filter(|delivery| delivery.uid == "policy-A") {
-            assert_eq!(network.write_back(&release(delivery), json!({})).warnings, [""; 0]);
+            assert_eq!(network.write_back(&release(delivery), json!({})).warnings.texts(), [""; 0]);
             assert_eq!(network.stored(), before);
         }
     }

@@ -2,6 +2,7 @@
 
 use fasti_base::error::{CommandError, Written};
 use fasti_base::person::{Person, PersonRole};
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::{Call, Command, Request as _};
 use fasti_model::systems::Delivery;
 use fasti_policy::PolicyEvent;
@@ -89,13 +90,13 @@ fn responses_tell_pending_changes_from_adopted_ones() {
     let overrides =
         r#"the amendment from 2090-01-01 overrides this change to "limit" from that day on"#;
     let (mut network, _) = pending(json!({}), update(amend(json!({"limit": 99}))));
-    let warnings = send(&mut network, json!({"limit": 55})).unwrap().warnings;
+    let warnings = send(&mut network, json!({"limit": 55})).unwrap().warnings.texts();
     assert_eq!(warnings[0], format!("if the pending changes are approved, {overrides}"));
 
     let (mut network, _) =
         pending(json!({"2090-01-01": {"limit": 99}}), update(amend(Value::Null)));
-    assert_eq!(send(&mut network, json!({"limit": 55})).unwrap().warnings[0], overrides);
-    assert_eq!(send(&mut network, amend(Value::Null)).unwrap().warnings, [""; 0]);
+    assert_eq!(send(&mut network, json!({"limit": 55})).unwrap().warnings.texts()[0], overrides);
+    assert_eq!(send(&mut network, amend(Value::Null)).unwrap().warnings.texts(), [""; 0]);
 
     let (mut network, _) = pending(json!({}), update(json!({"end_date": "2030-01-01"})));
     let error = send(&mut network, json!({"start_date": "2031-01-01"})).unwrap_err();

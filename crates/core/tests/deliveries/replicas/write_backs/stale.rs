@@ -1,6 +1,7 @@
 //! Records that return to an earlier value, although nobody edited it.
 
 use fasti_base::person::{Person, PersonRole};
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::Call;
 use fasti_policy::PolicyEvent;
 use serde_json::json;
@@ -13,7 +14,8 @@ fn a_restored_system_reverts_nothing() {
     network.write_back(&backup, json!({"start_date": "2020-04-20"}));
     let newer = network.run([update(json!({"note": "New"}))]).pop().unwrap();
     network.write_back(&newer, json!({"budget": 5}));
-    let warnings = network.write_back(&backup, json!({"end_date": "2090-12-01"})).warnings.concat();
+    let warnings =
+        network.write_back(&backup, json!({"end_date": "2090-12-01"})).warnings.texts().concat();
     assert!(warnings.contains("start_date") && warnings.contains("older"), "{warnings}");
     let stored = network.stored();
     assert_eq!(
@@ -27,7 +29,7 @@ fn an_undo_in_a_replaced_record_keeps_both_values() {
     let (mut network, base) = delivered(json!({"budget": 1}));
     network.write_back(&base, json!({"budget": 2}));
     network.run([update(json!({"note": "New"}))]);
-    let warnings = network.write_back(&base, json!({})).warnings.concat();
+    let warnings = network.write_back(&base, json!({})).warnings.texts().concat();
     assert!(warnings.contains("own earlier change"), "{warnings}");
     assert_eq!(network.disputed(), json!([[1, 2]]));
 }
@@ -40,7 +42,10 @@ fn a_respelled_meeting_is_no_edit() {
     network.run([update(meeting("14:00", "PT1H", rule))]);
     let stored = network.stored();
     for (duration, rule) in [("PT60M", rule), ("PT1H0M0S", "FREQ=WEEKLY;INTERVAL=1;BYDAY=TH,MO")] {
-        assert_eq!(network.write_back(&base, meeting("09:00", duration, rule)).warnings, [""; 0]);
+        assert_eq!(
+            network.write_back(&base, meeting("09:00", duration, rule)).warnings.texts(),
+            [""; 0]
+        );
         assert_eq!(network.stored(), stored);
     }
     network.write_back(&base, meeting("09:00", "PT61M", rule));

@@ -2,6 +2,7 @@
 
 use fasti_base::disk::{Disk as _, Table};
 use fasti_base::error::Written;
+use fasti_base::warning::WarningList as _;
 use fasti_model::command::{Erase, Outcome};
 use fasti_model::systems::Delivery;
 use fasti_policy::PolicyEvent;
@@ -85,7 +86,10 @@ fn every_order_of_arrival_gives_the_result_of_the_senders_order() {
                 let (kind, payload) = history[index].clone();
                 let result = network.send_at(start + index as i64 * HOUR, kind, payload);
                 let has_lost = outcomes(&result).to_string().contains("not_applied");
-                assert_eq!(result.answer.warnings.concat().contains("later time"), has_lost);
+                assert_eq!(
+                    result.answer.warnings.texts().concat().contains("later time"),
+                    has_lost
+                );
                 network.world.restart(network.branch);
             }
             assert_eq!(network.stored(), expected, "{order:?} of {history:?}");

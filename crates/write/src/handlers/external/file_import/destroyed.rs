@@ -4,6 +4,7 @@
 //! create the event again at each import, so the row is skipped. So is the row of an item that a user erased, whatever its dates.
 
 use fasti_base::error::Object;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::parsed::Event;
 use fasti_events::policy_terms::Policy;
 use fasti_policy::fields::START;
@@ -72,8 +73,8 @@ pub(super) fn policy_refusal(
 }
 
 /// The warning for a row that is imported although its item was erased.
-pub(super) fn warning(tx: &Transaction<'_>, uid: &str) -> Option<String> {
-    history::is_destroyed(tx.state(), uid).then(|| RETURNS.into())
+pub(super) fn warning(tx: &Transaction<'_>, uid: &str) -> Option<Warning> {
+    history::is_destroyed(tx.state(), uid).then(|| Warning::new(WarningKind::Other, RETURNS))
 }
 
 fn is_erased_by_user(tx: &Transaction<'_>, uid: &str) -> bool {

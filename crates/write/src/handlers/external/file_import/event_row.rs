@@ -9,6 +9,7 @@
 //! *foreign* if it matched another office's or user's event.
 
 use fasti_base::error::{CommandError, Object};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_calendar::merge::{self, Incoming, Note};
 use fasti_events::place::{CALENDAR, KNOWN_AS};
 use fasti_events::privacy::Privacy;
@@ -86,7 +87,9 @@ pub(super) fn import(
 
     // A merge that changes nothing has no `event`. Its notes then explain a rejection, unless they report kept edits.
     notes.kept_edits = merged.notes.iter().any(|note| matches!(note, Note::Kept(_)));
-    notes.warnings.extend(merged.notes.iter().map(Note::to_string));
+    notes.warnings.extend(
+        merged.notes.iter().map(|note| Warning::new(WarningKind::ValueKept, note.to_string())),
+    );
     let is_rejected = merged.event.is_none() && !merged.notes.is_empty() && !notes.kept_edits;
     if is_rejected {
         return Ok(SourceOutcome::Skipped);
@@ -106,7 +109,7 @@ pub(super) fn import(
 
     let privacy = Privacy::of(&event);
     if is_privacy_omitted && is_whole_event(&incoming) && privacy != Privacy::Public {
-        notes.warnings.push(STAYS_PRIVATE.into());
+        notes.warnings.push(Warning::new(WarningKind::StaysPrivate, STAYS_PRIVATE));
     }
     if let Some(stored) = &stored {
         notes.warnings.extend(disclosure_warning(stored, privacy));
@@ -119,7 +122,7 @@ pub(super) fn import(
         store::write_event(tx, source, &uid, event, stored, &mut notes.warnings)?
     };
     if is_matched_by_position && matches!(outcome, SourceOutcome::Changed(_)) {
-        notes.warnings.push(BY_POSITION.into());
+        notes.warnings.push(Warning::new(WarningKind::FileReading, BY_POSITION));
     }
 
     let is_foreign = other_owner.is_some();
@@ -184,14 +187,17 @@ fn set_calendar(
     uid: &str,
     event: &mut Object,
     calendar: &str,
-    warnings: &mut Vec<String>,
+    warnings: &mut Vec<Warning>,
 ) {
     if let Some(stored) = tx.working_copy(uid)
         && stored.calendar() != calendar
         && !source.context.moves
     {
         let current = stored.calendar();
-        warnings.push(format!("stays in the calendar {current:?}, because no move was requested"));
+        warnings.push(Warning::new(
+            WarningKind::ValueKept,
+            format!("stays in the calendar {current:?}, because no move was requested"),
+        ));
     } else {
         event.insert(CALENDAR.into(), json!(calendar));
     }
@@ -204,7 +210,12 @@ fn is_whole_event(incoming: &Incoming) -> bool {
 }
 
 /// The warning for a file that makes a stored event less private.
-fn disclosure_warning(stored: &Object, new: Privacy) -> Option<String> {
+fn disclosure_warning(stored: &Object, new: Privacy) -> Option<Warning> {
     let old = Privacy::of(stored);
-    (old > new).then(|| format!("the file changes it from {} to {}", old.as_str(), new.as_str()))
+    (old > new).then(|| {
+        Warning::new(
+            WarningKind::Overwritten,
+            format!("the file changes it from {} to {}", old.as_str(), new.as_str()),
+        )
+    })
 }

@@ -4,6 +4,7 @@
 //! that a later import can tell that it has returned.
 
 use fasti_base::error::{CommandError, Object};
+use fasti_base::warning::{Warning, WarningKind, WarningList as _};
 use fasti_calendar::Zone;
 use fasti_calendar::merge::{self, Incoming};
 use fasti_events::parsed::Event;
@@ -15,7 +16,7 @@ use jiff::civil::DateTime;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::Value;
 
-use super::notes::{AffectedPolicy, Notes, PENDING};
+use super::notes::{AffectedPolicy, Notes};
 use super::source::{KeyedRow, Source};
 use super::{lifecycle, store};
 use crate::transaction::Transaction;
@@ -91,7 +92,7 @@ pub(super) fn import(
     }
 
     tx.imports_mut().set_row(source.tag, &key_fingerprint, &SourceRow { is_canceled: true, ..row });
-    let is_pending = warnings.iter().any(|warning| warning == PENDING);
+    let is_pending = warnings.has_kind(WarningKind::Pending);
     Ok(SourceOutcome::Missing { label, is_canceled: !is_pending, is_pending })
 }
 
@@ -124,12 +125,15 @@ fn cancel_event(
     row: &SourceRow,
     stored: Object,
     next: NextOccurrence,
-    warnings: &mut Vec<String>,
+    warnings: &mut Vec<Warning>,
 ) -> Result<bool, CommandError> {
     if row.is_foreign
         && let Some(owner) = source.other_owner(tx, &row.uid)
     {
-        warnings.push(format!("not canceled, because {owner} created it"));
+        warnings.push(Warning::new(
+            WarningKind::ValueKept,
+            format!("not canceled, because {owner} created it"),
+        ));
         return Ok(false);
     }
 

@@ -1,14 +1,12 @@
 //! Collects the warnings and other details that the import of one item reports, besides its outcome.
 
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::SourceOutcome;
 use fasti_policy::timeline::Standing;
 
-/// The warning for a write that awaits approval. The response's `is_pending` is derived from its presence.
-pub(super) const PENDING: &str = "this change is pending; it takes effect when it is approved";
-
 #[derive(Default)]
 pub(super) struct Notes {
-    pub(super) warnings: Vec<String>,
+    pub(super) warnings: Vec<Warning>,
     /// Whether later edits in Fasti were kept against the file.
     pub(super) kept_edits: bool,
     pub(super) policy: Option<AffectedPolicy>,
@@ -25,8 +23,8 @@ pub(super) struct AffectedPolicy {
 
 impl Notes {
     /// Reports why the item is skipped, and returns that outcome.
-    pub(super) fn skip(&mut self, warning: String) -> SourceOutcome {
-        self.warnings.push(warning);
+    pub(super) fn skip(&mut self, reason: String) -> SourceOutcome {
+        self.warnings.push(Warning::new(WarningKind::RowSkipped, reason));
         SourceOutcome::Skipped
     }
 }

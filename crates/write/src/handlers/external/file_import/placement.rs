@@ -27,6 +27,7 @@
 mod namesakes;
 
 use fasti_base::error::{CommandError, Object};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_calendar::ical::{NO_UID, fingerprint};
 use fasti_calendar::merge::{self, Incoming};
 use fasti_events::event;
@@ -94,7 +95,7 @@ impl Placement<'_> {
     pub(super) fn find(
         &self,
         tx: &Transaction<'_>,
-        warnings: &mut Vec<String>,
+        warnings: &mut Vec<Warning>,
     ) -> Result<Destination, CommandError> {
         if let Some(uid) = self.recorded_uid(tx) {
             check_visible(tx, &uid)?;
@@ -118,10 +119,10 @@ impl Placement<'_> {
         if let Some(stored) = tx.working_copy(&uid)
             && tx.working_copy(&other).is_none()
         {
-            warnings.push(format!(
+            warnings.push(Warning::new(WarningKind::Duplicate, format!(
                 "UID {original_uid:?} belongs to a different event, {:?}; both are kept, and this one has the UID {other}",
                 stored.title()
-            ));
+            )));
         }
         Ok(Destination { uid: other, known_as: None, inherited_privacy })
     }
@@ -136,12 +137,12 @@ impl Placement<'_> {
     fn identify(
         &self,
         tx: &Transaction<'_>,
-        warnings: &mut Vec<String>,
+        warnings: &mut Vec<Warning>,
     ) -> Result<Identity, CommandError> {
         let uid = if self.lacks_uid() {
             match namesakes::find(self, tx, self.text("uid")) {
                 Match::New { uid, strictest_privacy: Some(inherited_privacy) } => {
-                    warnings.push(NAMESAKE.to_owned());
+                    warnings.push(Warning::new(WarningKind::Duplicate, NAMESAKE));
                     return Ok(Identity { uid, inherited_privacy });
                 }
                 Match::New { uid, strictest_privacy: None } | Match::Stored(uid) => uid,
@@ -230,7 +231,7 @@ impl Placement<'_> {
     fn stored_uid(
         &self,
         tx: &Transaction<'_>,
-        warnings: &mut Vec<String>,
+        warnings: &mut Vec<Warning>,
     ) -> Result<String, CommandError> {
         let source = self.source;
         let key = self.text("uid");
@@ -257,7 +258,7 @@ impl Placement<'_> {
         &self,
         tx: &Transaction<'_>,
         stored: &Event,
-        warnings: &mut Vec<String>,
+        warnings: &mut Vec<Warning>,
     ) -> bool {
         let key = self.text("uid");
         let is_local_to_list = !merge::is_unique(key)
@@ -281,7 +282,10 @@ impl Placement<'_> {
         if is_same_event || overwrites {
             return false;
         }
-        warnings.push(format!("{owner} has a different event with the UID {key:?}; both are kept"));
+        warnings.push(Warning::new(
+            WarningKind::Duplicate,
+            format!("{owner} has a different event with the UID {key:?}; both are kept"),
+        ));
         true
     }
 
@@ -299,7 +303,7 @@ impl Placement<'_> {
     }
 
     /// Names another office or user that has this event too, probably from the same list.
-    pub(super) fn duplicate_warning(&self, tx: &Transaction<'_>) -> Option<String> {
+    pub(super) fn duplicate_warning(&self, tx: &Transaction<'_>) -> Option<Warning> {
         let event = Event::new(self.incoming.event.clone());
         let projection = tx.calendars().projection();
         let owner = projection.resembling(&event, SIMULTANEOUS_MAX).iter().find_map(|uid| {
@@ -309,8 +313,11 @@ impl Placement<'_> {
             (other.title() == event.title() && !other.is_canceled()).then_some(owner)
         })?;
         let uid = if self.lacks_uid() { "no" } else { "another" };
-        Some(format!(
-            "{owner} has an event with the same title and start; both are kept, because this one has {uid} UID"
+        Some(Warning::new(
+            WarningKind::Duplicate,
+            format!(
+                "{owner} has an event with the same title and start; both are kept, because this one has {uid} UID"
+            ),
         ))
     }
 

@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 
 use fasti_base::error::Object;
 use fasti_base::person::Tag;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_calendar::three_way::{self, Outcome};
 use fasti_events::event;
 use fasti_model::ItemContext;
@@ -114,16 +115,16 @@ impl Selection {
         !(self.kept.is_empty() && self.not_cleared.is_empty())
     }
 
-    pub(super) fn warnings(&self) -> impl Iterator<Item = String> {
+    pub(super) fn warnings(&self) -> impl Iterator<Item = Warning> {
         let lists = [
-            ("kept later edits of", &self.kept),
-            ("the file's changes replace later edits of", &self.replaced),
-            ("empty cells keep the values of", &self.not_cleared),
+            (WarningKind::ValueKept, "kept later edits of", &self.kept),
+            (WarningKind::Overwritten, "the file's changes replace later edits of", &self.replaced),
+            (WarningKind::ValueKept, "empty cells keep the values of", &self.not_cleared),
         ];
         lists
             .into_iter()
-            .filter(|(_, names)| !names.is_empty())
-            .map(|(text, names)| format!("{text} {}", names.join(", ")))
+            .filter(|(_, _, names)| !names.is_empty())
+            .map(|(kind, text, names)| Warning::new(kind, format!("{text} {}", names.join(", "))))
     }
 }
 
@@ -162,9 +163,12 @@ pub(super) fn drop_known(cells: &mut Object, event: &Object) {
 }
 
 /// A warning about the row of an amendment that does not exist yet.
-pub(super) fn check_new_amendment(cells: &Object, event: &Object) -> Option<String> {
+pub(super) fn check_new_amendment(cells: &Object, event: &Object) -> Option<Warning> {
     if cells.is_empty() {
-        return Some("this amendment has no values, so it is not added".into());
+        return Some(Warning::new(
+            WarningKind::RowSkipped,
+            "this amendment has no values, so it is not added",
+        ));
     }
 
     // The user may have meant to move an amendment by changing its date.
@@ -175,8 +179,11 @@ pub(super) fn check_new_amendment(cells: &Object, event: &Object) -> Option<Stri
     };
     let mut days = amendments::all(event).into_keys();
     let day = days.find(|day| Period::Amendment(*day).fields(event).is_some_and(has_cells))?;
-    Some(format!(
-        "the amendment from {day} has the same values; a new date adds an amendment, and does not move that one"
+    Some(Warning::new(
+        WarningKind::Duplicate,
+        format!(
+            "the amendment from {day} has the same values; a new date adds an amendment, and does not move that one"
+        ),
     ))
 }
 

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Condition, Object};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_calendar::ical::KEPT;
 use fasti_events::attachments;
 use fasti_events::meeting::has_participants;
@@ -16,7 +17,6 @@ use fasti_query::views;
 use fasti_state::calendars::imports::SourceRow;
 use serde_json::{Value, json};
 
-use super::notes::PENDING;
 use super::source::Source;
 use crate::handlers::events;
 use crate::interpret::{Change, Interpretation};
@@ -41,7 +41,7 @@ pub(super) fn write_event(
     uid: &str,
     mut event: Object,
     stored: Option<Object>,
-    warnings: &mut Vec<String>,
+    warnings: &mut Vec<Warning>,
 ) -> Result<SourceOutcome, CommandError> {
     // A file import sends no invitations.
     if has_participants(&event) {
@@ -49,7 +49,7 @@ pub(super) fn write_event(
     }
 
     let smaller = attachments::without_new(&event, || stored);
-    let mut attempt = |event, warnings: &mut Vec<String>| {
+    let mut attempt = |event, warnings: &mut Vec<Warning>| {
         let change = tx.interpret(uid, Change::ReplaceFromFile(event), &Condition::Always)?;
         check_owner(tx, source, uid, &change)?;
         apply(tx, uid, change, Object::clone, warnings)
@@ -58,7 +58,7 @@ pub(super) fn write_event(
     match (attempt(event, warnings), smaller) {
         (Err(CommandError::TooLarge { .. }), Some(smaller)) => {
             warnings.truncate(earlier_warnings);
-            warnings.push(attachments::WARNING.into());
+            warnings.push(Warning::new(WarningKind::AttachmentsDropped, attachments::WARNING));
             attempt(smaller, warnings)
         }
         (result, _) => result,
@@ -88,10 +88,13 @@ pub(super) fn cancel_policy(
     source: &Source<'_>,
     row: &SourceRow,
     id: Value,
-    warnings: &mut Vec<String>,
+    warnings: &mut Vec<Warning>,
 ) -> Result<bool, CommandError> {
     if let Some(owner) = source.other_owner(tx, &row.uid) {
-        warnings.push(format!("not canceled, because {owner} created it"));
+        warnings.push(Warning::new(
+            WarningKind::ValueKept,
+            format!("not canceled, because {owner} created it"),
+        ));
         return Ok(false);
     }
 
@@ -115,7 +118,7 @@ pub(super) fn write(
     uid: &str,
     change: Change<'_>,
     fields_of: fn(&Object) -> Object,
-    warnings: &mut Vec<String>,
+    warnings: &mut Vec<Warning>,
 ) -> Result<SourceOutcome, CommandError> {
     let change = tx.interpret(uid, change, &Condition::Always)?;
     apply(tx, uid, change, fields_of, warnings)
@@ -127,7 +130,7 @@ fn apply(
     uid: &str,
     change: Interpretation,
     fields_of: fn(&Object) -> Object,
-    warnings: &mut Vec<String>,
+    warnings: &mut Vec<Warning>,
 ) -> Result<SourceOutcome, CommandError> {
     let Interpretation::Edit(edit) = change else { return Ok(SourceOutcome::Unchanged) };
 
@@ -146,18 +149,17 @@ fn apply(
     };
 
     // The file's reader has already reported the diagnostics.
-    let mut diagnosed = Vec::new();
-    if !effect.warnings.is_empty() {
-        let diagnostics = fasti_calendar::diagnose(effect.after.object());
-        diagnosed.extend(diagnostics.iter().map(ToString::to_string));
-    }
-    warnings.extend(effect.warnings.iter().filter(|warning| !diagnosed.contains(warning)).cloned());
+    let unreported = effect.warnings.iter().filter(|warning| warning.kind != WarningKind::Schedule);
+    warnings.extend(unreported.cloned());
     warnings.extend(outcomes::warnings(&effect.outcomes));
 
     let earlier_conflicts = tx.ended_conflicts().len();
     let written = events::apply(tx, uid, Interpretation::Edit(edit))?;
     if written.pending {
-        warnings.push(PENDING.into());
+        warnings.push(Warning::new(
+            WarningKind::Pending,
+            "this change is pending; it takes effect when it is approved",
+        ));
     }
     let newly_ended = &tx.ended_conflicts()[earlier_conflicts..];
     warnings.extend(newly_ended.iter().map(|conflict| conflict.warning.clone()));

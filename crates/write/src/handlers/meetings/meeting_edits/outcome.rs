@@ -6,6 +6,7 @@
 //! A policy's meeting can be several series, because an amendment of the meeting ends one series and begins another.
 
 use fasti_base::error::{CommandError, Condition, Written};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::edit_note::{EditNote, SUBMITTED_IN_PLACE};
 use fasti_events::schedule::Schedule;
 use fasti_policy::meeting_edit::MeetingEdit;
@@ -183,15 +184,24 @@ impl Outcome {
         let mut written = Written::new(&uid, entry, events::own_etag(tx, &uid, etag), false);
 
         if let Some(why) = self.reasons() {
-            written.warnings.push(format!("a change was not applied: {why}"));
+            written.warnings.push(Warning::new(
+                WarningKind::NotApplied,
+                format!("a change was not applied: {why}"),
+            ));
         }
         if self.edit.reaches_back
             && let Some((from, _)) = self.edit.amendment
         {
-            written.warnings.push(format!("meetings before {from} keep their time"));
+            written.warnings.push(Warning::new(
+                WarningKind::OtherTerms,
+                format!("meetings before {from} keep their time"),
+            ));
         }
         if self.edit.replaces_pending {
-            written.warnings.push("this replaces a pending change to the same meetings".into());
+            written.warnings.push(Warning::new(
+                WarningKind::Overwritten,
+                "this replaces a pending change to the same meetings",
+            ));
         }
         if let Some(publication) = self.written {
             written.warnings.extend(publication.warnings);

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::person::Tag;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::RowStatus;
 use fasti_policy as policy;
 use fasti_policy::fields::REVIEW;
@@ -130,14 +131,17 @@ impl<'a> PolicyRow<'a> {
     pub(super) fn keep_required_fields(
         &mut self,
         next_baseline: &BTreeMap<Tag, Tag>,
-        warnings: &mut Vec<String>,
+        warnings: &mut Vec<Warning>,
     ) {
         for name in self.empty.extract_if(.., |name| !self.period.can_clear(name)) {
             let field = Tag::of(&name);
             let before = self.recorded.baseline.get(&field);
             let is_newly_empty = before.is_some() && before != next_baseline.get(&field);
             if is_newly_empty {
-                warnings.push(format!("{name} keeps its value, because it cannot be empty"));
+                warnings.push(Warning::new(
+                    WarningKind::ValueKept,
+                    format!("{name} keeps its value, because it cannot be empty"),
+                ));
             }
         }
     }
@@ -146,7 +150,7 @@ impl<'a> PolicyRow<'a> {
     pub(super) fn prepare_start(
         &mut self,
         tx: &Transaction<'_>,
-        warnings: &mut Vec<String>,
+        warnings: &mut Vec<Warning>,
     ) -> Result<(), CommandError> {
         let context = self.source.context;
         if self.recorded.amendment.is_some() {

@@ -5,6 +5,7 @@
 
 use fasti_base::error::{CommandError, Object};
 use fasti_base::person::Tag;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::status::Status;
 use fasti_model::{ItemContext, RowStatus, SourceOutcome};
 use fasti_policy::timeline::{Standing, Timeline};
@@ -31,7 +32,7 @@ pub(super) fn follow(
     row: &mut PolicyRow<'_>,
     id: Value,
     outcome: &mut SourceOutcome,
-    warnings: &mut Vec<String>,
+    warnings: &mut Vec<Warning>,
 ) -> Result<(), CommandError> {
     if has_returned(tx, row) {
         reinstate_policy(tx, &row.recorded.uid, warnings)?;
@@ -42,13 +43,13 @@ pub(super) fn follow(
     match row.source.context.status {
         Some(RowStatus::Ended) if is_running(tx, row) => {
             if row.recorded.baseline.contains_key(&marker) {
-                warnings.push(REINSTATED.into());
+                warnings.push(Warning::new(WarningKind::ValueKept, REINSTATED));
                 return Ok(());
             }
 
             let is_canceled = store::cancel_policy(tx, row.source, &row.recorded, id, warnings)?;
             if is_canceled {
-                warnings.push(REPEALED.into());
+                warnings.push(Warning::new(WarningKind::FileReading, REPEALED));
                 row.recorded.baseline.insert(marker, marker);
                 note_status_change(outcome);
             }
@@ -70,7 +71,7 @@ pub(super) fn cancellation_warning(
     context: &ItemContext,
     uid: &str,
     outcome: &SourceOutcome,
-) -> Option<String> {
+) -> Option<Warning> {
     let is_marked = context.exported.as_deref().is_some_and(policy::cells::is_marked_canceled);
     let repeats_export = is_marked && *outcome == SourceOutcome::Unchanged;
     if context.status == Some(RowStatus::Ended) || repeats_export {
@@ -84,7 +85,7 @@ pub(super) fn cancellation_warning(
     let record = tx.policy(uid);
     let is_pending =
         record.version_to_restore().is_some_and(|event| Status::of(event) != Status::Canceled);
-    Some(if is_pending { CANCELING } else { CANCELED }.into())
+    Some(Warning::new(WarningKind::ValueKept, if is_pending { CANCELING } else { CANCELED }))
 }
 
 /// Whether the policy is canceled because an earlier file lacked this row, as a truncated export does.
@@ -117,7 +118,7 @@ fn is_running(tx: &Transaction<'_>, row: &PolicyRow<'_>) -> bool {
 fn reinstate_policy(
     tx: &mut Transaction<'_>,
     uid: &str,
-    warnings: &mut Vec<String>,
+    warnings: &mut Vec<Warning>,
 ) -> Result<(), CommandError> {
     let mut payload = store::original_terms(tx, uid).unwrap_or_default();
     payload.retain(|name, _| name == "policy_id" || name == "start_date");

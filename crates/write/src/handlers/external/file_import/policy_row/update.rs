@@ -6,6 +6,7 @@
 //! A row describes one period: the original terms, those on a given day, or an amendment.
 
 use fasti_base::error::{CommandError, Object};
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::parsed::Event;
 use fasti_policy::fields::FROM;
 use fasti_policy::timeline::Timeline;
@@ -85,7 +86,9 @@ pub(super) fn prepare(
                 notes.skip(reason);
                 return Ok(None);
             }
-            Some(Offer::Warn(warning)) => notes.warnings.push(warning),
+            Some(Offer::Warn(text)) => {
+                notes.warnings.push(Warning::new(WarningKind::PastChanged, text))
+            }
             None => {}
         }
     }
@@ -127,9 +130,12 @@ fn select_changes(
 }
 
 /// Makes the payload's changes an amendment from `start`.
-fn apply_from(start: Date, payload: &mut Object, event: &Object, warnings: &mut Vec<String>) {
+fn apply_from(start: Date, payload: &mut Object, event: &Object, warnings: &mut Vec<Warning>) {
     if payload.is_empty() && !Timeline::of(event).amendments.contains(&start) {
-        warnings.push(format!("no term changes on {start}, so no amendment is added"));
+        warnings.push(Warning::new(
+            WarningKind::NoEffect,
+            format!("no term changes on {start}, so no amendment is added"),
+        ));
     }
     payload.insert(FROM.name.to_owned(), json!(start.to_string()));
 }
