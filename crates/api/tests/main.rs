@@ -29,7 +29,6 @@ mod merge;
 mod offboarding;
 mod outcomes;
 mod overview;
-mod overwrites;
 mod paging;
 mod people;
 mod plans;

@@ -7,14 +7,12 @@
 //! warning. A request has a base if its author has seen the values that it replaces, as an ETag shows.
 
 mod deadlock;
-mod overwrites;
 mod succession;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::actor::Actor;
 use fasti_base::warning::{Warning, WarningKind};
-use fasti_events::event::FieldEdits;
 use fasti_events::parsed::Event;
 use fasti_model::command::ReasonOutcome;
 use fasti_policy::effects::{Effects, Named};
@@ -24,12 +22,10 @@ use fasti_replication::replica::Replica;
 use fasti_replication::statement::Statement;
 use fasti_state::calendars::documents::edit_of;
 use fasti_state::calendars::working_copy::WorkingCopy;
-use fasti_state::rules::adoption::Scope;
 use fasti_state::rules::record::PolicyRecord;
 use fasti_state::snapshot::Snapshot;
 use fasti_state::{CalendarState, State, derive};
 
-use self::overwrites::Writer;
 use self::succession::Act;
 use crate::interpret::EditImpact;
 
@@ -59,8 +55,6 @@ struct Touched {
     /// The days and values that the request named. Only the command's first edit or decision sets this, so that a
     /// publisher's approval names no more than its publication.
     named: Option<Named>,
-    /// The request's author, if the request has no base and so may overwrite another user's change to an existing policy.
-    writer: Option<Writer>,
     /// Whether a statement affects this policy indirectly, through a policy that supersedes it. Its effects are listed
     /// last.
     is_predecessor: bool,
@@ -87,30 +81,20 @@ impl Watch {
         state: State<'_>,
         actor: &Actor,
         uid: &str,
-        fields: &FieldEdits,
         edit: &EditImpact,
     ) {
         let before = || snapshot(state, uid, Some(edit.before.clone()?));
         let Some(touched) = self.touch(uid, before) else { return };
 
-        let writer = || Writer::new(Scope::now(state), actor, uid, fields);
-        touched.note_request(&edit.named, writer);
+        touched.named.get_or_insert_with(|| edit.named.clone());
         touched.contributor = Some(actor.clone());
     }
 
     /// Records the policy before a publisher's approval. That approval comes without an edit if the working copy already
     /// has the published values.
-    pub(crate) fn before_adoption(
-        &mut self,
-        state: State<'_>,
-        actor: &Actor,
-        uid: &str,
-        named: &Named,
-    ) {
+    pub(crate) fn before_adoption(&mut self, state: State<'_>, uid: &str, named: &Named) {
         let Some(touched) = self.touch_stored(state, uid) else { return };
-
-        let writer = || Writer::new(Scope::now(state), actor, uid, &FieldEdits::new());
-        touched.note_request(named, writer);
+        touched.named.get_or_insert_with(|| named.clone());
     }
 
     /// Keeps an edit's result, so that [`Self::compare`] need not read the event again.
@@ -194,7 +178,6 @@ impl Watch {
             before: before(),
             after: None,
             named: None,
-            writer: None,
             is_predecessor: false,
             is_approved: false,
             contributor: None,
@@ -204,29 +187,12 @@ impl Watch {
 }
 
 impl Touched {
-    /// Records the days and values that the request named, and its author. Only the first call has an effect.
-    fn note_request(&mut self, named: &Named, writer: impl FnOnce() -> Writer) {
-        if self.named.is_some() {
-            return;
-        }
-        let may_overwrite = self.before.is_some() && !named.has_base();
-        self.writer = may_overwrite.then(writer);
-        self.named = Some(named.clone());
-    }
-
     /// Returns the command's effects on this policy, and adds the warnings about them.
     fn compare(self, state: State<'_>, uid: &str, warnings: &mut Vec<Warning>) -> Effects {
         let before = self.before;
         let record = record(state, uid, self.after);
         let after = record.as_ref().and_then(Snapshot::of);
-        let mut named = self.named.unwrap_or_default();
-
-        if let (Some(writer), Some(before), Some(after)) = (self.writer, &before, &after) {
-            let found = writer.overwrites(Scope::now(state), uid, before, after, &named);
-            warnings.extend(found.warnings);
-            // These parts need no second warning as surprises.
-            named.note_reported(found.parts);
-        }
+        let named = self.named.unwrap_or_default();
 
         let (effects, surprises) =
             Snapshot::compare([before.as_ref(), after.as_ref()], &named, state.calendars.today());

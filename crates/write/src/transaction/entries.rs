@@ -101,7 +101,7 @@ impl Transaction<'_> {
         }
         if let Some(watch) = &mut self.notes.watch {
             let state = State::new(self.log, self.calendars);
-            watch.before_edit(state, &self.actor, uid, &edits, effect);
+            watch.before_edit(state, &self.actor, uid, effect);
         }
 
         let open = self.keep_conflicts(uid, &mut edits, effect, branch.as_ref());

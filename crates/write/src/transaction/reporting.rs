@@ -37,7 +37,7 @@ impl Transaction<'_> {
     pub(crate) fn note_adoption(&mut self, uid: &str, named: &Named) {
         if let Some(watch) = &mut self.notes.watch {
             let state = State::new(self.log, self.calendars);
-            watch.before_adoption(state, &self.actor, uid, named);
+            watch.before_adoption(state, uid, named);
         }
     }
 
