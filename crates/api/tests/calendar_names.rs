@@ -79,7 +79,11 @@ fn every_write_finds_a_calendar_by_any_of_its_names() {
             let got = write(&office, &uid, name);
             assert!(got.status < 300, "{uid}: {}", got.text);
             assert_eq!(calendar_of(&office, &uid), id, "{uid}");
-            assert_eq!(got.text.contains("is the calendar"), name != id, "{uid}: {}", got.text);
+            assert!(
+                !got.text.contains("warning_codes") && !got.text.contains("\"code\""),
+                "{uid}: {}",
+                got.text
+            );
         }
     }
     assert_eq!(ids(&office), json!(["council", "default", "policies"]));

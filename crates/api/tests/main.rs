@@ -51,6 +51,7 @@ mod timeline;
 mod tokens;
 mod unread_bodies;
 mod users;
+mod warnings;
 
 /// The node's allocator, which is faster than the C library's.
 #[global_allocator]

@@ -62,6 +62,9 @@ pub struct Written {
     /// Whether the event is approved and now differs from that version. Calendars show the change once it is approved.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub pending: bool,
+    /// Whether the write took effect beside other changes to its policy, which still await approval.
+    #[serde(skip)]
+    pub leaves_pending: bool,
     /// Whether this is the result of an earlier request with the same idempotency key.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replayed: bool,
@@ -77,6 +80,7 @@ impl Written {
             created,
             warnings: Vec::new(),
             pending: false,
+            leaves_pending: false,
             replayed: false,
         }
     }

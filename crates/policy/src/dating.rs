@@ -55,6 +55,11 @@ impl Dated {
     }
 }
 
+/// Whether a publication is marked as a draft or a proposal.
+pub fn asks_for_review(publication: &PolicyEvent) -> bool {
+    publication.terms.get(REVIEW.member).is_some_and(|review| !review.is_null())
+}
+
 /// Whether a publication asks for approval in the same request.
 pub fn is_proposal(publication: &PolicyEvent) -> bool {
     publication.terms.get(REVIEW.member).is_some_and(|review| review == PROPOSAL)

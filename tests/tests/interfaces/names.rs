@@ -98,7 +98,7 @@ fn a_title_at_another_office_creates_no_twin_and_diverts_no_hold() {
     core.api().send("PUT", "/v1/events/minutes", &minutes).unwrap();
     cluster.wait_until_equal().unwrap();
     let add = ["event", "add", "--title", "Vote", "--start", "2030-04-02", "--calendar", "Council"];
-    warns(erie.dir(), &add, r#""Council" is the calendar "council""#);
+    says(erie.dir(), &add);
     cluster.wait_until_equal().unwrap();
     let held = says(core.dir(), &["retention", "Council", "--hold", "case 1"]);
     assert!(held.contains("calendar council\nCovered by the hold: 2 events"), "{held}");

@@ -54,13 +54,12 @@ fn holds_by_title_and_policy_id_protect_their_events() {
         );
     }
 
-    for (args, warning) in [
-        (["keep", "Procurment", "--hold", "case 6"], "\"bids\" (Procurement)"),
-        (["keep", "Procurement", "1y", "--yes"], "\"Procurement\" is the calendar \"bids\""),
-    ] {
-        let said = fasti().says(core, &args).unwrap();
-        assert!(said.status == 0 && said.err.contains(warning), "{said:?}");
-    }
+    let mistyped = fasti().says(core, &["keep", "Procurment", "--hold", "case 6"]).unwrap();
+    assert!(
+        mistyped.status == 0 && mistyped.err.contains("\"bids\" (Procurement)"),
+        "{mistyped:?}"
+    );
+    says(core, &["keep", "Procurement", "1y", "--yes"]);
     says(core, &["keep", "Procurement", "--release", "--yes"]);
     wait_for("the released event to expire", || Ok(!exists("bids"))).unwrap();
 }

@@ -212,10 +212,9 @@ pub(super) async fn subscription_warnings(app: &AppState) -> Result<Vec<Warning>
     let status = app.handle.ask(StatusWithoutConflicts).await?;
     for system in status.systems.iter().filter(|system| system.office != status.office) {
         let name = format!("{:?} at {}", system.name, system.office_name);
-        // Other offices report only the scheme, which feeds share with webhooks.
+        // Other offices report only the scheme, so their HTTP feeds look like webhooks, and are not named.
         match TargetKind::from_scheme(&format!("{}:", system.kind)) {
             Some(TargetKind::Feed) => feeds.push(name),
-            Some(TargetKind::Webhook) => feeds.push(format!("{name} (if it is a feed)")),
             Some(TargetKind::Mail) => mail.push(name),
             _ => {}
         }

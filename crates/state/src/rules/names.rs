@@ -99,14 +99,6 @@ impl CalendarNames {
         ))
     }
 
-    /// The warning for a write to a named calendar: the ID that is stored in place of the name, or a namesake.
-    pub fn write_warning(&self, name: &str) -> Option<Warning> {
-        match self.find(name).ok()? {
-            id if id == name => self.namesake_warning(name),
-            id => Some(Warning::new(WarningKind::Name, format!("{name:?} is the calendar {id:?}"))),
-        }
-    }
-
     /// The IDs that a legal hold with this name covers.
     pub fn held_by(&self, name: &str) -> Vec<&str> {
         // All offices can read a hold, so a private namesake must not be named by accident.
@@ -238,7 +230,7 @@ pub fn event_calendar(
         }
     }
     let id = names.destination(name).map_err(|error| invalid(CALENDAR, error.to_string()))?;
-    Ok((id.unwrap_or(name).to_owned(), names.write_warning(name)))
+    Ok((id.unwrap_or(name).to_owned(), names.namesake_warning(name)))
 }
 
 /// Resolves the names in legal holds. A name means the same to every operator, so this sees all private data.

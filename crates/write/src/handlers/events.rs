@@ -212,16 +212,11 @@ fn note_pending(tx: &Transaction<'_>, mut written: Written, edit: Option<Index>)
     // Only a policy that was published without an approval can take an edit while other changes wait.
     let is_published = record.stage() == PolicyStage::Published;
     written.pending = !is_published || edit.is_none_or(|at| record.lifecycle.holds_back(at));
-    written.warnings.push(match written.pending {
-        true => Warning::new(
-            WarningKind::Pending,
-            format!("this change to {id:?} is pending; {effect} until it is approved"),
-        ),
-        false => Warning::new(
-            WarningKind::Remainder,
-            format!("this change applies; other changes to {id:?} still await approval"),
-        ),
-    });
+    written.leaves_pending = !written.pending;
+    if written.pending {
+        let text = format!("this change to {id:?} is pending; {effect} until it is approved");
+        written.warnings.push(Warning::new(WarningKind::Pending, text));
+    }
     written
 }
 

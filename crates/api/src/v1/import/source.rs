@@ -160,7 +160,7 @@ pub(super) async fn resolve_calendar(
     let warning = match found {
         Some(id) => {
             let typed = std::mem::replace(name, id.into());
-            names.write_warning(&typed)
+            names.namesake_warning(&typed)
         }
         // With only the two built-in calendars, a new name is no misspelling.
         None if names.iter().count() <= 2 => None,

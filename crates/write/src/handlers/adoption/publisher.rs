@@ -8,7 +8,7 @@
 
 use fasti_base::error::{CommandError, Who, Written, only};
 use fasti_base::person::Person;
-use fasti_base::warning::{Warning, WarningKind};
+use fasti_base::warning::Warning;
 use fasti_model::report_rules::Ignoring;
 use fasti_policy::PolicyEvent;
 use fasti_policy::fields::REVIEW;
@@ -113,7 +113,11 @@ pub(crate) fn adopt<'a>(
     }
 
     let is_created = working.is_none();
-    Ok(Written { warnings, ..Written::new(&uid, entry, tx.event(&uid)?.etag, is_created) })
+    Ok(Written {
+        warnings,
+        leaves_pending,
+        ..Written::new(&uid, entry, tx.event(&uid)?.etag, is_created)
+    })
 }
 
 fn check_may_adopt(log: &Replica) -> Result<(), CommandError> {
@@ -152,10 +156,6 @@ fn warnings(
                 .iter()
                 .map(|warning| warning.prefixed("if the pending changes are approved, ")),
         );
-        warnings.push(Warning::new(
-            WarningKind::Remainder,
-            "this publication is adopted; other changes to the policy still await approval",
-        ));
     }
     warnings
 }

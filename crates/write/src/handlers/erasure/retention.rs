@@ -229,5 +229,5 @@ fn calendar_of_edit(
         );
         return (name, Some(warning));
     }
-    (Kept::Calendar(id.to_owned()), visible.write_warning(typed))
+    (Kept::Calendar(id.to_owned()), None)
 }

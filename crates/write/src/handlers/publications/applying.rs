@@ -4,7 +4,7 @@
 //! version.
 
 use fasti_base::error::{CommandError, Object, Written};
-use fasti_base::warning::Warning;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::{Flat, Leaf};
 use fasti_policy::fields::{FROM, SUSPENDED};
 use fasti_policy::marks::under;
@@ -57,7 +57,10 @@ pub(super) fn apply_as(
         }
         change => write(tx, &uid, change, &publication.condition),
     };
-    let written = written.map_err(with_payload_name)?;
+    let mut written = written.map_err(with_payload_name)?;
+    if dating::asks_for_review(publication) {
+        written.warnings.retain(|warning| warning.kind != WarningKind::Pending);
+    }
 
     if is_dated && let Ok(after) = tx.event(&uid) {
         warnings.extend(advice::on_stay(publication, after.event.object(), tx.calendars().today()));
@@ -137,8 +140,7 @@ pub(super) fn still_pending(
     publication: &PolicyEvent,
     written: &Written,
 ) -> Option<Vec<FieldOutcome>> {
-    // A write that applies beside a pending change always has a warning, so one without any needs no search.
-    if written.pending || written.warnings.is_empty() {
+    if !written.leaves_pending {
         return None;
     }
 
