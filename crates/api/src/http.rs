@@ -9,10 +9,11 @@ pub(crate) mod csv;
 pub(crate) mod dry_run;
 pub(crate) mod entry_log;
 pub(crate) mod extract;
-mod ignored;
+
 pub(crate) mod json;
 pub(crate) mod operation;
 pub(crate) mod paging;
 pub(crate) mod problem;
 pub(crate) mod response;
+mod unknown;
 pub(crate) mod unread_body;

@@ -56,9 +56,9 @@ fn open_objects(schemas: &Value, schema: &Value, path: &str, found: &mut Vec<Str
 }
 
 #[test]
-fn every_write_route_refuses_or_names_an_unknown_member() {
+fn every_write_route_refuses_an_unknown_member() {
     let description: Value = serde_json::from_str(fasti_api::openapi_description()).unwrap();
-    let (node, mut warned, mut nested) = (with_policy(json!({})), Vec::new(), Vec::new());
+    let (node, mut refused, mut nested) = (with_policy(json!({})), Vec::new(), Vec::new());
     post(&node, "/v1/users", &json!({ "name": "A", "role": "reader" }));
     for (path, methods) in description["paths"].as_object().unwrap() {
         for (method, operation) in methods.as_object().unwrap() {
@@ -86,13 +86,9 @@ fn every_write_route_refuses_or_names_an_unknown_member() {
                     .header(JSON.0, JSON.1);
                 let mut response = agent().run(request.body(body).unwrap()).unwrap();
                 let text = response.body_mut().read_to_string().unwrap();
-                if response.status().is_success() {
-                    let all = format!("{:?} {text}", response.headers().get("fasti-warning"));
-                    assert!(
-                        all.contains(r#"\"unknown\": ignored"#),
-                        "{method} {path}{query}: {all}"
-                    );
-                    warned.push(format!("{method} {path}{query}"));
+                assert!(!response.status().is_success(), "{method} {path}{query}: {text}");
+                if text.contains(r#"\"unknown\": unknown in"#) {
+                    refused.push(format!("{method} {path}{query}"));
                 }
             }
         }
@@ -100,26 +96,13 @@ fn every_write_route_refuses_or_names_an_unknown_member() {
     for route in
         ["post /v1/policies/{id}/propose", "put /v1/four-eyes", "patch /v1/events/{uid}?unknown=1"]
     {
-        assert!(warned.iter().any(|warned| warned == route), "{route}: {warned:#?}");
+        assert!(refused.iter().any(|refused| refused == route), "{route}: {refused:#?}");
     }
-    // Only a body's own members get warnings, so inner objects must refuse others. This one is ignored whole, with a warning.
+    // Only a body's own members are checked, so inner objects must refuse others. This one is ignored whole, with a warning.
     nested.retain(|at| {
         !at.starts_with("/v1/import/finish/mapping/") || !at.contains("other_sources")
     });
     assert_eq!(nested, [""; 0]);
-}
-
-#[test]
-fn an_unknown_member_of_an_approval_or_a_revocation_gets_a_warning() {
-    let node = with_policy(json!({}));
-    assert_eq!(json(&node, "PUT /v1/four-eyes", r#"{"on":false}"#).header("fasti-warning"), "");
-    for (action, state) in [("approve", "approved"), ("revoke", "withdrawn")] {
-        let body = json!({ "comment": "Court order", "supersedes": null });
-        let decided = post(&node, &format!("/v1/policies/A/{action}?dry_run=false"), &body);
-        assert_eq!(decided["state"], state);
-        let expected = "\"comment\": ignored, because this route does not read it";
-        assert_eq!(decided["warnings"], json!([expected]));
-    }
 }
 
 #[test]
@@ -317,11 +300,6 @@ fn an_event_names_the_times_that_it_cannot_set() {
     let mut read = json(&node, "GET /v1/events/a", "").json();
     read["title"] = json!("Lunch");
     assert_eq!(write("PUT /v1/events/a", &read)["warnings"], Value::Null);
-
-    write("PATCH /v1/events/a", &json!({ "recurrenceRules": [{ "frequency": "daily" }] }));
-    let split = json!({ "recurrence_id": "2090-01-03T09:00:00", "patch": { "created": old } });
-    let got = json(&node, "POST /v1/events/a/split", &split.to_string());
-    assert!(warnings(&got).contains("patch/created"), "{}", got.text);
 }
 
 #[test]

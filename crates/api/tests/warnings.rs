@@ -61,3 +61,22 @@ fn a_retry_gets_the_same_codes() {
     assert_eq!(retry["replayed"], true, "{retry}");
     assert_eq!(retry["warning_codes"], json!(["pending"]), "{retry}");
 }
+
+#[test]
+fn an_approval_with_a_misspelled_member_approves_nothing() {
+    let node = with_approved_policy();
+    publish(&node, "policy_start", &json!({ "policy_id": "B", "start_date": "2091-04-01" }));
+
+    let typo = json!({ "supercedes": ["A"] });
+    write(&node, "POST /v1/policies/B/approve", &typo).assert_problem(
+        400,
+        "malformed",
+        "supercedes",
+    );
+    assert_eq!(read(&node, "/v1/policies/B")["approved"], json!([]));
+
+    // Null says nothing, and every route honors a flag that is off.
+    let approved =
+        ok(&node, "POST /v1/policies/B/approve?dry_run=false", &json!({ "comment": null }));
+    assert_eq!(approved["state"], "approved");
+}

@@ -1,4 +1,4 @@
-//! Refuses a write that asks for a dry run in a place where its route does not read that flag, and warns of any other
+//! Refuses a write that asks for a dry run in a place where its route does not read that flag, or that has any other
 //! member that it does not read.
 //!
 //! A client that sends `?dry_run=true` to a route without dry runs would otherwise make a real change. The flag can be in
@@ -22,7 +22,7 @@ use serde_json::value::RawValue;
 
 use crate::http::operation::{Operation, Schemas};
 use crate::http::problem::Problem;
-use crate::http::{body, ignored};
+use crate::http::{body, unknown};
 
 const FLAGS: [&str; 2] = ["dry_run", "preview"];
 
@@ -42,7 +42,7 @@ impl Rule {
     /// For a handler without a description, which reads its own body and has no dry run.
     pub(crate) fn undescribed() -> Arc<Self> {
         // The schema `true` accepts anything, and names no member.
-        let places = Places { query: true.into(), body: true.into(), has_warnings: false };
+        let places = Places { query: true.into(), body: true.into() };
         Arc::new(Self { describers: Vec::new(), places: places.into() })
     }
 
@@ -71,34 +71,28 @@ pub(crate) async fn guard(
     places.refuse(unread_flag_in_form(query, &places.query), "query")?;
     places.refuse(flag_in_headers(&parts.headers), "headers")?;
 
-    let mut unread = Vec::new();
-    if ignored::is_lenient(&places.query) {
-        let names = pairs(query).map(|(name, _)| name);
-        unread.extend(names.filter(|name| !reads(&places.query, name)));
+    if unknown::is_lenient(&places.query) {
+        let mut names: Vec<String> = pairs(query).map(|(name, _)| name).collect();
+        // A flag that gets here is off, as in `dry_run=false`. Every route honors that, and every route takes a confirmation.
+        names.retain(|name| !reads(&places.query, name) && !is_flag(name) && name != "confirm");
+        unknown::refuse(&names, "query")?;
     }
 
-    // If the handler reads no body, it is checked here, both as JSON and as a form.
-    let unread_in_body = Arc::new(OnceLock::new());
+    // If the handler reads no body, it is checked here, both as a form and as JSON.
     if places.body.is_null() && !content.is_end_stream() {
         let bytes = body::read(content, body::EVENT_BYTES_MAX).await?;
-        places.check_json(&bytes, &unread_in_body)?;
         places
             .refuse(unread_flag_in_form(&String::from_utf8_lossy(&bytes), &Value::Null), "body")?;
+        places.check_json(&bytes)?;
         content = bytes.into();
     }
 
     // Other bodies are checked when the handler reads them, within its own size limit.
     let check: body::Check = {
         let rule = Arc::clone(&rule);
-        let unread_in_body = Arc::clone(&unread_in_body);
-        Box::new(move |bytes| rule.places().check_json(bytes, &unread_in_body))
+        Box::new(move |bytes| rule.places().check_json(bytes))
     };
-    let response = body::CHECK.scope(check, next.run(Request::from_parts(parts, content))).await;
-
-    unread.extend(unread_in_body.get().into_iter().flatten().cloned());
-    // A flag that gets here is off, as in `dry_run=false`. Every route honors that, so it needs no warning.
-    unread.retain(|name| !is_flag(name));
-    Ok(ignored::warn(response, &unread, places.has_warnings).await)
+    Ok(body::CHECK.scope(check, next.run(Request::from_parts(parts, content))).await)
 }
 
 /// Whether a query asks for a dry run. On a route that reads `dry_run`, [`guard`] has refused every other spelling.
@@ -110,8 +104,6 @@ pub(crate) fn is_in_query(uri: &Uri) -> bool {
 struct Places {
     query: Value,
     body: Value,
-    /// Whether its response has the member `warnings`.
-    has_warnings: bool,
 }
 
 impl Places {
@@ -119,7 +111,7 @@ impl Places {
         let mut schemas = Schemas::new();
         let mut operation = Operation::new(&mut schemas);
         describers.iter().for_each(|describe| describe(&mut operation));
-        let Operation { query, body, successes, .. } = operation;
+        let Operation { query, body, .. } = operation;
 
         let query = match query {
             Some(schema) => resolve(schema, &schemas.requests),
@@ -132,27 +124,26 @@ impl Places {
             }
             None => Value::Null,
         };
-        let has_warnings = successes
-            .into_iter()
-            .filter_map(|success| success.content)
-            .any(|(_, schema)| reads(&resolve(schema, &schemas.responses), "warnings"));
-        Self { query, body, has_warnings }
+        Self { query, body }
     }
 
-    /// Refuses a JSON body with a flag that the route does not read. Stores the other ignored members in `unread`.
-    fn check_json(&self, bytes: &[u8], unread: &OnceLock<Vec<String>>) -> Result<(), Problem> {
-        let mut names =
-            if ignored::is_lenient(&self.body) { ignored::members(bytes) } else { Vec::new() };
-        names.retain(|name| !reads(&self.body, name));
-        // An event in the body may set `created` or `updated`, which are ignored too.
-        for member in ["event", "patch"].into_iter().filter(|name| reads(&self.body, name)) {
-            names.extend(ignored::derived_times(bytes, member));
-        }
-        unread.get_or_init(|| names);
-
-        // The handler reports a malformed body.
+    /// Refuses a JSON body with a flag or another member that the route does not read.
+    fn check_json(&self, bytes: &[u8]) -> Result<(), Problem> {
         let found = serde_json::Deserializer::from_slice(bytes).deserialize_any(InJson(&self.body));
-        self.refuse(found.unwrap_or_default(), "body")
+        self.refuse(found.unwrap_or_default(), "body")?;
+        if !unknown::is_lenient(&self.body) {
+            return Ok(());
+        }
+
+        match unknown::members(bytes) {
+            Some(mut names) => {
+                names.retain(|name| !reads(&self.body, name) && !is_flag(name));
+                unknown::refuse(&names, "body")
+            }
+            None if self.body.is_null() => Err(Problem::malformed("this request takes no body")),
+            // The handler reports a malformed body.
+            None => Ok(()),
+        }
     }
 
     /// Fails if a misplaced flag was found, and says where the route expects it.
