@@ -61,18 +61,18 @@ fn new_filters_are_resolved_and_doctor_lists_stored_names_without_a_match() {
         .unwrap();
     wait_for("the delivery", || Ok(has(&cluster.root().join("CRM"), "YSP"))).unwrap();
 
-    let warnings = add("Typo", "policy_begin", "Procurement").err;
-    assert!(
-        warnings.contains("policy_start") && warnings.contains("\"default\" (Calendar)"),
-        "{warnings}"
-    );
+    let url = format!("file://{}", cluster.root().display());
+    let mistyped = ["system", "add", "Typo", &url, "--types", "policy_begin"];
+    refuses(core, &mistyped, "the types are policy_start");
+    let warnings = add("Typo", "policy_start", "Procurement").err;
+    assert!(warnings.contains("\"default\" (Calendar)"), "{warnings}");
     api.send("PATCH", "/v1/calendars/bids", &json!({ "title": "Procurement" })).unwrap();
     let stranger = fasti_replication::log::entry::Signer::from_seed(&[7; 32]).office();
     let repeated = json!({ "calendars": ["Procurement"], "offices": [stranger] });
     let edited = api.send("PATCH", "/v1/subscriptions/Typo", &repeated).unwrap();
     assert_eq!(edited["calendars"], json!(["Procurement"]));
-    // Three values match nothing.
-    assert_eq!(edited["warnings"].as_array().unwrap().len(), 3, "{edited}");
+    // Two values match nothing.
+    assert_eq!(edited["warnings"].as_array().unwrap().len(), 2, "{edited}");
 
     for rule in [
         json!({ "calendar": "Legal", "hold": "case 5" }),
@@ -83,7 +83,7 @@ fn new_filters_are_resolved_and_doctor_lists_stored_names_without_a_match() {
         api.send("PUT", "/v1/retention", &rule).unwrap();
     }
     let doctor = fasti().says(core, &["doctor"]).unwrap().out;
-    for name in ["policy_begin", "Procurement", &stranger.to_string(), "Legal", "Calender", "YPS"] {
+    for name in ["Procurement", &stranger.to_string(), "Legal", "Calender", "YPS"] {
         assert!(doctor.contains(&format!("{name:?}")), "{name}: {doctor}");
     }
     assert!(!doctor.contains("YSP") && !doctor.contains("CRM"), "{doctor}");

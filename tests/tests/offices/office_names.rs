@@ -96,7 +96,7 @@ fn a_command_at_the_wrong_office_says_so() {
     let undo = words("undo --person script --since 2020-01-01");
     refuses(core.dir(), &undo, "run it at Erie");
     let earlier = words("undo --person script --since 2020-01-01 --until 2020-02-01");
-    warns(core.dir(), &earlier, "this office has no user \"script\"");
+    refuses(core.dir(), &earlier, "this office has no user \"script\"");
     assert!(says(erie.dir(), &undo).contains("canceled"));
 
     for line in [

@@ -260,7 +260,7 @@ async fn parse(app: &AppState, body: SubscribeBody) -> Result<NewSubscription, P
     Ok(NewSubscription {
         name: body.name,
         target,
-        filter: names.resolve(filter, &Filter::default()),
+        filter: names.resolve(filter, &Filter::default())?,
         start: parse_start(body.start.as_deref())?,
         secret: Secret(secret.into_bytes()),
     })

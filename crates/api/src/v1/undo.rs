@@ -135,7 +135,7 @@ async fn undo_in_batches(
     Ok(result)
 }
 
-/// Says if there was nothing to undo because the user works at another office, or is unknown.
+/// Says if there was nothing to undo because the user works at another office. Fails if the user is unknown.
 async fn explain_empty(
     app: &AppState,
     person: String,
@@ -156,8 +156,8 @@ async fn explain_empty(
             result.other_offices.join(" and at ")
         )));
     } else if is_user_name && app.people.resolve(&person).is_none() {
-        result.warnings.push(Warning::new(
-            WarningKind::Name,
+        return Err(invalid(
+            "person",
             format!("this office has no user {person:?}; see fasti user list"),
         ));
     }

@@ -78,7 +78,7 @@ pub(crate) async fn edit(
     let filter = edited_filter(&app, &before, new_target.as_ref().unwrap_or(&before.target), &body);
 
     let names = FilterNames::load(&app).await?;
-    let filter = names.resolve(filter, &before.filter);
+    let filter = names.resolve(filter, &before.filter)?;
     let name = body.name.as_ref().unwrap_or(&before.name);
     if let Some(target) = &mut new_target {
         names.resolve_option(target, name, Some(&before.target))?;

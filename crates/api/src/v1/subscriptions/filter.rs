@@ -1,7 +1,8 @@
 //! Resolves and checks the names in a subscription's filter and options.
 //!
 //! A filter matches types, calendars and offices, but only by their IDs. Users may type a calendar's title instead, such as "Board
-//! Meetings", which is replaced with its ID when the subscription is saved. A name that matches nothing is kept, with a warning.
+//! Meetings", which is replaced with its ID when the subscription is saved. An unknown type is refused. An unknown calendar
+//! may be added later, so it is kept, with a warning.
 
 use std::collections::BTreeSet;
 
@@ -32,7 +33,11 @@ impl FilterNames {
 
     /// Replaces new names with their IDs. Stored names stay, because a client that repeats its
     /// settings must not start to receive more.
-    pub(super) fn resolve(&self, filter: Filter, stored: &Filter) -> Filter {
+    pub(super) fn resolve(&self, filter: Filter, stored: &Filter) -> Result<Filter, Problem> {
+        for name in filter.types.difference(&stored.types).filter(|name| *name != NO_CHANGES) {
+            names::change_type(name).map_err(|error| invalid("types", error.to_string()))?;
+        }
+
         let types = filter
             .types
             .iter()
@@ -41,7 +46,7 @@ impl FilterNames {
             .calendars
             .iter()
             .map(|name| id_if_new(name, &stored.calendars, self.calendars.find(name)));
-        Filter { types: types.collect(), calendars: calendars.collect(), ..filter }
+        Ok(Filter { types: types.collect(), calendars: calendars.collect(), ..filter })
     }
 
     /// Replaces a new name in the option `calendar` with its ID. A stored one stays, because a feed's UIDs depend on it.
