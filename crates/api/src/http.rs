@@ -9,7 +9,6 @@ pub(crate) mod csv;
 pub(crate) mod dry_run;
 pub(crate) mod entry_log;
 pub(crate) mod extract;
-
 pub(crate) mod json;
 pub(crate) mod operation;
 pub(crate) mod paging;

@@ -80,3 +80,59 @@ fn an_approval_with_a_misspelled_member_approves_nothing() {
         ok(&node, "POST /v1/policies/B/approve?dry_run=false", &json!({ "comment": null }));
     assert_eq!(approved["state"], "approved");
 }
+
+#[test]
+fn a_malformed_rule_is_refused() {
+    let node = TestNode::start();
+    let rules = |frequency: &str| json!({ "start": "2090-04-03T09:00:00", "recurrenceRules": [{ "frequency": frequency }] });
+
+    write(&node, "PUT /v1/events/a", &rules("weakly")).assert_problem(422, "invalid", "frequency");
+    assert_eq!(json(&node, "GET /v1/events/a", "").status, 404);
+
+    ok(&node, "PUT /v1/events/a", &rules("weekly"));
+    let patch = json!({ "recurrenceRules": [{ "frequency": "weakly" }] });
+    write(&node, "PATCH /v1/events/a", &patch).assert_problem(422, "invalid", "frequency");
+    let split = json!({ "recurrence_id": "2090-04-10T09:00:00", "patch": patch });
+    write(&node, "POST /v1/events/a/split", &split).assert_problem(422, "invalid", "frequency");
+    assert_eq!(read(&node, "/v1/events/a")["recurrenceRules"][0]["frequency"], "weekly");
+}
+
+#[test]
+fn a_private_occurrence_hides_a_public_series_only_after_a_confirmation() {
+    let node = TestNode::start();
+    let series =
+        json!({ "start": "2090-04-03T09:00:00", "recurrenceRules": [{ "frequency": "weekly" }] });
+    ok(&node, "PUT /v1/events/a", &series);
+    let patch =
+        json!({ "recurrenceOverrides": { "2090-04-10T09:00:00": { "privacy": "private" } } });
+
+    let refused = write(&node, "PATCH /v1/events/a", &patch);
+    assert_eq!(refused.json()["warning_codes"], json!(["series_hidden"]), "{}", refused.text);
+    assert_eq!(read(&node, "/v1/events/a")["privacy"], Value::Null);
+
+    let confirmed = ok(&node, "PATCH /v1/events/a?confirm=true", &patch);
+    assert_eq!(confirmed["warnings"], Value::Null);
+    assert_eq!(read(&node, "/v1/events/a")["privacy"], "private");
+}
+
+#[test]
+fn an_edit_of_a_policys_meeting_applies_whole_or_not_at_all() {
+    let node = TestNode::start();
+    let meeting = json!({ "time": "09:00", "timeZone": "Etc/UTC", "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=MO" });
+    let payload = json!({ "policy_id": "A", "start_date": "2090-04-01", "fasti:meeting": meeting });
+    publish(&node, "policy_start", &payload);
+    let events = read(&node, "/v1/events?from=2090-04-01&to=2090-05-01");
+    let mut uids =
+        events["events"].as_array().unwrap().iter().filter_map(|event| event["uid"].as_str());
+    let uid = uids.find(|uid| fasti_policy::parts::is_meeting(uid)).unwrap();
+    let request = format!("PATCH /v1/events/{uid}");
+    let before = read(&node, "/v1/policies/A")["etag"].take();
+
+    // The terms can hold the new duration, but an event cannot change their title.
+    let refused = write(&node, &request, &json!({ "duration": "PT2H", "title": "Drill" }));
+    assert_eq!(refused.status, 403, "{}", refused.text);
+    assert_eq!(read(&node, "/v1/policies/A")["etag"], before);
+
+    ok(&node, &request, &json!({ "duration": "PT2H" }));
+    assert_ne!(read(&node, "/v1/policies/A")["etag"], before);
+}

@@ -234,8 +234,8 @@ kinds! {
     MissedRequests = "missed_requests", Warn;
     /// The sign-off is recorded, although a document that it covers has not arrived.
     DocumentMissing = "document_missing", Warn;
-    /// One private occurrence would hide the whole series.
-    SeriesHidden = "series_hidden", Warn;
+    /// One private occurrence would hide a whole series that others see.
+    SeriesHidden = "series_hidden", Confirm;
     /// The event is stored, and is more private than its author may expect. That discloses nothing.
     StaysPrivate = "stays_private", Warn;
     /// The event is public here, and another office keeps its own private version.

@@ -1,8 +1,8 @@
-//! Normalizes an edit's nonstandard zone names and rules if their meaning is clear, and warns about the others.
+//! Normalizes an edit's nonstandard zone names and rules if their meaning is clear, and refuses or warns about the others.
 
-use fasti_base::error::{CommandError, Object};
+use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::warning::{Warning, WarningKind};
-use fasti_calendar::{NORMALIZED, Zone};
+use fasti_calendar::{Diagnostic, NORMALIZED, Problem, Zone};
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
@@ -40,6 +40,23 @@ pub fn normalize(before: &Flat, edits: &mut FieldEdits) -> Result<(), CommandErr
         } else {
             edits.insert(path, Some(normalized));
         }
+    }
+    Ok(())
+}
+
+/// Refuses a malformed rule or override, unless the event had it `before`.
+///
+/// For example, a meeting with the frequency `weakly` would take place only once.
+pub fn check_rules(before: Option<&Object>, after: &Object) -> Result<(), CommandError> {
+    let stored = before.map(fasti_calendar::diagnose).unwrap_or_default();
+    for found in fasti_calendar::diagnose(after).iter().filter(|found| !stored.contains(found)) {
+        let Diagnostic::Unusable(problem) = found else { continue };
+        let member = match problem {
+            Problem::Rule(_) | Problem::ManyRules { .. } => "recurrenceRules",
+            Problem::Override { .. } => "recurrenceOverrides",
+            _ => continue,
+        };
+        return Err(invalid(member, problem.to_string()));
     }
     Ok(())
 }

@@ -23,7 +23,7 @@ use fasti_state::rules::{self, meetings, policies, room_zones, staff};
 use jiff::Timestamp;
 use serde_json::json;
 
-use super::events::{resolve_calendar, write};
+use super::events::{resolve_calendar, write, write_checked};
 use super::rooms::reconcile::{Refused, Wanted, reconcile};
 use super::rooms::{claims, meeting_rooms};
 use crate::interpret::{Change, check_not_part};
@@ -121,7 +121,8 @@ fn write_event(
             event.extend(zone_patch);
         }
         resolve_calendar(tx, &mut event)?;
-        for warning in write(tx, uid, Change::Replace(event), &Condition::Always)?.warnings {
+        for warning in write_checked(tx, uid, Change::Replace(event), &Condition::Always)?.warnings
+        {
             tx.warn(warning);
         }
     } else if room_zones::has_floating_time(&tx.event(uid)?.event) && !zone_patch.is_empty() {

@@ -9,11 +9,12 @@
 mod uploads;
 
 use fasti_base::error::{CommandError, Condition, Object, Written, invalid};
-use fasti_base::warning::{Warning, WarningKind};
+use fasti_base::warning::{Warning, WarningKind, WarningList as _};
 use fasti_events::address;
 use fasti_events::meeting::Meeting;
 use fasti_events::place::{CALENDAR, CALENDAR_UIDS, Place};
 use fasti_events::privacy::Privacy;
+use fasti_events::schedule_input;
 use fasti_model::PolicyStage;
 use fasti_model::command::Respond;
 use fasti_replication::log::graph::Index;
@@ -39,6 +40,29 @@ pub fn write(
 ) -> Result<Written, CommandError> {
     let interpretation = tx.interpret(uid, change, condition)?;
     apply(tx, uid, interpretation)
+}
+
+/// Like [`write()`], for a user's or program's request. Unlike a calendar app, its author can correct or confirm it.
+pub(super) fn write_checked(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    change: Change<'_>,
+    condition: &Condition,
+) -> Result<Written, CommandError> {
+    let interpretation = tx.interpret(uid, change, condition)?;
+    if let Interpretation::Edit(edit) = &interpretation {
+        let effect = edit.effect();
+        if effect.warnings.has_kind(WarningKind::Schedule) {
+            let before = effect.before.as_ref().map(|event| event.object());
+            schedule_input::check_rules(before, effect.after.object())?;
+        }
+        let unasked = effect.warnings.iter().filter(|warning| warning.kind.needs_confirmation());
+        tx.require_confirmation(unasked.cloned().collect())?;
+    }
+
+    let mut written = apply(tx, uid, interpretation)?;
+    written.warnings.retain(|warning| !warning.kind.needs_confirmation());
+    Ok(written)
 }
 
 /// Resolves the calendar of an event or a patch in advance, for a command whose response is no [`Written`].

@@ -164,10 +164,11 @@ pub(super) fn protect_occurrences(
         return Ok(None);
     }
     edits.insert(Privacy::FIELD.into(), Some(wanted.leaf()));
-    Ok(Some(Warning::new(
-        WarningKind::SeriesHidden,
-        format!("the whole series is {}, because one of its occurrences is", wanted.as_str()),
-    )))
+    let was_visible = before == Privacy::Public && target.current().is_some();
+    let kind = if was_visible { WarningKind::SeriesHidden } else { WarningKind::StaysPrivate };
+    let text =
+        format!("the whole series is {}, because one of its occurrences is", wanted.as_str());
+    Ok(Some(Warning::new(kind, text)))
 }
 
 /// The fields of a deleted calendar.

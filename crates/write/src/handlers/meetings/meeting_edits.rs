@@ -53,7 +53,7 @@ pub fn write(
     };
     let mut written = match try_write(tx, uid, &change, condition)? {
         Some(written) => written,
-        None => events::write(tx, uid, change, condition)?,
+        None => events::write_checked(tx, uid, change, condition)?,
     };
     tx.report(ignored, false, &mut written.warnings);
     Ok(written)
@@ -158,22 +158,26 @@ pub(crate) fn split(
     Ok(Some([preceding, following]))
 }
 
-/// Writes what the terms can hold of an edit. With `may_be_half`, a new event can take the place of removed meetings.
+/// Writes what the terms can hold of a calendar's edit, whose removed meetings a new event can replace. Any other edit must apply
+/// whole.
 pub(crate) fn edit(
     tx: &mut Transaction<'_>,
     uid: &str,
     before: &Object,
     after: &Object,
-    may_be_half: bool,
+    is_from_calendar: bool,
 ) -> Result<Outcome, CommandError> {
     let series = load(tx, uid)?;
     let edit = series.edit(before, after);
     let removes_meetings = edit.cut.is_some() || !edit.deleted.is_empty();
-    if may_be_half && removes_meetings {
+    if is_from_calendar && removes_meetings {
         return joining::remove_meetings(tx, &series, edit, after);
     }
 
     let mut outcome = Outcome::new(tx, uid, edit);
+    if !is_from_calendar && !outcome.edit.dropped.is_empty() {
+        return Err(outcome.refusal());
+    }
     outcome.write_terms(tx)?;
     Ok(outcome)
 }

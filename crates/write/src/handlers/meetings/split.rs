@@ -15,6 +15,7 @@ use fasti_events::parsed::Event;
 use fasti_events::place::{KNOWN_AS, NAME};
 use fasti_events::privacy::Privacy;
 use fasti_events::room_label::remove_room_labels;
+use fasti_events::schedule_input;
 use fasti_events::{overrides, responses, series_edit, time_fields};
 use fasti_model::command::Split;
 use fasti_model::{Conflict, EventView};
@@ -67,6 +68,7 @@ pub fn split(tx: &mut Transaction<'_>, request: Split) -> Result<[EventView; 2],
     let fields = patched(tx, &following, patch)?;
     let unpatched = Event::new(following);
     let mut following = check_new(tx, &new_uid, &fields)?;
+    schedule_input::check_rules(Some(unpatched.object()), &following)?;
     // If the patch changed a text, a formatted copy of the old text must go.
     ical::formatted::drop_outdated_twins(&original, &mut following);
     check_holds(tx, &uid, Event::new(following.clone()).calendar())?;

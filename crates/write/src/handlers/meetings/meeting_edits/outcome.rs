@@ -1,7 +1,7 @@
 //! Publishes the change to a policy's terms that an edit of its meeting amounts to, and reports the result.
 //!
-//! The change can apply, await approval, or be dropped in whole or in part because the terms cannot express it. The API gets that
-//! as warnings. A calendar shows no warnings, so its copy of the meeting gets an edit note, and it must fetch the meeting again.
+//! The change can apply, await approval, or be dropped in whole or in part because the terms cannot express it. The API then gets
+//! a refusal. A calendar shows no warnings, so its copy of the meeting gets an edit note, and it must fetch the meeting again.
 //!
 //! A policy's meeting can be several series, because an amendment of the meeting ends one series and begins another.
 
