@@ -138,7 +138,11 @@ fn the_routes_of_a_calendar_and_its_retention_accept_its_title() {
     assert_eq!(ids(&office), json!(["council", "default"]));
 
     let keep = |name: &str, months: Value| {
-        office.ok("PUT /v1/retention", json!({ "calendar": name, "months": months }));
+        let query = if name == "Legal" { "?confirm=true" } else { "" };
+        office.ok(
+            &format!("PUT /v1/retention{query}"),
+            json!({ "calendar": name, "months": months }),
+        );
         let status = office.get("/v1/status");
         let rules = status["kept"].as_array().into_iter().flatten();
         Value::from_iter(rules.map(|rule| json!([rule["calendar"], rule["months"]])))

@@ -13,7 +13,7 @@ fn deleting_a_calendar_that_is_held_by_its_title_leaves_its_events() {
     assert_eq!(send(&node, "MKCALENDAR /dav/calendars/bids/", &[], "").status, 201);
     for (request, body) in [
         ("PUT /v1/events/a", event),
-        ("PUT /v1/retention", json!({"calendar": "Procurement", "hold": "case 5"})),
+        ("PUT /v1/retention?confirm=true", json!({"calendar": "Procurement", "hold": "case 5"})),
         ("PATCH /v1/calendars/bids", json!({"title": "Procurement"})),
     ] {
         let got = json(&node, request, &body.to_string());
@@ -82,7 +82,8 @@ fn held_and_erased_ids_stay_hidden() {
         ("event", "zebra-held"),
         ("event", "zebra-at-another-office"),
     ] {
-        operator.ok("PUT /v1/retention", json!({ kind: name, "hold": "case 5" }));
+        let query = if name == "zebra-at-another-office" { "?confirm=true" } else { "" };
+        operator.ok(&format!("PUT /v1/retention{query}"), json!({ kind: name, "hold": "case 5" }));
     }
     let rules = |by: &User<'_>| by.get("/v1/status")["kept"].as_array().unwrap().len();
     assert_eq!([&operator.add("olga", "operator"), &kim, &rita].map(rules), [5, 4, 1]);

@@ -136,3 +136,49 @@ fn an_edit_of_a_policys_meeting_applies_whole_or_not_at_all() {
     ok(&node, &request, &json!({ "duration": "PT2H" }));
     assert_ne!(read(&node, "/v1/policies/A")["etag"], before);
 }
+
+/// Returns the codes of a refusal that a confirmation would end.
+#[track_caller]
+fn needs_confirmation(node: &TestNode, request: &str, body: &Value) -> Value {
+    let got = write(node, request, body);
+    assert_eq!(got.status, 409, "{request}: {}", got.text);
+    got.json()["warning_codes"].take()
+}
+
+#[test]
+fn a_mistyped_hold_or_period_needs_a_confirmation() {
+    let node = with_approved_policy();
+    let rules = || read(&node, "/v1/status")["kept"].as_array().map_or(0, Vec::len);
+    let mistyped = [
+        json!({ "calendar": "polices", "hold": "case 5" }),
+        json!({ "calendar": "defualt", "months": 84 }),
+        json!({ "event": "B", "hold": "case 5" }),
+    ];
+
+    for (stored, rule) in mistyped.iter().enumerate() {
+        assert_eq!(needs_confirmation(&node, "PUT /v1/retention", rule), json!(["rule_unmatched"]));
+        assert_eq!(rules(), stored);
+
+        // The name may be that of another office's private calendar. Repeating it is then no mistake.
+        ok(&node, "PUT /v1/retention?confirm=true", rule);
+        ok(&node, "PUT /v1/retention", rule);
+        assert_eq!(rules(), stored + 1);
+    }
+}
+
+#[test]
+fn releasing_several_holds_at_once_needs_a_confirmation() {
+    let node = with_approved_policy();
+    let holds = || read(&node, "/v1/status")["kept"][0]["holds"].take();
+    for reason in ["case 1", "case 2"] {
+        let placed =
+            write(&node, "PUT /v1/retention", &json!({ "calendar": "policies", "hold": reason }));
+        assert_eq!((placed.status, placed.header("fasti-warning").is_empty()), (204, true));
+    }
+
+    let release = json!({ "calendar": "policies", "hold": null });
+    assert_eq!(needs_confirmation(&node, "PUT /v1/retention", &release), json!(["holds_released"]));
+    assert_eq!(holds(), json!(["case 1", "case 2"]));
+    ok(&node, "PUT /v1/retention?confirm=true", &release);
+    assert_eq!(holds(), Value::Null);
+}

@@ -222,9 +222,9 @@ kinds! {
     /// The erasure or search covers what it names. More may remain under another name, or out of Fasti's reach.
     Coverage = "coverage", Warn;
     /// A hold or a retention period would not reach what its name suggests, so events could be erased or kept by mistake.
-    RuleUnmatched = "rule_unmatched", Warn;
+    RuleUnmatched = "rule_unmatched", Confirm;
     /// A release without a reason would end several legal holds.
-    HoldsReleased = "holds_released", Warn;
+    HoldsReleased = "holds_released", Confirm;
     /// The change to a user or a URL applies, and the operator has another step to take.
     Access = "access", Warn;
 

@@ -108,7 +108,7 @@ pub struct RetentionPreview {
     pub held: u64,
     /// The reasons of the legal holds that the change ends.
     pub released: Vec<String>,
-    /// Explains a name that matched nothing, or that has several holds.
+    /// Explains a name that matched nothing, or the release of several holds. The change then needs a confirmation.
     #[serde(flatten, with = "WarningLists")]
     pub warnings: Vec<Warning>,
 }

@@ -78,10 +78,10 @@ fn new_filters_are_resolved_and_doctor_lists_stored_names_without_a_match() {
         json!({ "calendar": "Legal", "hold": "case 5" }),
         json!({ "calendar": "Calender", "months": 12 }),
         json!({ "event": "YPS", "hold": "case 5" }),
-        json!({ "event": "YSP", "hold": "case 5" }),
     ] {
-        api.send("PUT", "/v1/retention", &rule).unwrap();
+        api.send("PUT", "/v1/retention?confirm=true", &rule).unwrap();
     }
+    api.send("PUT", "/v1/retention", &json!({ "event": "YSP", "hold": "case 5" })).unwrap();
     let doctor = fasti().says(core, &["doctor"]).unwrap().out;
     for name in ["Procurement", &stranger.to_string(), "Legal", "Calender", "YPS"] {
         assert!(doctor.contains(&format!("{name:?}")), "{name}: {doctor}");

@@ -56,7 +56,7 @@ fn holds_by_title_and_policy_id_protect_their_events() {
 
     let mistyped = fasti().says(core, &["keep", "Procurment", "--hold", "case 6"]).unwrap();
     assert!(
-        mistyped.status == 0 && mistyped.err.contains("\"bids\" (Procurement)"),
+        mistyped.status != 0 && mistyped.err.contains("\"bids\" (Procurement)"),
         "{mistyped:?}"
     );
     says(core, &["keep", "Procurement", "1y", "--yes"]);
@@ -118,7 +118,7 @@ fn several_holds_are_listed_released_and_audited() {
         |args: &[&str]| fasti().says(core, &[&["keep", "default"][..], args].concat()).unwrap();
     let holds = || api.get("/v1/status").unwrap()["kept"][0]["holds"].clone();
     for reason in ["caseA", "caseB", "caseC"] {
-        assert_eq!(keep(&["--hold", reason]).err.contains("several"), reason != "caseA");
+        assert_eq!(keep(&["--hold", reason]).err, "");
     }
     assert!(keep(&["--release-hold", "caseD", "-y"]).err.contains("no legal hold"));
     let both = json!({ "calendar": "default", "release": "caseA", "hold": null });

@@ -73,7 +73,7 @@ responses! {
 
 pub(crate) const EDIT: Doc = Doc::new("keep", "Set a retention period or a legal hold")
     .details("Requires an admin's node. Expired events are erased at every office. The status lists the current rules in `kept`.")
-    .outcomes(&[(200, "A dry run's summary. `POST /v1/retention/plan` lists every event."), (204, "The change is applied.")]).errors(&[404, 422]);
+    .outcomes(&[(200, "A dry run's summary. `POST /v1/retention/plan` lists every event."), (204, "The change is applied.")]).errors(&[404, 409, 422]);
 
 pub(crate) async fn edit(
     app: AppState,
@@ -89,7 +89,7 @@ pub(crate) async fn edit(
     }
 
     // The plan's first part has the facts for the audit log, and the warnings.
-    let (RetentionPreview { matched, released, warnings, .. }, _) =
+    let (RetentionPreview { matched, released, mut warnings, .. }, _) =
         app.handle.ask(request.clone()).await?;
     let PreviewRetention { edit, only, .. } = request;
     let done = audit::did(format!("{}, matching {matched:?}", describe(&edit, &released)));
@@ -98,6 +98,7 @@ pub(crate) async fn edit(
         Some(reason) => app.handle.ask(ReleaseHold { what: edit.what, reason }).await?,
         None => app.handle.ask(edit).await?,
     }
+    warnings.retain(|warning| !warning.kind.needs_confirmation());
     Ok((done, KeepResponse::Applied((WarningHeader::of(&warnings), NoContent))))
 }
 

@@ -4,7 +4,7 @@ use fasti_base::disk::{Disk as _, Table};
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
 use fasti_model::command::{
-    ActivateLevel, Approve, ErasePerson, ErasurePlan, KeepEdit, RequestPersonErasure,
+    ActivateLevel, Approve, Call, ErasePerson, ErasurePlan, KeepEdit, RequestPersonErasure,
 };
 use fasti_query::{Reader, Subject};
 use fasti_replication::bodies::retention::Kept;
@@ -71,6 +71,12 @@ pub fn hold(calendar: &str, reason: Option<&str>) -> KeepEdit {
 
 pub fn set(world: &mut World, at: OfficeId, edit: KeepEdit) {
     world.ask(at, edit).unwrap();
+    world.settle();
+}
+
+/// For a name that matches nothing at that office, such as another office's private calendar.
+pub fn set_unmatched(world: &mut World, at: OfficeId, edit: KeepEdit) {
+    world.call(at, Call::new(edit).confirmed()).unwrap();
     world.settle();
 }
 

@@ -14,7 +14,9 @@ use fasti_replication::bodies::retention::Kept;
 use serde_json::{Value, json};
 
 use crate::common::World;
-use crate::common::records::{heal, hold, isolate, network, old, pass_days, period, set, stores};
+use crate::common::records::{
+    heal, hold, isolate, network, old, pass_days, period, set, set_unmatched, stores,
+};
 
 fn calendar(id: &str, title: &str, privacy: &str) -> EditCalendar {
     let patch = json!({ "title": title, "privacy": privacy }).as_object().cloned();
@@ -40,10 +42,10 @@ fn rules(world: &mut World, at: OfficeId) -> Value {
 /// A name that matches nothing yet is stored as typed, like every name in release 0.2.
 fn with_misnamed_holds() -> (World, [OfficeId; 3]) {
     let (mut world, ids @ [admin, _, boston]) = network();
-    set(&mut world, admin, hold("Procurement", Some("case 5")));
-    set(&mut world, admin, hold_event("YSP", Some("case 6")));
+    set_unmatched(&mut world, admin, hold("Procurement", Some("case 5")));
+    set_unmatched(&mut world, admin, hold_event("YSP", Some("case 6")));
     for (id, months) in [("Procurement", 1), ("bids", 12), ("policies", 12)] {
-        set(&mut world, admin, period(id, months));
+        set_unmatched(&mut world, admin, period(id, months));
     }
     for id in ["bids", "orders"] {
         world.ask(boston, calendar(id, "Procurement", "public")).unwrap();
@@ -173,7 +175,7 @@ fn a_restored_node_destroys_no_private_details_until_it_has_caught_up() {
         world.put(other, calendar, event);
     }
     let backup = world.offices[&other].disk.restored();
-    set(&mut world, admin, hold("legal", Some("case 12")));
+    set_unmatched(&mut world, admin, hold("legal", Some("case 12")));
     isolate(&mut world, other);
     world.restore(other, backup);
     let discard = |uid: &str| Discard { uid: uid.into(), condition: Default::default() };

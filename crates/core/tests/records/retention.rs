@@ -13,7 +13,7 @@ use serde_json::json;
 
 use crate::common::World;
 use crate::common::records::{
-    approve, heal, hold, isolate, network, old, pass_days, period, set, stores,
+    approve, heal, hold, isolate, network, old, pass_days, period, set, set_unmatched, stores,
 };
 use crate::common::systems::{answer, sent};
 
@@ -254,10 +254,10 @@ fn a_hold_wins_over_a_concurrent_erasure() {
 #[test]
 fn a_restored_or_partitioned_node_expires_nothing_until_it_hears_from_the_admins() {
     let (mut world, [admin, _, boston]) = network();
-    set(&mut world, admin, period("legal", 1));
+    set_unmatched(&mut world, admin, period("legal", 1));
     world.put(boston, "secret", old("zebra", "legal", "secret"));
     let backup = world.offices[&boston].disk.clone();
-    set(&mut world, admin, hold("legal", Some("case 12")));
+    set_unmatched(&mut world, admin, hold("legal", Some("case 12")));
     isolate(&mut world, boston);
     world.restore(boston, backup);
     world.settle_for(700);

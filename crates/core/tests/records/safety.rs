@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::common::World;
 use crate::common::records::{
-    erase_person, heal, hold, isolate, network, old, pass_days, period, set, stores,
+    erase_person, heal, hold, isolate, network, old, pass_days, period, set, set_unmatched, stores,
 };
 
 const CALENDARS: [&str; 3] = ["default", "legal", "staff"];
@@ -92,7 +92,7 @@ fn place_hold(
         let _ = world.ask(admins[1], Erase { uids: [uid.clone()].into(), keep: false });
     }
     let edit = hold(calendar, Some("case 12"));
-    set(
+    set_unmatched(
         world,
         admins[0],
         if by_event { KeepEdit { what: Kept::Event(uid), ..edit } } else { edit },
@@ -114,7 +114,7 @@ fn run(seed: u64) -> (usize, usize) {
         // Any of these requests may be refused.
         match random.below(13) {
             0 | 1 => place_hold(&mut world, &mut random, [admin, ids[1 - first]], &mut subjects),
-            2 | 3 => set(&mut world, admin, period(random.pick(&CALENDARS), 1)),
+            2 | 3 => set_unmatched(&mut world, admin, period(random.pick(&CALENDARS), 1)),
             4 => drop(world.try_patch(
                 editor,
                 &uid,

@@ -30,9 +30,9 @@
     try {
       // A mistyped ID would protect nothing.
       const { matched, warnings } = (await ask<RetentionPreview>('PUT', '/v1/retention', { ...request, dry_run: true })).body;
-      const text = calendar || matched.length > 0 ? '' : warnings.join(' ');
+      const text = matched.length > 0 ? '' : warnings.join(' ');
       if (text && !(await confirm({ title: nameOf(request), text, action: t.holds.place }))) return;
-      await ask('PUT', '/v1/retention', request);
+      await ask('PUT', text ? '/v1/retention?confirm=true' : '/v1/retention', request);
       notices.tell(t.holds.placed(nameOf(request)));
       uid = reason = '';
     } catch (error) {

@@ -12,7 +12,6 @@ use fasti_base::person::PersonRole;
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::{KeepEdit, ReleaseHold};
 use fasti_replication::bodies::retention::{HOLD_BYTES_MAX, Keep, Kept, MONTHS_MAX};
-use fasti_state::retention::reasons;
 use fasti_state::rules::names::{CalendarNames, HoldNames, calendar_names, is_calendar_id};
 use fasti_state::rules::permissions::check_admin;
 
@@ -36,7 +35,10 @@ pub fn set(
     only: Option<&String>,
 ) -> Result<(), CommandError> {
     let is_release = edit.hold == Some(None);
-    let Resolution { statements, .. } = resolve(tx, edit, only)?;
+    let Resolution { statements, mut warnings, .. } = resolve(tx, edit, only)?;
+    warnings.retain(|warning| warning.kind.needs_confirmation());
+    tx.require_confirmation(warnings)?;
+
     if is_release {
         // A hold that is stored under another name (an *alias*) ends for an ID only if it is copied there before the release.
         let mut aliases = hold_edits::uncopied(tx);
@@ -90,18 +92,12 @@ pub(super) fn resolve(
     // Change the holds on the matched IDs. The name gets a rule of its own if it matches nothing, or already has a hold.
     let mut holds = Holds::new();
     let mut released = Vec::new();
-    let mut count_warning = None;
+
     if let Some(change) = change {
         let has_own_rule = matched.is_empty() || before.hold.is_some();
         let ids = matched.iter().chain(has_own_rule.then_some(&name));
         hold_edits::Changed { holds, released } =
             hold_edits::apply(tx, &names, &name, ids, change)?;
-        count_warning = match change {
-            HoldChange::Place(_) => several_remain_warning(&holds),
-            HoldChange::ReleaseOne(_) | HoldChange::ReleaseAll => {
-                several_released_warning(&released)
-            }
-        };
     }
 
     // The name's statement comes first, so that the others count as its copies.
@@ -117,19 +113,20 @@ pub(super) fn resolve(
     statements.extend(holds.into_iter().map(|(id, hold)| Keep { hold, ..stored(tx, &id) }));
     check_lengths(&statements)?;
 
-    // Removing a misnamed rule needs no warning.
-    let removes_hold = hold == Some(None) && before.hold.is_some();
-    let removes_period = months == Some(None) && before.months.is_some();
-    let unmatched = if hold.is_some() && matched.is_empty() && !removes_hold {
+    // A rule that is stored under an unmatched name was confirmed then, and can be changed or removed freely.
+    let unmatched = if hold.is_some() && matched.is_empty() && before.hold.is_none() {
         Some(Unmatched::Hold)
-    } else if months.is_some() && !is_id && !removes_period {
+    } else if months.is_some() && !is_id && before.months.is_none() {
         Some(Unmatched::Period)
     } else {
         None
     };
     let unmatched_warning = unmatched.and_then(|rule| unknown_name_warning(&name, &visible, rule));
 
-    let warnings = [name_warning, count_warning, unmatched_warning].into_iter().flatten().collect();
+    let warnings = [name_warning, several_released_warning(&released), unmatched_warning]
+        .into_iter()
+        .flatten()
+        .collect();
     Ok(Resolution { statements, matched, released, warnings })
 }
 
@@ -142,19 +139,6 @@ fn check_sound(requested: &Keep) -> Result<(), CommandError> {
          {HOLD_BYTES_MAX} bytes"
     );
     Err(invalid("", problem))
-}
-
-fn several_remain_warning(holds: &Holds) -> Option<Warning> {
-    let remaining = reasons(holds.values().flatten());
-    if remaining.len() < 2 {
-        return None;
-    }
-    Some(Warning::new(
-        WarningKind::Remainder,
-        format!(
-            "several legal holds apply: {remaining:?}; release each by its reason, because a release without one ends them all"
-        ),
-    ))
 }
 
 fn several_released_warning(released: &[String]) -> Option<Warning> {
