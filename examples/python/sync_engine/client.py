@@ -213,6 +213,7 @@ class SyncEngine:
                 Outcome(item["field"], item["outcome"], item.get("reason"))
                 for item in written.get("outcomes", ())
             ),
+            tuple(written.get("warning_codes", ())),
         )
 
     def upload(self, file: str | Path | bytes, name: str | None = None) -> Document:

@@ -139,6 +139,8 @@ class Policy:
     """Like `pending`, but also true for a revoked policy that is proposed again."""
     standing: Standing | None = field(default=None, compare=False)
     """Whether it binds this office today. None in a report, which has its own."""
+    warning_codes: tuple[str, ...] = field(default=(), compare=False)
+    """The code of each warning."""
 
     @classmethod
     def from_json(cls, json: Json) -> Self:
@@ -166,6 +168,7 @@ class Policy:
             effects=effects_in(json),
             omitted_effects=json.get("omitted_effects", 0),
             warnings=tuple(json.get("warnings", ())),
+            warning_codes=tuple(json.get("warning_codes", ())),
             reasons=tuple(map(Reason.from_json, json.get("reasons", ()))),
             stage=status["stage"],
             change_pending=status.get("change_pending", False),
@@ -186,7 +189,8 @@ class SignOff:
     open: tuple[SignOffRequest, ...] = ()
     """The requests that this office has yet to answer."""
     warnings: tuple[str, ...] = ()
-    """Names missed requests that it also answers, and documents that are missing."""
+    """Names the documents that it covers and this office lacks."""
+    warning_codes: tuple[str, ...] = ()
 
     @classmethod
     def from_json(cls, json: Json) -> Self:
@@ -199,6 +203,7 @@ class SignOff:
             answered=tuple(map(SignOffRequest.from_json, json.get("answered", ()))),
             open=tuple(map(SignOffRequest.from_json, json.get("open", ()))),
             warnings=tuple(json.get("warnings", ())),
+            warning_codes=tuple(json.get("warning_codes", ())),
         )
 
 

@@ -45,6 +45,8 @@ class Publication:
     """Whether nothing was stored. Then `etag` is the current one, or empty."""
     outcomes: tuple[Outcome, ...] = field(default=(), compare=False)
     """Only a write-back or a publication with a time or `if_match` has them, unless it was replayed."""
+    warning_codes: tuple[str, ...] = ()
+    """The code of each warning. Match these, because the texts may change."""
 
 
 @dataclass(frozen=True)

@@ -110,6 +110,7 @@ class ClientTest(NodeTest):
             result = engine.publish_event("policy_update", late, time=earlier)
         outcomes = {item.field: item.outcome for item in result.outcomes}
         self.assertEqual(outcomes, {"budget": "not_applied", "note": "applied"})
+        self.assertEqual(result.warning_codes, ("not_applied",))
         terms = engine.policy("LATE").content["fasti:policy"]
         self.assertEqual(terms["payload"], {"budget": 2, "note": "a"})
 
