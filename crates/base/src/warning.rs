@@ -231,7 +231,7 @@ kinds! {
     // The rest.
 
     /// A sign-off that names no request would turn earlier, missed ones into late ones.
-    MissedRequests = "missed_requests", Warn;
+    MissedRequests = "missed_requests", Confirm;
     /// The sign-off is recorded, although a document that it covers has not arrived.
     DocumentMissing = "document_missing", Warn;
     /// One private occurrence would hide a whole series that others see.

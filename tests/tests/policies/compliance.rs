@@ -7,7 +7,7 @@ use std::process::Command;
 use std::sync::{Arc, Mutex};
 
 use fasti_tests::mocks::Responder;
-use fasti_tests::{Cluster, Node, fasti, tests_dir, wait_for, warns};
+use fasti_tests::{Cluster, Node, fasti, refuses, tests_dir, wait_for};
 use jiff::{Timestamp, ToSpan as _, tz::TimeZone};
 use serde_json::{Value, json};
 
@@ -17,11 +17,6 @@ use crate::policies::publish_subscribe::{code_blocks, isolated};
 #[track_caller]
 fn run(node: &Node, command: &str) -> String {
     node.call(&Vec::from_iter(command.split(' '))).unwrap()
-}
-
-#[track_caller]
-fn run_with_warning(node: &Node, command: &str, warning: &str) -> String {
-    warns(node.dir(), &Vec::from_iter(command.split(' ')), warning)
 }
 
 #[test]
@@ -124,10 +119,11 @@ fn the_command_line_blames_no_office_and_misleads_no_reader() {
     publish("policy_start --policy B --start 2020-01-01 --implement-by 2020-06-01 --title Filing");
     publish("policy_update --policy B --from 2021-01-01 --implement-by 2090-06-01");
     let warning = "missed, which then count as signed late: original (due 2020-06-01)";
-    assert!(run_with_warning(node, "policy sign-off B --dry-run", warning).contains("Dry run"));
+    refuses(node.dir(), &["policy", "sign-off", "B"], warning);
     assert!(!run(node, "policy sign-off B --request 2021-01-01 --json").contains("warnings"));
     assert_eq!(duties("B")[0]["state"], "overdue");
-    run_with_warning(node, "policy sign-off B", warning);
+    run(node, "policy sign-off B --yes");
+    assert_eq!(duties("B")[0]["state"], "late");
 
     let has_note =
         |day: &str| run(node, &format!("policy terms B --on {day}")).contains("have today's");

@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::common::World;
 use crate::common::records::{
-    erase_person, heal, hold, isolate, network, old, pass_days, period, set, set_unmatched, stores,
+    erase_person, heal, hold, isolate, network, old, pass_days, period, set_unmatched, stores,
 };
 
 const CALENDARS: [&str; 3] = ["default", "legal", "staff"];

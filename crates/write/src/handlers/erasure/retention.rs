@@ -92,7 +92,6 @@ pub(super) fn resolve(
     // Change the holds on the matched IDs. The name gets a rule of its own if it matches nothing, or already has a hold.
     let mut holds = Holds::new();
     let mut released = Vec::new();
-
     if let Some(change) = change {
         let has_own_rule = matched.is_empty() || before.hold.is_some();
         let ids = matched.iter().chain(has_own_rule.then_some(&name));

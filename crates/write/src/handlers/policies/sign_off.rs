@@ -51,7 +51,7 @@ pub fn sign_off(
     let documents = documents::in_event(&version.content);
     let request_ids = Vec::from_iter(requests.iter().map(|request| request.id.clone()));
     let duties = Vec::from_iter(requests.iter().map(|request| own_duty(&record, request)));
-    let warning = if names.is_empty() { missed_requests(&id, &duties) } else { None };
+    let missed = if names.is_empty() { missed_requests(&id, &duties) } else { None };
     let answered = duties.into_iter().map(request_view).collect();
     let open = other_open_requests(&record, &requests);
 
@@ -59,14 +59,12 @@ pub fn sign_off(
     let (at, note) = if let Some(earlier) = earlier {
         earlier
     } else {
+        tx.require_confirmation(missed.into_iter().collect())?;
         let sign_off = statement(log, &uid, version, &note)?;
         let at = append(tx, sign_off, request_ids)?;
         (at, Some(note).filter(|note| !note.is_empty()))
     };
 
-    if let Some(warning) = warning {
-        tx.warn(warning);
-    }
     let by = history::signature(tx.log(), at);
     let sign_off = SignOffView { policy: id, uid, version: digest, by, note, repeated };
     Ok(AnsweredRequests { sign_off, answered, open, documents, _non_exhaustive: () })
@@ -193,7 +191,7 @@ fn statement(
     Ok(sign_off)
 }
 
-/// The warning for a sign-off that names no request, and so answers missed ones together with the latest.
+/// The effect of a sign-off that names no request, and so would answer missed ones together with the latest.
 fn missed_requests(id: &str, answered: &[DutyView]) -> Option<Warning> {
     let (latest, earlier) = answered.split_last()?;
     let missed =
