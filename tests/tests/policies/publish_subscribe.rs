@@ -57,7 +57,11 @@ fn the_quick_start_prints_what_it_documents() {
     let (output, expected) =
         (fs::read_to_string(log).unwrap(), code_blocks(&page, "text").concat());
     let errors = fs::read_to_string(errors).unwrap();
-    assert!(status.success() && !errors.contains("PublishWarning"), "{status}\n{output}\n{errors}");
+    assert!(status.success(), "{status}\n{output}\n{errors}");
+    assert!(!page.contains("--yes") && !page.contains("confirm="), "it needs no confirmation");
+    for warning in ["PublishWarning", "DeliveryWarning", "warning:"] {
+        assert!(!errors.contains(warning), "{errors}");
+    }
     assert!(expected.contains("Denver YSP-2024 2024-05-01"));
     assert!(output.ends_with(&expected), "{output}");
 }

@@ -59,6 +59,8 @@ fn the_tutorial_does_what_it_says() {
     let status = ProcessGroup(shell.unwrap()).0.wait().unwrap();
     let output = fs::read_to_string(scratch.path().join("output")).unwrap();
     assert!(status.success(), "{status}\n{output}");
+    // Without a terminal, a command that needs a confirmation fails.
+    assert!(!script.contains("--yes") && !output.contains("warning"), "{output}");
 
     for (command, expected) in [
         ("member list", &["Boston", "connected"][..]),
