@@ -162,11 +162,13 @@ kinds! {
     StayLifted = "stay_lifted", Confirm;
     /// A sign-off would stop counting, or a late, overdue or missed mark would vanish.
     DutyCleared = "duty_cleared", Confirm;
-    /// A predecessor's later deadline would end.
+    /// A predecessor's later deadline would end, or one from before an amendment's day.
     DeadlineCanceled = "deadline_canceled", Confirm;
     /// A meeting that goes on would lose its room.
     RoomReleased = "room_released", Confirm;
-    /// The act applies to the policy that it names, and leaves both it and its predecessor in force, or neither.
+    /// A superseded policy would bind beside its successor, also on past days.
+    BothInForce = "both_in_force", Confirm;
+    /// The act applies to the policy that it names. Its predecessor stays superseded, as it was before.
     Succession = "succession", Warn;
 
     // Senders and other users' changes.

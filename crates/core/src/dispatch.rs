@@ -10,6 +10,7 @@
 
 mod bookings;
 mod call;
+mod confirmation;
 mod conflicts;
 mod copies;
 mod erasure;
@@ -109,12 +110,16 @@ impl Dispatcher<'_> {
         if command.is_edit() {
             self.check_floor()?;
         }
-        if command.can_fail_after_writing() {
-            self.on_copy(|copy| command.clone().route(copy, actor))?;
-        }
 
         let entries = self.log.graph().len();
-        let reply = command.route(self, actor);
+        let reply = if command.confirms_effects() && !self.notes.is_confirmed {
+            self.route_unconfirmed(actor, command)
+        } else {
+            if command.can_fail_after_writing() {
+                self.on_copy(|copy| command.clone().route(copy, actor))?;
+            }
+            command.route(self, actor)
+        };
         if reply.is_err() && self.log.graph().len() != entries {
             self.notes.alarms.push("a refused request wrote to the log; please report this".into());
         }

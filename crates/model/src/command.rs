@@ -399,6 +399,33 @@ impl Command {
         }
     }
 
+    /// Whether it is refused for an effect on a policy that it does not name, until it is [confirmed](WriteOptions::confirm).
+    ///
+    /// Calendar apps, synced calendars and feeds cannot answer a question, so their requests get warnings instead.
+    pub fn confirms_effects(&self) -> bool {
+        let can_edit_policy = |uid: &str| {
+            fasti_policy::candidate_id(uid).is_some() || fasti_policy::parts::is_part(uid)
+        };
+        match self {
+            // Nor can a system that writes back.
+            Self::Publish(publication) => publication.base().is_none(),
+            Self::Put(Put { uid, .. })
+            | Self::Patch(Patch { uid, .. })
+            | Self::Restore(Restore { uid, .. })
+            | Self::Split(Split { uid, .. }) => can_edit_policy(uid),
+            Self::EditTerms(_)
+            | Self::Propose(_)
+            | Self::Approve(_)
+            | Self::ApproveChanges(_)
+            | Self::ApproveSide(_)
+            | Self::Reinstate(_)
+            | Self::Resolve(_)
+            | Self::Undo(_)
+            | Self::UndoWithEffects(_) => true,
+            _ => false,
+        }
+    }
+
     /// Whether its response warns that the events it writes collide with a taken room or a required meeting. The listed
     /// commands schedule nothing.
     pub fn reports_collisions(&self) -> bool {

@@ -1,7 +1,8 @@
 //! The effects of a change to a policy: each term, standing and duty in which two states differ.
 //!
-//! A [`Comparison`] lists the effects, and warns of those that the request did not ask for.
+//! A [`Comparison`] lists the effects, and finds those that the request did not name.
 
+mod named;
 mod offices;
 pub mod succession;
 mod surprises;
@@ -18,8 +19,9 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+pub use self::named::Named;
 use self::offices::{Duty, OfficeChanges};
-pub use self::surprises::Named;
+pub use self::surprises::may_need_confirmation;
 use super::fields::AMENDMENTS;
 use super::timeline::Timeline;
 use crate::standing_words::StandingWords;
@@ -240,9 +242,14 @@ impl<'a> Comparison<'a> {
         list
     }
 
-    /// A warning for each effect that does not follow from the request.
-    pub fn surprises(&self, named: &Named) -> Vec<Warning> {
-        surprises::find(self.sides, &self.offices, named, self.today)
+    /// A warning for each effect that does not follow from the request. `yesterday` loads the policy without today's entries,
+    /// and is called only if the change can reach the past.
+    pub fn surprises(
+        &self,
+        named: &Named,
+        yesterday: impl FnOnce() -> Option<Facts>,
+    ) -> Vec<Warning> {
+        surprises::find(self.sides, &self.offices, named, self.today, yesterday)
     }
 }
 

@@ -276,43 +276,6 @@ impl Meeting {
         if has_same_details { &old ^ &new } else { &old | &new }
     }
 
-    /// The options that a new meeting drops while it changes something else, in words. Only skipped days in `days` count.
-    ///
-    /// A request that changes nothing but one option evidently means to drop it.
-    pub(crate) fn dropped_options(
-        before: &Anchored,
-        after: &Anchored,
-        days: RangeInclusive<Date>,
-    ) -> Vec<String> {
-        let old = &before.meeting;
-        let new = &after.meeting;
-
-        let mut dropped = Vec::new();
-        let mut restored = new.clone();
-        if let (Some(title), None) = (&old.title, &new.title) {
-            // A retry gets the stored warnings even after an erasure, so they have no free text.
-            dropped.push("title".to_owned());
-            restored.title = Some(title.clone());
-        }
-        if let (Some(room), None) = (&old.room, &new.room) {
-            dropped.push(format!("room {:?}", room.name));
-            restored.room = Some(room.clone());
-        }
-
-        let skipped = old.except.iter().filter_map(|day| super::parse_day(day));
-        let skipped: BTreeSet<Date> = skipped.filter(|day| days.contains(day)).collect();
-        let held = skipped.last().and_then(|last| new.days(after.anchor, &(*days.start()..=*last)));
-        let returned = &skipped & &held.unwrap_or_default();
-        match (returned.first(), returned.len()) {
-            (None, _) => {}
-            (Some(day), 1) => dropped.push(format!("skipped day {day}")),
-            (Some(day), count) => dropped.push(format!("{count} skipped days, first {day}")),
-        }
-
-        let changes_more = !restored.has_same_details(old) || new.rule != old.rule;
-        if changes_more || dropped.len() > 1 { dropped } else { Vec::new() }
-    }
-
     /// Whether two meetings differ at most in their days.
     fn has_same_details(&self, other: &Self) -> bool {
         self.title == other.title

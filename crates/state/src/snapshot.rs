@@ -67,21 +67,15 @@ impl Snapshot {
         })
     }
 
-    /// The effects of a write, and the warnings about them. For a pending change, they are those of its approval.
+    /// The effects of a write, and its surprises. For a pending change, they are those of its approval.
+    ///
+    /// A side is `None` if the policy does not exist then. `yesterday` loads its adopted state without today's entries.
     pub fn compare(
-        sides: [Option<&Self>; 2],
-        named: &Named,
-        today: Date,
-    ) -> (Effects, Vec<Warning>) {
-        Self::compare_in(Detail::Text, sides, named, today)
-    }
-
-    /// Like [`Self::compare`], with a choice of detail. A side is `None` if the policy does not exist then.
-    pub fn compare_in(
         detail: Detail,
         [before, after]: [Option<&Self>; 2],
         named: &Named,
         today: Date,
+        yesterday: impl FnOnce() -> Option<Facts>,
     ) -> (Effects, Vec<Warning>) {
         let pending = after.and_then(|after| after.pending.as_ref());
         if can_have_immediate_effects(before, after) {
@@ -90,7 +84,7 @@ impl Snapshot {
             let comparison = Comparison::new(old, new, today);
             let effects = comparison.effects(detail);
             if pending.is_none() || !effects.effects.is_empty() {
-                return (effects, comparison.surprises(named));
+                return (effects, comparison.surprises(named, yesterday));
             }
         }
 
@@ -105,7 +99,8 @@ impl Snapshot {
 
         let comparison = Comparison::new(old, pending, today);
         // The approval will warn about the changes that a decision leaves pending.
-        let warnings = if named.covers_all() { Vec::new() } else { comparison.surprises(named) };
+        let warnings =
+            if named.covers_all() { Vec::new() } else { comparison.surprises(named, yesterday) };
         let warnings = warnings.into_iter().map(|warning| warning.prefixed("if approved, "));
         (comparison.effects(detail).into_pending(), warnings.collect())
     }

@@ -14,12 +14,15 @@
 //! | [`unfinished`] | An actor's edits that await a second request or an approval |
 //! | [`reporting`] | Warnings and outcomes for the response, and messages for operators |
 //! | [`erasure`] | The removal of data |
+//!
+//! [`screening`] stops an unconfirmed command before it writes.
 
 mod entries;
 mod erasure;
 mod feed;
 mod local;
 mod reporting;
+mod screening;
 mod unfinished;
 
 use std::collections::BTreeMap;
@@ -46,6 +49,7 @@ use fasti_state::rules::record::PolicyRecord;
 use fasti_state::rules::removed_guests::RemovedGuests;
 use fasti_state::{CalendarState, State};
 
+pub use self::screening::Screening;
 use crate::authorship::AuthorTime;
 use crate::interpret::{Change, EditTarget, Input, Interpretation, interpret};
 use crate::open_conflicts::{EndedConflict, Resolution};
@@ -86,6 +90,8 @@ pub struct Notes {
     pub watch: Option<Watch>,
     /// Whether the current command's author has confirmed its effects.
     pub is_confirmed: bool,
+    /// Active while an unconfirmed command runs without a trial on a copy.
+    pub screening: Screening,
     /// Present during a command that has a reason.
     pub reason: Option<PendingReason>,
     /// Present during a command that reports collisions: the events to check, by UID.

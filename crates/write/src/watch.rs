@@ -3,8 +3,8 @@
 //! The transaction calls a `before_*` method ahead of each entry, and the first call for a policy takes a snapshot of it.
 //! `Watch::compare` later takes a second snapshot. The effects are the terms, standings and duties in which the two differ.
 //!
-//! A request names the days and values that it explicitly changes. An effect beyond those can be *surprising*, and then gets a
-//! warning. A request has a base if its author has seen the values that it replaces, as an ETag shows.
+//! A request names the days and values that it explicitly changes. An effect beyond those is a *surprise*, and most surprises
+//! need a confirmation. A request has a base if its author has seen the values that it replaces, as an ETag shows.
 
 mod deadlock;
 mod succession;
@@ -15,14 +15,16 @@ use fasti_base::actor::Actor;
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::parsed::Event;
 use fasti_model::command::ReasonOutcome;
-use fasti_policy::effects::{Effects, Named};
+use fasti_policy::effects::{Detail, Effects, Facts, Named};
 use fasti_policy::{self as policy, FieldOutcome};
 use fasti_replication::bodies::approval::Approval;
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::Statement;
 use fasti_state::calendars::documents::edit_of;
 use fasti_state::calendars::working_copy::WorkingCopy;
+use fasti_state::rules::adoption::Scope;
 use fasti_state::rules::record::PolicyRecord;
+use fasti_state::settings::day_in;
 use fasti_state::snapshot::Snapshot;
 use fasti_state::{CalendarState, State, derive};
 
@@ -60,6 +62,8 @@ struct Touched {
     is_predecessor: bool,
     /// Whether the command approves it.
     is_approved: bool,
+    /// Whether the command erases it or its history. An erasure has its own confirmation.
+    is_erased: bool,
     /// The user who edits or proposes it in this command.
     contributor: Option<Actor>,
 }
@@ -120,6 +124,7 @@ impl Watch {
             touched.named.get_or_insert_with(|| named.clone());
             touched.after = None;
             touched.is_approved |= matches!(statement, Statement::Approval(Approval::Approve(_)));
+            touched.is_erased |= matches!(statement, Statement::Erase(_));
 
             // The edit that comes with a decision, such as a rejection's revert, contributes nothing.
             let is_proposal = matches!(statement, Statement::Approval(Approval::Propose(_)));
@@ -136,8 +141,36 @@ impl Watch {
         }
     }
 
-    /// Adds the effects since the last call, and returns the warnings about them.
-    pub fn compare(&mut self, log: &mut Replica, calendars: &mut CalendarState) -> Vec<Warning> {
+    /// Adds the effects since the last call, and returns the warnings about them. A confirmed effect needs none.
+    pub fn compare(
+        &mut self,
+        log: &mut Replica,
+        calendars: &mut CalendarState,
+        is_confirmed: bool,
+    ) -> Vec<Warning> {
+        let mut surprises = self.find_surprises(log, calendars);
+        if is_confirmed {
+            surprises.retain(|surprise| !surprise.kind.needs_confirmation());
+        }
+
+        let mut warnings = std::mem::take(&mut self.warnings);
+        warnings.extend(surprises);
+        bounded(warnings)
+    }
+
+    /// The command's surprises that need a confirmation.
+    pub fn into_effects_to_confirm(
+        mut self,
+        log: &mut Replica,
+        calendars: &mut CalendarState,
+    ) -> Vec<Warning> {
+        let mut surprises = self.find_surprises(log, calendars);
+        surprises.retain(|surprise| surprise.kind.needs_confirmation());
+        bounded(surprises)
+    }
+
+    /// Adds the effects since the last call, and returns the surprises among them.
+    fn find_surprises(&mut self, log: &mut Replica, calendars: &mut CalendarState) -> Vec<Warning> {
         // An erasure only queues its events for merging, and the snapshots need the result.
         for uid in self.touched.keys() {
             derive::merge_now(log, calendars, uid);
@@ -146,19 +179,11 @@ impl Watch {
         let mut policies = Vec::from_iter(std::mem::take(&mut self.touched));
         policies.sort_by_key(|(_, touched)| touched.is_predecessor);
 
-        let mut warnings = std::mem::take(&mut self.warnings);
+        let mut surprises = Vec::new();
         for (uid, touched) in policies {
-            self.effects.append(touched.compare(State::new(log, calendars), &uid, &mut warnings));
+            self.effects.append(touched.compare(State::new(log, calendars), &uid, &mut surprises));
         }
-
-        if warnings.len() > WARNINGS_MAX {
-            let omitted = warnings.drain(WARNINGS_MAX..).count();
-            warnings.push(Warning::new(
-                WarningKind::Other,
-                format!("{omitted} more effects are surprising too"),
-            ));
-        }
-        warnings
+        surprises
     }
 
     /// Like [`Self::touch`], with a snapshot of the stored policy.
@@ -180,6 +205,7 @@ impl Watch {
             named: None,
             is_predecessor: false,
             is_approved: false,
+            is_erased: false,
             contributor: None,
         };
         Some(self.touched.entry(uid.to_owned()).or_insert_with(first))
@@ -194,8 +220,13 @@ impl Touched {
         let after = record.as_ref().and_then(Snapshot::of);
         let named = self.named.unwrap_or_default();
 
+        let sides = [before.as_ref(), after.as_ref()];
+        let today = state.calendars.today();
         let (effects, surprises) =
-            Snapshot::compare([before.as_ref(), after.as_ref()], &named, state.calendars.today());
+            Snapshot::compare(Detail::Text, sides, &named, today, || yesterday(state, uid));
+        if self.is_erased {
+            return effects;
+        }
         warnings.extend(surprises);
 
         if let (Some(before), Some(after)) = (&before, &after) {
@@ -248,6 +279,28 @@ impl Affected {
 /// not be allowed to read it.
 fn snapshot(state: State<'_>, uid: &str, known: Option<Event>) -> Option<Snapshot> {
     Snapshot::of(&record(state, uid, known)?)
+}
+
+/// A policy's adopted state by the entries of earlier days. `None` if it was created today.
+fn yesterday(state: State<'_>, uid: &str) -> Option<Facts> {
+    let graph = state.log.graph();
+    let today = state.calendars.today();
+    let zone = state.calendars.settings().zone(graph, &|_| true);
+    let is_earlier = |at| day_in(&zone, graph.node(at).time) < today;
+
+    let scope = Scope { includes: &is_earlier, ..Scope::now(state) };
+    let record = PolicyRecord::at(scope, uid, today).existing()?;
+    Some(Snapshot::of(&record)?.adopted)
+}
+
+/// Replaces the warnings beyond [`WARNINGS_MAX`] with their number.
+fn bounded(mut warnings: Vec<Warning>) -> Vec<Warning> {
+    if warnings.len() > WARNINGS_MAX {
+        let omitted = warnings.drain(WARNINGS_MAX..).count();
+        let text = format!("{omitted} more effects are surprising too");
+        warnings.push(Warning::new(WarningKind::Other, text));
+    }
+    warnings
 }
 
 /// The record from which [`snapshot`] reads.

@@ -1,7 +1,7 @@
 //! The calendar on the terminal: what takes place when, and what was approved, with real nodes.
 #![allow(missing_docs, clippy::unwrap_used)]
 
-use fasti_tests::{Cluster, edits_approved, fasti, refuses, says, warns};
+use fasti_tests::{Cluster, edits_approved, fasti, refuses, says};
 use serde_json::{Value, json};
 
 #[test]
@@ -106,7 +106,7 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
             "Youth sports",
         ],
     );
-    let proposed = warns(&denver, &["policy", "propose", "YSP"], "out of force");
+    let proposed = says(&denver, &["policy", "propose", "YSP"]);
     assert!(proposed.contains("stage      proposed"));
     refuses(&denver, &["policy", "approve", "YSP"], "only approvers can approve policies");
     refuses(&core, &["policy", "approve", "OTHER"], "not found");

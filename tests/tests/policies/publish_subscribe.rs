@@ -6,7 +6,7 @@ use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 
-use fasti_tests::{Cluster, Dav, Node, fasti, fasti_with_faults, says, tests_dir, wait_for, warns};
+use fasti_tests::{Cluster, Dav, Node, fasti, fasti_with_faults, says, tests_dir, wait_for};
 use serde_json::{Value, json};
 
 /// Kills a script and everything that it started.
@@ -210,7 +210,7 @@ fn real_policy_ids_work_at_another_office_in_every_output() {
         let args = ["policy", "publish", "policy_start", "--policy", id, "--start", "2024-04-01"];
         says(core.dir(), &args);
         assert!(says(core.dir(), &["policy", "list"]).contains(&format!("\n{id} ")));
-        warns(core.dir(), &["policy", "propose", id], "out of force");
+        says(core.dir(), &["policy", "propose", id]);
         says(core.dir(), &["policy", "approve", id]);
     }
     says(core.dir(), &["policy", "approve", IDS[1], "--supersedes", IDS[0]]);

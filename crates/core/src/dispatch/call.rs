@@ -7,6 +7,7 @@
 //! | Effects | `run_with_effects` | Reports the effects on policies, and the outcome of each field |
 //! | Keys | `run_once` | Gives a retry the first result, with its outcomes and warnings |
 //! | Reason | `run_with_reason` | Stores the author's reason in the request's entries |
+//! | Confirmation | `route_unconfirmed` | Refuses an unconfirmed request for the effects that it does not name |
 //!
 //! Handlers know nothing of these steps. A step sets `watch` or `reason` in the dispatcher's `notes`, the handler's transaction
 //! fills or uses it, and the step takes it out again.
@@ -201,7 +202,7 @@ impl Dispatcher<'_> {
     /// Records the effects on the watched policies, and returns the warnings about them.
     fn compare_policies(&mut self) -> Vec<Warning> {
         match &mut self.notes.watch {
-            Some(watch) => watch.compare(self.log, self.calendars),
+            Some(watch) => watch.compare(self.log, self.calendars, self.notes.is_confirmed),
             None => Vec::new(),
         }
     }

@@ -1,14 +1,14 @@
-//! The effects and warnings of writes, at the offices Core, Erie and Hub. The world starts on 2023-11-14.
+//! The effects of writes, and those that need a confirmation, at the offices Core, Erie and Hub. The world starts on 2023-11-14.
 #![allow(clippy::unwrap_used)]
 
 use std::time::{Duration, Instant};
 
-use fasti_base::error::{Condition, Written};
+use fasti_base::error::{CommandError, Condition, Written};
 use fasti_base::ids::OfficeId;
 use fasti_base::warning::WarningList as _;
 use fasti_model::command::{
-    Approve, AsOf, Erase, Outcome, Propose, ReadScope, Reject, ReportDetail, Request, Resolve,
-    SignOff, WriteOptions,
+    Approve, AsOf, Call, Erase, Outcome, Propose, ReadScope, Reject, ReportDetail, Request,
+    Resolve, SignOff, WriteOptions,
 };
 use fasti_policy::{Effects, PolicyEvent};
 use fasti_reports::{effects, planned};
@@ -53,8 +53,14 @@ fn assert_warns(warnings: &[String], expected: &[&[&str]]) {
 }
 
 impl Network {
-    /// Policy A has applied since 2023-01-01.
-    fn new(mut fields: Value) -> Self {
+    /// Policy A has applied since 2023-01-01, and was published yesterday. Today is 2023-11-15.
+    fn new(fields: Value) -> Self {
+        let mut network = Self::published_today(fields);
+        pass_days(&mut network.world, 1);
+        network
+    }
+
+    fn published_today(mut fields: Value) -> Self {
         let (mut world, core) = World::new();
         let erie = world.join(core, 2, "Erie");
         world.join(core, 3, "Hub");
@@ -78,6 +84,40 @@ impl Network {
         );
         self.world.settle_for(2);
         outcome
+    }
+
+    /// The effects for which Core refuses a request, whether or not it reports effects, and in a dry run too.
+    #[track_caller]
+    fn refusal<R: Request + Clone>(&mut self, request: R) -> Vec<String> {
+        let entries = self.world.status(self.core).entries;
+        let predicted = self.world.predict(self.core, request.clone(), WriteOptions::default());
+        let reporting = self.world.write(self.core, request.clone());
+        let plain = self.world.ask(self.core, request).err();
+        assert_eq!(self.world.status(self.core).entries, entries);
+        assert_eq!([&predicted.err(), &reporting.err()], [&plain, &plain]);
+
+        let Some(CommandError::NeedsConfirmation(effects)) = plain else { panic!("{plain:?}") };
+        effects.texts()
+    }
+
+    /// Checks that a request is refused for the expected effects, and that it applies once it is confirmed. Returns its effects.
+    #[track_caller]
+    fn confirm<R: Request + Clone>(&mut self, request: R, expected: &[&[&str]]) -> Vec<String> {
+        assert_warns(&self.refusal(request.clone()), expected);
+
+        let reply = self.world.call(self.core, Call::write(request, WriteOptions::confirmed()));
+        let outcome = Outcome::from_reply::<R>(reply).unwrap();
+        assert_warns(&outcome.warnings.texts(), &[]);
+        self.world.settle_for(2);
+        outcome.effects.lines()
+    }
+
+    /// Checks that a publication applies without a confirmation or a warning.
+    #[track_caller]
+    fn publish_quietly(&mut self, payload: Value) {
+        let (effects, warnings) = self.publish(payload);
+        assert_ne!(effects, Vec::<String>::new());
+        assert_warns(&warnings, &[]);
     }
 
     #[track_caller]
@@ -192,93 +232,155 @@ fn changes_to_named_days_do_not_warn() {
 }
 
 #[test]
-fn a_second_stay_warns_that_it_lifts_the_first() {
+fn a_second_stay_lifts_the_first_only_if_confirmed_or_seen() {
     let mut network = Network::new(json!({}));
     network.publish(json!({"fasti:from": "2024-01-01", "fasti:suspended": ["Erie"]}));
-    let (effects, warnings) =
-        network.publish(json!({"fasti:from": "2024-03-01", "fasti:suspended": ["Hub"]}));
+    let stay = publication(json!({"fasti:from": "2024-03-01", "fasti:suspended": ["Hub"]}));
+    let lifted = ["lifts a stay", "Erie, from 2024-03-01", "fasti:suspended"];
+    let effects = network.confirm(stay, &[&lifted]);
     let expected = [
         "All offices, from 2024-03-01: Suspended for: Erie -> Hub",
         "Hub, from 2024-03-01: in force -> suspended",
         "Erie, from 2024-03-01: suspended -> in force",
     ];
     assert_eq!(effects, expected);
-    assert_warns(&warnings, &[&["lifts a stay", "Erie, from 2024-03-01", "fasti:suspended"]]);
-    let both = json!({"fasti:from": "2024-04-01", "fasti:suspended": ["Erie", "Hub"]});
-    assert_warns(&network.publish(both).1, &[]);
+    network
+        .publish_quietly(json!({"fasti:from": "2024-04-01", "fasti:suspended": ["Erie", "Hub"]}));
+
+    // An author who has seen the list removes an office from it on purpose.
+    let condition =
+        Condition::Matches(vec![network.world.event(network.core, "policy-A").unwrap().etag]);
+    let shorter = publication(json!({"fasti:from": "2024-05-01", "fasti:suspended": ["Hub"]}));
+    assert_warns(&told(network.ask(network.core, PolicyEvent { condition, ..shorter })).1, &[]);
 }
 
 #[test]
-fn a_second_amendment_of_one_day_warns_unless_it_has_a_base() {
+fn correcting_an_amendment_needs_no_confirmation() {
     let mut network = Network::new(json!({}));
-    let amend = |fields: Value| json!({"fasti:amendments": {"2024-01-01": fields}});
-    network.publish(amend(json!({"citation": "Rule 1", "fees": {"day": 5}})));
-    assert_warns(&network.publish(amend(json!({"fees": {"week": 20}, "limit": 3}))).1, &[]);
+    network.publish(json!({"fasti:from": "2024-01-01", "citation": "Rule 1"}));
     let (effects, warnings) =
         network.publish(json!({"fasti:from": "2024-01-01", "citation": "Rule 2"}));
     assert_eq!(effects, ["All offices, from 2024-01-01: citation: \"Rule 1\" -> \"Rule 2\""]);
-    assert_warns(&warnings, &[&["overwrites \"citation\"", "2024-01-01"]]);
-    let etag = network.world.event(network.core, "policy-A").unwrap().etag;
-    let condition = Condition::Matches(vec![etag]);
-    let seen = PolicyEvent { condition, ..publication(amend(json!({"citation": "Rule 3"}))) };
-    assert_warns(&told(network.ask(network.core, seen)).1, &[]);
+    assert_warns(&warnings, &[]);
 }
 
-#[test]
-fn changes_to_unnamed_past_days_warn() {
-    let mut later = meeting("09:00");
-    later["except"] = json!(["2024-01-01"]);
-    let cases: [(Value, &[&[&str]]); 8] = [
-        (
-            json!({"fasti:from": "2023-12-14", "limit": 2, "fasti:deadlines": {"Inspect": "2025-02-02"}}),
-            &[],
-        ),
-        (
-            json!({"fasti:from": "2024-02-01", "limit": 2, "fasti:deadlines": {"Inspect": "2025-02-02"}}),
-            &[&["deadline \"Inspect\"", "before 2024-02-01", "2024-01-18 -> 2025-02-02"]],
-        ),
-        (
-            json!({"fasti:deadlines": {"File": null}}),
-            &[&["deadline \"File\"", "2023-06-01 -> none"]],
-        ),
+/// A passed and an upcoming deadline, a weekly meeting, and a sign-off that is overdue at all offices.
+fn terms_with_a_past() -> Value {
+    json!({
+        "fasti:deadlines": {"File": "2023-06-01", "Inspect": "2024-01-18"},
+        "fasti:meeting": meeting("09:00"),
+        "fasti:implement_by": "2023-06-01",
+    })
+}
+
+/// Undated changes to [`terms_with_a_past`], each with the words of the effects that it does not name.
+fn rewrites_of_the_past() -> [(Value, &'static [&'static [&'static str]]); 4] {
+    [
         (json!({"fasti:meeting": meeting("10:00")}), &[&["past meetings", "first on 2023-01-02"]]),
         (json!({"fasti:meeting": null}), &[&["past meetings", "All offices", "fasti:meeting"]]),
-        (json!({"fasti:meeting": later}), &[]),
         (
             json!({"fasti:offices": ["Core", "Hub"]}),
-            &[&["out of force", "Erie, from 2023-01-01: in force -> not applicable"]],
+            &[
+                &["past days", "Erie, 2023-01-01 to 2023-11-14: in force -> not applicable"],
+                &["clears", "Erie"],
+            ],
         ),
-        (json!({"start_date": "2024-01-01"}), &[&["out of force", "in force -> upcoming"]]),
-    ];
-    for (payload, expected) in cases {
-        let deadlines = json!({"File": "2023-06-01", "Inspect": "2024-01-18"});
-        let mut network =
-            Network::new(json!({"fasti:deadlines": deadlines, "fasti:meeting": meeting("09:00")}));
-        assert_warns(&network.publish(payload).1, expected);
-    }
-    let mut network = Network::new(json!({"fasti:offices": ["Core"]}));
-    let warnings = network.publish(json!({"fasti:offices": ["Core", "Hub"]})).1;
-    assert_warns(
-        &warnings,
-        &[&["standing", "Hub, 2023-01-01 to 2023-11-13: not applicable -> in force"]],
-    );
+        (json!({"fasti:implement_by": "2024-06-01"}), &[&["clears", "All offices"]]),
+    ]
 }
 
 #[test]
-fn a_new_due_date_warns_that_it_clears_marks_and_the_report_keeps_them() {
+fn a_change_to_unnamed_past_days_needs_a_confirmation() {
+    for (payload, expected) in rewrites_of_the_past() {
+        Network::new(terms_with_a_past()).confirm(publication(payload), expected);
+    }
+
+    let wider = publication(json!({"fasti:offices": ["Core", "Hub"]}));
+    let expected = ["standing", "Hub, 2023-01-01 to 2023-11-14: not applicable -> in force"];
+    Network::new(json!({"fasti:offices": ["Core"]})).confirm(wider, &[&expected]);
+}
+
+#[test]
+fn a_change_that_names_its_days_needs_no_confirmation() {
+    let mut skipping = meeting("09:00");
+    skipping["except"] = json!(["2024-01-01"]);
+    for payload in [
+        json!({"fasti:from": "2023-11-15", "fasti:offices": ["Core", "Hub"]}),
+        json!({"fasti:from": "2023-10-01", "fasti:meeting": meeting("10:00")}),
+        json!({"fasti:from": "2024-01-01", "fasti:implement_by": "2024-06-01"}),
+        json!({"fasti:meeting": skipping}),
+        json!({"fasti:deadlines": {"File": "2023-12-01"}}),
+    ] {
+        Network::new(terms_with_a_past()).publish_quietly(payload);
+    }
+}
+
+#[test]
+fn any_office_moves_the_days_of_a_running_policy_in_one_call() {
+    let mut network = Network::new(terms_with_a_past());
+    for payload in [
+        json!({"start_date": "2023-03-01"}),
+        json!({"start_date": "2024-01-01"}),
+        json!({"start_date": "2022-01-01"}),
+    ] {
+        let (effects, warnings) = told(network.ask(network.erie, publication(payload)));
+        assert!(effects[0].contains("First day"), "{effects:?}");
+        assert_warns(&warnings, &[]);
+        pass_days(&mut network.world, 1);
+    }
+}
+
+#[test]
+fn a_policy_that_was_published_today_has_no_past_to_protect() {
+    for (payload, _) in rewrites_of_the_past() {
+        Network::published_today(terms_with_a_past()).publish_quietly(payload);
+    }
+
+    let mut network = Network::published_today(terms_with_a_past());
+    let proposal = Propose { policy: "A".into(), condition: Condition::Always };
+    assert_warns(&network.ask(network.core, proposal).warnings.texts(), &[]);
+}
+
+#[test]
+fn only_the_values_that_were_adopted_today_have_no_past() {
+    let mut network = Network::new(json!({"fasti:meeting": meeting("09:00")}));
+    network.publish_quietly(json!({"fasti:implement_by": "2013-12-01"}));
+    network.publish_quietly(json!({"fasti:implement_by": "2023-12-01"}));
+
+    // A harmless edit of the meeting leaves its time as old as it was.
+    let mut skipping = meeting("09:00");
+    skipping["except"] = json!(["2024-01-01"]);
+    network.publish_quietly(json!({"fasti:meeting": skipping}));
+    network.confirm(publication(json!({"fasti:meeting": meeting("01:00")})), &[&["past meetings"]]);
+    network.publish_quietly(json!({"fasti:meeting": meeting("10:00")}));
+}
+
+#[test]
+fn an_amendment_changes_an_earlier_deadline_only_if_confirmed() {
+    let next_year = |from: &str| json!({"fasti:from": from, "limit": 2, "fasti:deadlines": {"Inspect": "2025-02-02"}});
+    Network::new(terms_with_a_past()).publish_quietly(next_year("2023-12-14"));
+
+    let expected = ["deadline \"Inspect\"", "before 2024-02-01", "2024-01-18 -> 2025-02-02"];
+    Network::new(terms_with_a_past()).confirm(publication(next_year("2024-02-01")), &[&expected]);
+}
+
+#[test]
+fn a_new_due_date_clears_marks_only_if_confirmed_and_the_report_keeps_them() {
     let mut network = Network::new(json!({"fasti:implement_by": "2023-06-01"}));
     network.sign_off(network.erie);
-    let (effects, warnings) = network.publish(json!({"fasti:implement_by": "2024-06-01"}));
+    let effects = network.confirm(
+        publication(json!({"fasti:implement_by": "2024-06-01"})),
+        &[&["clears", "Core, Hub", "fasti:implement_by"], &["clears", "Erie"]],
+    );
     let expected = [
         "All offices, all days: Sign-off due: 2023-06-01 -> 2024-06-01",
         "Core, Hub, sign-off request original: overdue since 2023-06-01 -> open until 2024-06-01",
-        "Erie, sign-off request original: signed late on 2023-11-14 (due 2023-06-01) -> signed on 2023-11-14 (due 2024-06-01)",
+        "Erie, sign-off request original: signed late on 2023-11-15 (due 2023-06-01) -> signed on 2023-11-15 (due 2024-06-01)",
     ];
     assert_eq!(effects, expected);
-    assert_warns(&warnings, &[&["clears", "Core, Hub", "fasti:implement_by"], &["clears", "Erie"]]);
 
     let renewal = json!({"fasti:implement_by": "2024-07-01", "limit": 2});
-    assert_warns(&network.publish(renewal).1, &[&["stops a sign-off from counting", "Erie"]]);
+    network.confirm(publication(renewal), &[&["stops a sign-off from counting", "Erie"]]);
     let amendment = json!({"fasti:from": "2025-01-01", "fasti:implement_by": "2025-06-01"});
     assert_warns(&network.publish(amendment).1, &[]);
 
@@ -298,11 +400,12 @@ fn a_pending_change_has_the_effects_of_its_approval() {
     let reject = Reject { policy: "A".into(), reason: "No".into(), condition: Condition::Always };
     assert_eq!(network.ask(network.core, reject).effects, Effects::default());
 
-    let (pending, warnings) = network.publish(json!({"fasti:implement_by": "2024-06-01"}));
-    assert_warns(&warnings, &[&["if approved, this clears", "All offices"]]);
-    let (effects, warnings) = network.approve("A", &[]);
+    let due = publication(json!({"fasti:implement_by": "2024-06-01"}));
+    let pending = network.confirm(due, &[&["if approved, this clears", "All offices"]]);
+    let approval =
+        Approve { policy: "A".into(), supersedes: Vec::new(), condition: Condition::Always };
+    let effects = network.confirm(approval, &[&["this clears"]]);
     assert_eq!(pending, Vec::from_iter(effects.iter().map(|line| format!("{line} (if approved)"))));
-    assert_warns(&warnings, &[&["this clears"]]);
     assert_eq!(network.versions()[1], effects);
 }
 
@@ -324,20 +427,22 @@ fn a_successor_changes_its_predecessor_without_a_warning() {
 }
 
 #[test]
-fn a_first_proposal_and_an_erasure_warn_that_the_policy_goes_out_of_force() {
+fn a_first_proposal_takes_a_running_policy_out_of_force_only_if_confirmed() {
     let mut network = Network::new(json!({}));
-    let outcome =
-        network.ask(network.core, Propose { policy: "A".into(), condition: Condition::Always });
-    assert_warns(
-        &outcome.warnings.texts(),
-        &[&["out of force", "from 2023-01-01: in force -> not adopted"]],
-    );
+    let proposal = Propose { policy: "A".into(), condition: Condition::Always };
+    network.confirm(proposal, &[&["out of force", "from 2023-01-01: in force -> not adopted"]]);
     let (effects, warnings) = network.approve("A", &[]);
     assert_eq!(effects.last().unwrap(), "All offices, from 2023-01-01: not adopted -> in force");
     assert_warns(&warnings, &[]);
+}
+
+#[test]
+fn an_erasure_lists_its_effects_without_a_warning() {
+    let mut network = Network::new(terms_with_a_past());
     let outcome =
         network.ask(network.core, Erase { uids: ["policy-A".into()].into(), keep: false });
-    assert_warns(&outcome.warnings.texts(), &[&["out of force", "in force -> none"]]);
+    assert!(outcome.effects.lines().iter().any(|line| line.ends_with("in force -> none")));
+    assert_warns(&outcome.warnings.texts(), &[]);
 }
 
 #[test]
@@ -382,8 +487,10 @@ fn measure_time_of_effects_with_500_amendments_and_100_offices() {
         for round in 0..12 {
             let (request, start) = (publication(payload(round)), Instant::now());
             match round % 2 {
-                0 => drop(world.ask(core, request).unwrap()),
-                _ => drop(world.write(core, request).unwrap()),
+                0 => drop(world.call(core, Call::new(request).confirmed()).unwrap()),
+                _ => {
+                    drop(world.call(core, Call::write(request, WriteOptions::confirmed())).unwrap())
+                }
             }
             times[round as usize % 2].push(start.elapsed());
         }

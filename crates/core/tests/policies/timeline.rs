@@ -456,10 +456,7 @@ fn sign_offs_answer_requests_and_can_be_retracted() {
     assert_eq!(network.duties(), [DutyState::Late]);
     network.update(json!({"fasti:implement_by": "2023-11-20"}));
     assert_eq!(network.duties(), [DutyState::Signed]);
-    let payload = json!({"policy_id": "A", "limit": 75, "fasti:implement_by": "2023-11-25"});
-    let renewal = PolicyEvent::from_json(json!({"type": "policy_update", "payload": payload}));
-    let written = network.world.write(network.core, renewal.unwrap()).unwrap().answer;
-    assert!(written.warnings.texts().concat().contains("stops a sign-off from counting"));
+    network.update(json!({"limit": 75, "fasti:implement_by": "2023-11-25"}));
     network.update(
         json!({"fasti:from": "2024-07-01", "limit": 80, "fasti:implement_by": "2024-06-20"}),
     );

@@ -43,7 +43,7 @@ pub(super) struct StandingChange {
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct DutyChange {
-    period: Date,
+    pub(super) period: Date,
     request: String,
     pub(super) duties: Pair<Option<Duty>>,
 }
@@ -100,6 +100,20 @@ impl<'a> OfficeChanges<'a> {
     pub(super) fn names(&self, positions: &BTreeSet<usize>) -> Option<Vec<String>> {
         (positions.len() < self.members.len())
             .then(|| positions.iter().map(|at| self.members[*at].name.clone()).collect())
+    }
+
+    /// The offices at these positions. If neither state lists members, all offices are meant: the `known` ones, or else a
+    /// placeholder.
+    pub(super) fn identities(
+        &self,
+        positions: &BTreeSet<usize>,
+        known: &[Office],
+    ) -> Vec<OfficeIdentity> {
+        match (self.members, known) {
+            ([], []) => self.groups.iter().map(|group| group.identity).collect(),
+            ([], known) => known.iter().map(|office| office.identity).collect(),
+            (members, _) => positions.iter().map(|at| members[*at].identity).collect(),
+        }
     }
 
     /// The offices that pass a test, unless there are none.

@@ -176,7 +176,7 @@ pub fn on_return(before: &Facts, after: &Facts, successor: &Facts) -> Option<War
     let (days, offices) =
         runs.into_iter().rev().find_map(|(days, offices)| Some((days, offices?)))?;
     Some(Warning::new(
-        WarningKind::Succession,
+        WarningKind::BothInForce,
         format!(
             "this puts both {:?} and its successor {:?} in force: {offices}, {days}",
             after.id, successor.id

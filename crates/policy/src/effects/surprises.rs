@@ -1,7 +1,9 @@
-//! Warnings about the effects of a change to a policy that do not follow from the request.
+//! Finds the effects of a change to a policy that its request does not [name](Named).
 //!
-//! A request names the days and values that it explicitly changes. Other effects may surprise its author: for example, a new
-//! audience without a day also changes who was bound last year.
+//! For example, a new audience without a day also changes who was bound last year. Most of these *surprises* need a confirmation.
+//!
+//! A value that was adopted today has no past to protect. So a past standing, a past meeting or a mark counts only if the policy
+//! had it `yesterday`, which is its state by the entries of earlier days. Correcting this morning's typo surprises nobody.
 //!
 //! A set of `offices` has their positions in the list of members.
 
@@ -14,176 +16,94 @@ use jiff::civil::Date;
 use serde_json::Value;
 
 use super::offices::{Duty, DutyChange, OfficeChanges, StandingChange};
-use super::{Days, Facts, Pair, office_list};
-use crate::duties::DutyState;
-use crate::fields::{AMENDMENTS, DUE, FROM, MEETING, REQUEST, SUSPENDED};
+use super::{Days, Facts, Named, Pair, office_list};
+use crate::duties::{DutyState, Request};
+use crate::fields::{AMENDMENTS, DEADLINES, DUE, FROM, MEETING, OFFICES, REQUEST, SUSPENDED, Term};
 use crate::meeting::{Meeting, meeting_on};
 use crate::timeline::Standing;
-use crate::{PolicyEvent, amendments, display, parse_day, parts};
+use crate::{amendments, parts};
 
-/// The days and values that a request explicitly changes. It also names the days between an old and a new first or last
-/// day.
-#[derive(Clone, Debug, Default)]
-pub struct Named {
-    /// The day in `fasti:from`.
-    from: Option<Date>,
-    /// The days of the amendments that it writes or removes.
-    amendments: BTreeSet<Date>,
-    /// Whether its author has seen the values that it replaces.
-    has_base: bool,
-    /// Whether it is a decision, an undo or a resolution, which names the changes that it covers.
-    covers_all: bool,
-    /// Whether it is a whole record with an undated stay, which takes the place of the one that applies today.
-    repeats_stay: bool,
-    /// Whether it has a last day without a first day, and so is no whole record.
-    has_only_last_day: bool,
-    /// The parts whose overwriting has another warning.
-    reported: BTreeSet<String>,
+/// The terms from which standings, meetings and duties follow, besides the first and the last day.
+const BINDING_TERMS: [&Term; 5] = [&OFFICES, &SUSPENDED, &MEETING, &DUE, &REQUEST];
+
+/// Whether going from one version to another can have a surprise that needs a confirmation. It is cheap, and false for a new
+/// text, limit, first day or last day.
+pub fn may_need_confirmation(before: &Object, after: &Object, named: &Named) -> bool {
+    let changes_deadlines = DEADLINES.value(before) != DEADLINES.value(after);
+    changes_binding_terms(before, after) || (named.from.is_some() && changes_deadlines)
 }
 
-impl Named {
-    /// For a decision, an undo or a resolution, which names all of its changes.
-    pub const ALL: Self = Self {
-        from: None,
-        amendments: BTreeSet::new(),
-        has_base: true,
-        covers_all: true,
-        repeats_stay: false,
-        has_only_last_day: false,
-        reported: BTreeSet::new(),
-    };
-
-    /// For a publication. `has_base` tells whether its author has seen the values that it replaces.
-    pub fn by_publication(publication: &PolicyEvent, today: Date, has_base: bool) -> Self {
-        let terms = &publication.terms;
-        let from = terms.get(FROM.member).and_then(Value::as_str).and_then(parse_day);
-        let mut amendments = days_in(terms.get(AMENDMENTS.member));
-        let has_stay = terms.contains_key(SUSPENDED.member);
-        match from {
-            Some(from) => amendments.extend([from]),
-            // An undated stay begins today.
-            None if has_stay => amendments.extend([today]),
-            None => {}
-        }
-        let repeats_stay = publication.start.is_some() && from.is_none() && has_stay;
-        let has_only_last_day = publication.start.is_none() && publication.end.is_some();
-        Self { from, amendments, has_base, repeats_stay, has_only_last_day, ..Self::default() }
-    }
-
-    /// For a whole event, or a merge patch for one.
-    pub fn by_event(event: &Object, has_base: bool) -> Self {
-        Self { amendments: days_in(AMENDMENTS.value(event)), has_base, ..Self::default() }
-    }
-
-    /// Whether the request names all of its changes, like [`Self::ALL`].
-    pub fn covers_all(&self) -> bool {
-        self.covers_all
-    }
-
-    /// Whether the request's author has seen the values that it replaces.
-    pub fn has_base(&self) -> bool {
-        self.has_base
-    }
-
-    /// Whether the request is a whole record with an undated stay, which takes the place of the one that applies today.
-    pub fn repeats_stay(&self) -> bool {
-        self.repeats_stay
-    }
-
-    /// Notes that another warning names the overwriting of these parts, which have [`crate::selection`]'s keys.
-    pub fn note_reported(&mut self, parts: BTreeSet<String>) {
-        self.reported = parts;
-    }
-}
-
-/// All warnings about a change. Creating a policy is never surprising.
+/// All surprises of a change. Creating a policy has none.
 pub(super) fn find(
     sides: Pair<Option<&Facts>>,
     offices: &OfficeChanges<'_>,
     named: &Named,
     today: Date,
+    yesterday: impl FnOnce() -> Option<Facts>,
 ) -> Vec<Warning> {
     let Pair { before: Some(before), after } = sides else { return Vec::new() };
-    let unnamed = after.map_or_else(Vec::new, |after| unnamed_past(before, after, named, today));
-    let check = Check { before, offices, named, unnamed, today };
+    let change = Change { before, after, offices, named, today };
 
-    let standings = offices.standings.iter();
-    let mut warnings =
-        Vec::from_iter(standings.filter_map(|(change, at)| check.standing(after, change, at)));
-    warnings.extend(offices.duties.iter().filter_map(|(change, at)| check.duty(change, at)));
-    warnings.extend(after.and_then(|after| check.early_cancellation(after)));
-    if !named.covers_all
-        && let Some(after) = after
+    let mut warnings = change.lifted_stays();
+    if change.can_reach_past()
+        && let Some(yesterday) = yesterday().filter(|facts| facts.has_applied)
     {
-        warnings.extend(check.canceled_days(after));
-        warnings.extend(check.deadlines(after));
-        warnings.extend(check.early_deadlines(after));
-        warnings.extend(check.meetings(after));
-        warnings.extend(check.dropped_meeting_options(after));
-        warnings.extend(check.overwrites(after));
+        let unnamed = change.unnamed_past();
+        warnings.extend(Past { change, yesterday: &yesterday, unnamed }.surprises());
+    }
+    if !named.covers_all() {
+        warnings.extend(change.earlier_deadlines());
+        warnings.extend(change.canceled_days());
     }
     warnings
 }
 
-struct Check<'a> {
+/// A change to an existing policy.
+#[derive(Clone, Copy)]
+struct Change<'a> {
     before: &'a Facts,
+    /// `None` if the event is no longer a policy.
+    after: Option<&'a Facts>,
     offices: &'a OfficeChanges<'a>,
     named: &'a Named,
-    /// The past days that the request did not name.
-    unnamed: Vec<Days>,
     today: Date,
 }
 
-impl Check<'_> {
-    /// Warns if a change lifts a stay unasked, takes the policy out of force today, or reaches unnamed past days.
-    fn standing(
-        &self,
-        after: Option<&Facts>,
-        change: &StandingChange,
-        offices: &BTreeSet<usize>,
-    ) -> Option<Warning> {
-        use Standing::{Draft, InForce, NotApplicable, Suspended, Upcoming};
-        let id = &self.before.id;
-        let days = change.days;
-        let line = |days| {
-            self.offices.standing_effect(&StandingChange { days, ..*change }, id, offices).text
-        };
+/// A change, and the past that it must not rewrite.
+struct Past<'a> {
+    change: Change<'a>,
+    yesterday: &'a Facts,
+    /// The past days that the request did not name.
+    unnamed: Vec<Days>,
+}
 
-        match (change.standings.before, change.standings.after) {
-            // A stay of only Boston replaces one of Denver, and so lifts that.
-            (Some(Suspended), Some(InForce)) if !self.names_end_of_stay(after?, days.from) => {
-                Some(Warning::new(
-                    WarningKind::StayLifted,
-                    format!(
-                        "this lifts a stay of {id:?}: {}; to keep it, list these offices in {} too",
-                        line(days),
-                        SUSPENDED.name
-                    ),
-                ))
-            }
-            (Some(InForce), None | Some(Upcoming | Draft | NotApplicable))
-                if days.contains(self.today) =>
-            {
-                Some(Warning::new(
-                    WarningKind::OutOfForce,
-                    format!("this takes {id:?} out of force, by its standing: {}", line(days)),
-                ))
-            }
-            // A draft has no past to change.
-            (Some(Draft), _) => None,
-            _ => {
-                let past = self.unnamed.iter().find_map(|past| past.intersection(days))?;
-                Some(Warning::new(
-                    WarningKind::PastChanged,
-                    format!("this changes the standing of {id:?} on past days: {}", line(past)),
-                ))
-            }
-        }
+impl Change<'_> {
+    /// A stay of only Boston replaces one of Denver, and so lifts that.
+    fn lifted_stays(&self) -> Vec<Warning> {
+        let lifted = self.offices.standings.iter().filter(|(change, _)| self.lifts_stay(change));
+        let warning = |(change, offices): (&StandingChange, &BTreeSet<usize>)| {
+            let text = format!(
+                "this lifts a stay of {:?}: {}; to keep it, list these offices in {} too",
+                self.before.id,
+                self.standing_line(change, offices),
+                SUSPENDED.name
+            );
+            Warning::new(WarningKind::StayLifted, text)
+        };
+        lifted.map(warning).collect()
     }
 
-    /// Whether the request ends the stay of this day for all offices, or removes an amendment that is only that stay.
+    /// Whether a stay ends although the request does not name its end.
+    fn lifts_stay(&self, change: &StandingChange) -> bool {
+        let resumes = Pair { before: Some(Standing::Suspended), after: Some(Standing::InForce) };
+        change.standings == resumes
+            && self.after.is_some_and(|after| !self.names_end_of_stay(after, change.days.from))
+    }
+
+    /// Whether the request edits a list of offices that its author has seen, ends the stay of this day for all offices, or removes
+    /// an amendment that is only that stay.
     fn names_end_of_stay(&self, after: &Facts, day: Date) -> bool {
-        if self.named.covers_all {
+        if self.named.has_base() {
             return true;
         }
         let lists_no_office = |stay: &Value| stay.as_array().is_none_or(Vec::is_empty);
@@ -197,25 +117,88 @@ impl Check<'_> {
         is_removed && was_only_stay
     }
 
-    /// A cancellation applies from today, even if it comes with a later last day. A whole record that repeats the stored
-    /// last day does not ask to wait for it.
-    fn early_cancellation(&self, after: &Facts) -> Option<Warning> {
-        let old = &self.before.timeline;
-        let new = &after.timeline;
-        let last = new.last.filter(|last| *last >= self.today)?;
+    fn standing_line(&self, change: &StandingChange, offices: &BTreeSet<usize>) -> String {
+        self.offices.standing_effect(change, &self.before.id, offices).text
+    }
 
-        let cancels = !old.is_canceled(self.today) && new.is_canceled(self.today);
-        let names_last_day = self.named.has_only_last_day || old.last != new.last;
-        (self.before.has_applied && cancels && names_last_day).then(|| {
-            Warning::new(WarningKind::OutOfForce, format!(
-                "this cancels {:?} from today, not after its last day, {last}; to keep it until then, publish policy_end instead, or policy_start to reinstate it",
-                after.id
-            ))
-        })
+    /// Whether the change can alter a standing, a meeting or a duty that it does not name.
+    fn can_reach_past(&self) -> bool {
+        if !self.before.has_applied {
+            return false;
+        }
+        let Some(after) = self.after else { return true };
+        if changes_binding_terms(&self.before.content, &after.content) {
+            return true;
+        }
+
+        // A new first or last day names all that follows from it, such as a policy that is upcoming again.
+        let changes_offices = !self.offices.standings.is_empty() || !self.offices.duties.is_empty();
+        changes_offices && !has_new_days(self.before, after)
+    }
+
+    /// The past days that the request does not name. It names all days from its first changed amendment on, and those between
+    /// an old and a new first or last day.
+    fn unnamed_past(&self) -> Vec<Days> {
+        let Self { before, named, today, .. } = *self;
+        let Some(after) = self.after else { return Vec::new() };
+        if named.covers_all() {
+            return Vec::new();
+        }
+
+        let is_changed = |day: &&Date| amendment(before, **day) != amendment(after, **day);
+        let first_changed = named.amendments.iter().find(is_changed);
+        let named_from = first_changed.map_or(today, |day| today.min(*day));
+
+        let day_after_last = |facts: &Facts| {
+            facts.timeline.last.and_then(|last| last.tomorrow().ok()).unwrap_or(Date::MAX)
+        };
+        let between = |old: Date, new: Date| old.min(new)..old.max(new);
+        let moved_first = between(before.timeline.first, after.timeline.first);
+        let moved_last = between(day_after_last(before), day_after_last(after));
+        let is_named = |day: Date| {
+            day >= named_from || moved_first.contains(&day) || moved_last.contains(&day)
+        };
+
+        // `is_named` can change only on these days.
+        let boundaries = BTreeSet::from([
+            Date::MIN,
+            named_from,
+            moved_first.start,
+            moved_first.end,
+            moved_last.start,
+            moved_last.end,
+        ]);
+        let runs = Days::runs(boundaries.into_iter().map(|day| (day, is_named(day))));
+        runs.into_iter().filter(|(_, is_named)| !is_named).map(|(days, _)| days).collect()
+    }
+
+    /// Deadlines have one value for all days. So an amendment from July that sets next year's inspection also removes this May's.
+    fn earlier_deadlines(&self) -> Vec<Warning> {
+        let (Some(after), Some(from)) = (self.after, self.named.from) else { return Vec::new() };
+        if from <= after.timeline.first {
+            return Vec::new();
+        }
+        let new_days: BTreeMap<_, _> = parts::deadlines(&after.content).into_iter().collect();
+
+        let mut warnings = Vec::new();
+        for (name, old_day) in parts::deadlines(&self.before.content) {
+            let new_day = new_days.get(name);
+            if old_day >= from || new_day == Some(&old_day) {
+                continue;
+            }
+            let text = format!(
+                "this changes the deadline {name:?} of {:?} also before {from}, because deadlines are never dated: All offices, all days: {old_day} -> {}",
+                after.id,
+                new_day.map_or_else(|| "none".into(), Date::to_string)
+            );
+            warnings.push(Warning::new(WarningKind::DeadlineCanceled, text));
+        }
+        warnings
     }
 
     /// New days or a new amendment do not reinstate a canceled policy. A correction of only its past is no surprise.
-    fn canceled_days(&self, after: &Facts) -> Option<Warning> {
+    fn canceled_days(&self) -> Option<Warning> {
+        let after = self.after?;
         let old = &self.before.timeline;
         let new = &after.timeline;
         let stays_canceled = old.is_canceled(self.today) && new.is_canceled(self.today);
@@ -224,23 +207,82 @@ impl Check<'_> {
             return None;
         }
 
-        let has_new_days = old.first != new.first || old.last != new.last;
-        let change = if has_new_days {
+        let change = if has_new_days(self.before, after) {
             "its new days bind".to_owned()
         } else {
             let mut added = new.amendments.difference(&old.amendments);
             format!("the amendment from {} binds", added.find(|day| new.is_canceled(**day))?)
         };
-        Some(Warning::new(
-            WarningKind::NoEffect,
-            format!(
-                "{:?} stays canceled, so {change} no office from today on; to reinstate it, publish policy_start",
-                after.id
-            ),
-        ))
+        let text = format!(
+            "{:?} stays canceled, so {change} no office from today on; to reinstate it, publish policy_start",
+            after.id
+        );
+        Some(Warning::new(WarningKind::NoEffect, text))
+    }
+}
+
+impl Past<'_> {
+    fn surprises(&self) -> Vec<Warning> {
+        let Change { offices, after, .. } = self.change;
+        let mut warnings = Vec::new();
+        for (change, at) in &offices.standings {
+            warnings.extend(self.standing(change, at));
+        }
+        for (change, at) in &offices.duties {
+            warnings.extend(self.duty(change, at));
+        }
+        if let Some(after) = after {
+            warnings.extend(self.early_deadlines(after));
+            warnings.extend(self.meetings(after));
+        }
+        warnings
     }
 
-    /// Warns if a change discards an office's sign-off, or the record that it was not on time.
+    /// Finds a change that takes the policy out of force today, or reaches unnamed past days.
+    fn standing(&self, change: &StandingChange, offices: &BTreeSet<usize>) -> Option<Warning> {
+        let id = &self.change.before.id;
+        let today = self.change.today;
+        let Pair { before, after } = change.standings;
+        let before = before?;
+        let line = |days| self.change.standing_line(&StandingChange { days, ..*change }, offices);
+
+        // A smaller audience or a later first day names its effect on today. A first proposal does not.
+        let ends_adoption = matches!(after, None | Some(Standing::Draft));
+        if before == Standing::InForce && ends_adoption && change.days.contains(today) {
+            let text =
+                format!("this takes {id:?} out of force, by its standing: {}", line(change.days));
+            let was_running =
+                self.had_standing(offices, before, Days { from: today, until: today });
+            return was_running.then(|| Warning::new(WarningKind::OutOfForce, text));
+        }
+        // That has a warning of its own.
+        if self.change.lifts_stay(change) {
+            return None;
+        }
+
+        let mut reached = self.unnamed.iter().filter_map(|past| past.intersection(change.days));
+        let past = reached.find(|days| self.had_standing(offices, before, *days))?;
+        let mut text = format!("this changes the standing of {id:?} on past days: {}", line(past));
+        if !ends_adoption {
+            text = format!("{text}; to keep them, date the change with {}", FROM.name);
+        }
+        Some(Warning::new(WarningKind::PastChanged, text))
+    }
+
+    /// Whether one of these offices had a standing on one of these days, as of yesterday.
+    fn had_standing(&self, offices: &BTreeSet<usize>, standing: Standing, days: Days) -> bool {
+        let timeline = &self.yesterday.timeline;
+        let mut turning_days = timeline.standing_days();
+        turning_days.retain(|day| days.contains(*day));
+        turning_days.insert(days.from);
+
+        let identities = self.change.offices.identities(offices, &self.yesterday.offices);
+        identities.iter().any(|office| {
+            turning_days.iter().any(|day| timeline.standing(office, *day) == standing)
+        })
+    }
+
+    /// Finds a change that discards an office's sign-off, or the record that it was not on time.
     fn duty(&self, change: &DutyChange, offices: &BTreeSet<usize>) -> Option<Warning> {
         let is_marked = |duty: Option<Duty>| {
             let state = duty.map(|duty| duty.state);
@@ -248,213 +290,121 @@ impl Check<'_> {
         };
         let is_signed = |duty: Option<Duty>| duty.is_some_and(|duty| duty.signed.is_some());
 
+        let policy = self.change.before;
+        let request = request_of(policy, change.period)?;
+        let as_of_yesterday = request_of(self.yesterday, change.period)?;
+
         let Pair { before, after } = change.duties;
-        let problem = if is_signed(before) && !is_signed(after) {
+        let voids_sign_off = is_signed(before) && !is_signed(after);
+        let clears_mark = is_marked(before) && !is_marked(after);
+        let problem = if voids_sign_off && request.id == as_of_yesterday.id {
             "stops a sign-off from counting"
-        } else if is_marked(before) && !is_marked(after) {
+        } else if clears_mark && request.due == as_of_yesterday.due {
             "clears a late, overdue or missed mark"
         } else {
             return None;
         };
 
-        let id = &self.before.id;
-        let line = change.effect(id, self.offices.names(offices)).text;
-        Some(Warning::new(
-            WarningKind::DutyCleared,
-            format!("this {problem} under {id:?} ({}): {line}", DUE.name),
-        ))
-    }
-
-    /// Deadlines have one value for all days, so the request's day does not limit a change.
-    fn deadlines(&self, after: &Facts) -> Vec<Warning> {
-        let old = BTreeMap::from_iter(parts::deadlines(&self.before.content));
-        let new = BTreeMap::from_iter(parts::deadlines(&after.content));
-        let from = self.named.from.filter(|from| *from > after.timeline.first);
-        let describe = |day: Option<&Date>| day.map_or_else(|| "none".into(), Date::to_string);
-
-        let mut warnings = Vec::new();
-        for name in BTreeSet::from_iter(old.keys().chain(new.keys())) {
-            let old_day = old.get(name);
-            let new_day = new.get(name);
-            if old_day == new_day {
-                continue;
-            }
-
-            let has_passed =
-                self.before.has_applied && old_day.is_some_and(|day| *day < self.today);
-            let problem = match from {
-                Some(from) if old_day.into_iter().chain(new_day).any(|day| *day < from) => {
-                    format!("also before {from}, because deadlines are never dated")
-                }
-                _ if has_passed => "after it has passed".into(),
-                _ => continue,
-            };
-            warnings.push(Warning::new(WarningKind::PastChanged, format!(
-                "this changes the deadline {name:?} of {:?} {problem}: All offices, all days: {} -> {}",
-                after.id,
-                describe(old_day),
-                describe(new_day)
-            )));
-        }
-        warnings
+        let id = &policy.id;
+        let line = change.effect(id, self.change.offices.names(offices)).text;
+        let text = format!("this {problem} under {id:?} ({}): {line}", DUE.name);
+        Some(Warning::new(WarningKind::DutyCleared, text))
     }
 
     /// A deadline before the first day follows the standing on that day, so it can change although no past standing does.
     fn early_deadlines(&self, after: &Facts) -> Vec<Warning> {
-        let old = &self.before.timeline;
-        let new = &after.timeline;
+        let Change { before, offices, .. } = self.change;
         let kept = parts::deadlines(&after.content);
+        let as_of_yesterday = parts::deadlines(&self.yesterday.content);
 
         let mut warnings = Vec::new();
-        for (name, day) in parts::deadlines(&self.before.content) {
+        for deadline @ (name, day) in parts::deadlines(&before.content) {
             let is_unnamed_past = self.unnamed.iter().any(|past| past.contains(day));
-            if day >= old.first || !is_unnamed_past || !kept.contains(&(name, day)) {
+            let is_unchanged = kept.contains(&deadline) && as_of_yesterday.contains(&deadline);
+            if day >= before.timeline.first || !is_unnamed_past || !is_unchanged {
                 continue;
             }
 
             let changes_at = |office: &OfficeIdentity| {
-                old.deadline_applies(office, day) != new.deadline_applies(office, day)
+                let applies = |policy: &Facts| policy.timeline.deadline_applies(office, day);
+                applies(before) != applies(after) && applies(before) == applies(self.yesterday)
             };
-            let Some(offices) = self.offices.select(changes_at) else { continue };
-            warnings.push(Warning::new(WarningKind::PastChanged, format!(
+            let Some(changed) = offices.select(changes_at) else { continue };
+            let text = format!(
                 "this changes whether the deadline {name:?} of {:?} applies, after it has passed: {}, on {day}",
                 after.id,
-                office_list(self.offices.names(&offices).as_deref())
-            )));
+                office_list(offices.names(&changed).as_deref())
+            );
+            warnings.push(Warning::new(WarningKind::PastChanged, text));
         }
         warnings
     }
 
     /// Names the first meeting on an unnamed past day that changes.
     fn meetings(&self, after: &Facts) -> Option<Warning> {
-        let old = Meeting::by_period(&self.before.content, self.before.timeline.first);
-        let new = Meeting::by_period(&after.content, after.timeline.first);
+        let before = self.change.before;
+        if !changes_term(&before.content, &after.content, &MEETING) {
+            return None;
+        }
+        let states = [self.yesterday, before, after]
+            .map(|policy| Meeting::by_period(&policy.content, policy.timeline.first));
 
         // Within a run of days, each state has one meeting.
-        let first_days = BTreeSet::from_iter(old.keys().chain(new.keys()).copied());
-        let meetings_on =
-            |day| Pair { before: meeting_on(&old, day), after: meeting_on(&new, day) };
+        let first_days: BTreeSet<Date> = states.iter().flat_map(BTreeMap::keys).copied().collect();
+        let meetings_on = |day| states.each_ref().map(|meetings| meeting_on(meetings, day));
         let runs = Days::runs(first_days.into_iter().map(|day| (day, meetings_on(day))));
 
-        for (days, meetings) in runs.into_iter().filter(|(_, meetings)| meetings.differs()) {
+        for (days, [as_of_yesterday, old, new]) in runs {
+            if old == new {
+                continue;
+            }
             for past in self.unnamed.iter().filter_map(|past| past.intersection(days)) {
-                let changed =
-                    Meeting::changed_days(meetings.before, meetings.after, past.from..=past.until);
-                let warning = changed.into_iter().find_map(|day| self.meeting(after, day));
-                if warning.is_some() {
-                    return warning;
+                let changed = Meeting::changed_days(old, new, past.from..=past.until);
+                let changed_today =
+                    Meeting::changed_days(as_of_yesterday, old, past.from..=past.until);
+                let mut rewritten = changed.difference(&changed_today);
+                if let Some(warning) = rewritten.find_map(|day| self.meeting(after, *day)) {
+                    return Some(warning);
                 }
             }
         }
         None
     }
 
-    /// The warning about a changed meeting. `None` unless the policy is in force at some office on that day in both states.
+    /// The warning about a changed meeting. `None` unless the policy is in force at some office on that day in all states.
     fn meeting(&self, after: &Facts, day: Date) -> Option<Warning> {
-        let offices = self.offices.select(|office| {
-            self.before.timeline.standing(office, day) == Standing::InForce
-                && after.timeline.standing(office, day) == Standing::InForce
+        let Change { before, offices, .. } = self.change;
+        let attending = offices.select(|office| {
+            let is_in_force =
+                |policy: &Facts| policy.timeline.standing(office, day) == Standing::InForce;
+            [self.yesterday, before, after].into_iter().all(is_in_force)
         })?;
-        Some(Warning::new(
-            WarningKind::PastChanged,
-            format!(
-                "this changes past meetings of {:?} ({}): {}, first on {day}; to keep them, date the change with {}",
-                after.id,
-                MEETING.name,
-                office_list(self.offices.names(&offices).as_deref()),
-                FROM.name
-            ),
-        ))
-    }
-
-    /// A meeting is replaced as a whole, so a request that has only its new time also drops its room and its skipped days.
-    fn dropped_meeting_options(&self, after: &Facts) -> Option<Warning> {
-        if self.named.has_base {
-            return None;
-        }
-        let old = Meeting::by_period(&self.before.content, self.before.timeline.first);
-        let new = Meeting::by_period(&after.content, after.timeline.first);
-        let remaining = Days { from: self.today, until: after.timeline.last.unwrap_or(Date::MAX) };
-
-        let first_days: BTreeSet<Date> = old.keys().chain(new.keys()).copied().collect();
-        let meetings_on =
-            |day| Pair { before: meeting_on(&old, day), after: meeting_on(&new, day) };
-        let runs = Days::runs(first_days.into_iter().map(|day| (day, meetings_on(day))));
-
-        runs.into_iter().find_map(|(days, meetings)| {
-            let days = days.intersection(remaining)?;
-            let dropped =
-                Meeting::dropped_options(meetings.before?, meetings.after?, days.from..=days.until);
-            (!dropped.is_empty()).then(|| {
-                Warning::new(WarningKind::RoomReleased, format!(
-                    "this drops the meeting's {} under {:?}: All offices, {days}; to keep them, repeat them in {}",
-                    dropped.join(" and "),
-                    after.id,
-                    MEETING.name
-                ))
-            })
-        })
-    }
-
-    /// Names the fields of existing amendments that a request replaces without having seen them.
-    ///
-    /// Omits the values, because a retry gets the stored warnings even after an erasure.
-    fn overwrites(&self, after: &Facts) -> Vec<Warning> {
-        if self.named.has_base {
-            return Vec::new();
-        }
-
-        let mut warnings = Vec::new();
-        for day in &self.named.amendments {
-            let Some(old) = amendment(self.before, *day) else { continue };
-            let Some(new) = amendment(after, *day) else { continue };
-            let lost = old.iter().filter(|(name, value)| {
-                *name != REQUEST.name
-                    && !self.named.reported.contains(&format!("{day}/{name}"))
-                    && new.get(*name).is_some_and(|new| !contains(new, value))
-            });
-            warnings.extend(lost.map(|(name, _)| {
-                Warning::new(WarningKind::Overwritten, format!(
-                    "this overwrites {:?} in the existing amendment of {:?} from {day}, for all offices",
-                    display::label(name),
-                    after.id
-                ))
-            }));
-        }
-        warnings
+        let text = format!(
+            "this changes past meetings of {:?} ({}): {}, first on {day}; to keep them, date the change with {}",
+            after.id,
+            MEETING.name,
+            office_list(offices.names(&attending).as_deref()),
+            FROM.name
+        );
+        Some(Warning::new(WarningKind::PastChanged, text))
     }
 }
 
-/// The past days that a request does not name. It names all days from its first changed amendment on, and those between
-/// an old and a new first or last day.
-fn unnamed_past(before: &Facts, after: &Facts, named: &Named, today: Date) -> Vec<Days> {
-    if named.covers_all || !before.has_applied {
-        return Vec::new();
-    }
+fn changes_binding_terms(before: &Object, after: &Object) -> bool {
+    BINDING_TERMS.into_iter().any(|term| changes_term(before, after, term))
+}
 
-    let is_changed = |day: &&Date| amendment(before, **day) != amendment(after, **day);
-    let named_from = named.amendments.iter().find(is_changed).map_or(today, |day| today.min(*day));
+/// Whether a term has another value in any period.
+fn changes_term(before: &Object, after: &Object, term: &'static Term) -> bool {
+    amendments::values(before, term).ne(amendments::values(after, term))
+}
 
-    let day_after_last = |facts: &Facts| {
-        facts.timeline.last.and_then(|last| last.tomorrow().ok()).unwrap_or(Date::MAX)
-    };
-    let between = |old: Date, new: Date| old.min(new)..old.max(new);
-    let moved_first = between(before.timeline.first, after.timeline.first);
-    let moved_last = between(day_after_last(before), day_after_last(after));
-    let is_named =
-        |day: Date| day >= named_from || moved_first.contains(&day) || moved_last.contains(&day);
+fn has_new_days(before: &Facts, after: &Facts) -> bool {
+    before.timeline.first != after.timeline.first || before.timeline.last != after.timeline.last
+}
 
-    // `is_named` can change only on these days.
-    let boundaries = BTreeSet::from([
-        Date::MIN,
-        named_from,
-        moved_first.start,
-        moved_first.end,
-        moved_last.start,
-        moved_last.end,
-    ]);
-    let runs = Days::runs(boundaries.into_iter().map(|day| (day, is_named(day))));
-    runs.into_iter().filter(|(_, is_named)| !is_named).map(|(days, _)| days).collect()
+fn request_of(policy: &Facts, period: Date) -> Option<Request> {
+    Request::all(&policy.content).into_iter().find(|request| request.period == period)
 }
 
 /// The latest value of `fasti:suspended` up to a day, with the day from which it applies.
@@ -464,19 +414,4 @@ fn stay_on(facts: &Facts, day: Date) -> Option<(Date, &Value)> {
 
 fn amendment(facts: &Facts, day: Date) -> Option<&Object> {
     AMENDMENTS.value(&facts.content)?.get(day.to_string())?.as_object()
-}
-
-/// Whether a value equals an older one, or only adds members to it.
-fn contains(new: &Value, old: &Value) -> bool {
-    match (new, old) {
-        (Value::Object(new), Value::Object(old)) => {
-            old.iter().all(|(name, old)| new.get(name).is_some_and(|new| contains(new, old)))
-        }
-        _ => new == old,
-    }
-}
-
-fn days_in(amendments: Option<&Value>) -> BTreeSet<Date> {
-    let days = amendments.and_then(Value::as_object).into_iter().flat_map(Object::keys);
-    days.filter_map(|day| parse_day(day)).collect()
 }

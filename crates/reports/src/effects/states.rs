@@ -68,7 +68,7 @@ impl<'a> Past<'a> {
         if !sees_drafts && after.as_ref().is_some_and(|after| after.is_draft) {
             return Effects::default();
         }
-        Snapshot::compare_in(detail, [before.as_ref(), after.as_ref()], &Named::ALL, day).0
+        Snapshot::compare(detail, [before.as_ref(), after.as_ref()], &Named::ALL, day, || None).0
     }
 
     /// The entry with this hash, if it is in the policy's history.

@@ -28,6 +28,7 @@ impl Transaction<'_> {
     /// event's last one if nothing is shared.
     pub(crate) fn commit(&mut self, edit: Edit) -> Result<(EntryHash, EditImpact), CommandError> {
         let DividedEdit { uid, shared, private, personal, branch, mut effect } = edit.into_parts();
+        self.screen_edit(&uid, &effect)?;
 
         let is_private = matches!(private, Some(PrivateUpdate::Set(_)));
         let reason = self
@@ -69,6 +70,8 @@ impl Transaction<'_> {
     /// Writes a statement other than an edit, with the command's reason if it can have one.
     pub fn append(&mut self, record: impl Into<Record>) -> Result<EntryHash, CommandError> {
         let Record(statement) = record.into();
+        self.screen_statement(&statement)?;
+
         let reason = match reason_subject(&statement) {
             Some(uid) => self.reason_for(uid, |_| true),
             None => String::new(),

@@ -90,8 +90,10 @@ pub(crate) fn adopt<'a>(
     // Approving the same version again would end its supersession.
     let is_repeat = record.lifecycle.was_approved()
         && record.adopted().is_some_and(|previous| is_same(&content(previous.content()), &adopted));
-    let supersedes = predecessor(tx, &uid, &object(&adopted))?.into_iter().collect();
+    let approved = object(&adopted);
+    let predecessor = predecessor(tx, &uid, &approved)?;
     let before = effective::scheduled(state, &uid);
+    tx.screen_approval(&uid, &approved, predecessor.is_some())?;
 
     // Write the edit, and then the approval.
     let (entry, edit_warnings) = match interpretation {
@@ -99,7 +101,7 @@ pub(crate) fn adopt<'a>(
             let (entry, effect) = carry::commit(tx, *edit)?;
             (entry, effect.warnings)
         }
-        _ => (history::last_entry(state, &uid), Vec::new()),
+        _ => (history::last_entry(tx.state(), &uid), Vec::new()),
     };
     let leaves_pending = !is_same(&adopted, &edited);
     let warnings = warnings(edit_warnings, prediction, leaves_pending);
@@ -109,7 +111,7 @@ pub(crate) fn adopt<'a>(
         check_public(tx.state(), &uid)?;
         let named = change().named(&publication.condition, tx.calendars().today());
         tx.note_adoption(&uid, &named);
-        sign(tx, &uid, object(&adopted), supersedes, before)?;
+        sign(tx, &uid, approved, predecessor.into_iter().collect(), before)?;
     }
 
     let is_created = working.is_none();

@@ -1,0 +1,89 @@
+//! Stops an unconfirmed command before its first entry, if that entry may have an effect that needs a confirmation.
+//!
+//! Only a written entry shows its exact effects, and it cannot be taken back. So the core tries a stopped command on a copy of the
+//! state. The tests here are cheap and err toward stopping, and an ordinary edit passes them. It is thus written once, without a copy.
+
+use fasti_base::error::{CommandError, Object};
+use fasti_policy::effects::{Named, may_need_confirmation};
+use fasti_policy::id_in;
+use fasti_replication::bodies::approval::{Approval, object};
+use fasti_replication::log::graph::Index;
+use fasti_replication::statement::Statement;
+
+use super::Transaction;
+use crate::interpret::EditImpact;
+
+/// Whether a command may write without a trial on a copy.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub enum Screening {
+    /// It may write any entry.
+    #[default]
+    Off,
+    /// Its first entry, which gets this index, must pass the tests.
+    Before(Index),
+    /// That entry has failed them, and nothing is written. The handler's error means nothing more.
+    Stopped,
+}
+
+impl Transaction<'_> {
+    /// Screens an approval of `content`. A handler that writes an edit first calls it before that edit.
+    pub(crate) fn screen_approval(
+        &mut self,
+        uid: &str,
+        content: &Object,
+        names_predecessor: bool,
+    ) -> Result<(), CommandError> {
+        self.stop_if(|tx| names_predecessor || tx.approval_may_surprise(uid, content))
+    }
+
+    pub(super) fn screen_edit(&mut self, uid: &str, edit: &EditImpact) -> Result<(), CommandError> {
+        self.stop_if(|_| edit_may_surprise(uid, edit))
+    }
+
+    pub(super) fn screen_statement(&mut self, statement: &Statement) -> Result<(), CommandError> {
+        self.stop_if(|tx| match statement {
+            // It may be a first proposal, which takes a published policy out of force.
+            Statement::Approval(Approval::Propose(proposal)) => {
+                tx.policy(&proposal.uid).lifecycle.was_only_published()
+            }
+            Statement::Approval(Approval::Approve(approval)) => {
+                !approval.supersedes.is_empty()
+                    || tx.approval_may_surprise(&approval.uid, &object(&approval.content))
+            }
+            _ => false,
+        })
+    }
+
+    fn approval_may_surprise(&self, uid: &str, content: &Object) -> bool {
+        if self.calendars.approvals().is_in_succession(uid) {
+            return true;
+        }
+        let record = self.policy(uid);
+        let Some(adopted) = record.adopted() else { return false };
+        may_need_confirmation(adopted.content(), content, &Named::ALL)
+    }
+
+    fn stop_if(&mut self, may_surprise: impl FnOnce(&Self) -> bool) -> Result<(), CommandError> {
+        let is_first_entry = self.notes.screening == Screening::Before(self.log.graph().len());
+        if is_first_entry && may_surprise(self) {
+            self.notes.screening = Screening::Stopped;
+        }
+
+        // A handler that goes on after the error writes nothing either.
+        if self.notes.screening == Screening::Stopped {
+            return Err(CommandError::NeedsConfirmation(Vec::new()));
+        }
+        Ok(())
+    }
+}
+
+fn edit_may_surprise(uid: &str, edit: &EditImpact) -> bool {
+    let Some(before) = &edit.before else { return false };
+    if id_in(uid, before.object()).is_none() {
+        return false;
+    }
+
+    let after = edit.after.object();
+    let ends_policy = edit.has_private_details || id_in(uid, after).is_none();
+    ends_policy || may_need_confirmation(before.object(), after, &edit.named)
+}
