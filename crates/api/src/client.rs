@@ -36,6 +36,8 @@ use crate::yielding::YieldingDisk;
 pub struct Client {
     handle: Handle,
     pub(crate) viewer: Viewer,
+    /// Whether it confirms each of its writes.
+    pub(crate) is_confirmed: bool,
 }
 
 impl Deref for Client {
@@ -49,7 +51,12 @@ impl Deref for Client {
 impl Client {
     /// Creates a client. Reads show only what `viewer` may see, and writes are made in their name.
     pub fn new(handle: &Handle, viewer: Viewer) -> Self {
-        Self { handle: handle.clone(), viewer }
+        Self { handle: handle.clone(), viewer, is_confirmed: false }
+    }
+
+    /// Sets whether it [confirms](WriteOptions::confirm) each of its writes.
+    pub(crate) fn with_confirmation(self, is_confirmed: bool) -> Self {
+        Self { is_confirmed, ..self }
     }
 
     /// Sends a request to the engine, waiting for room in its queue.
@@ -109,6 +116,9 @@ impl Client {
 
     async fn send(&self, mut call: Call) -> Result<PendingReply, CommandError> {
         call.user = self.viewer.user().or(call.user);
+        if self.is_confirmed {
+            call = call.confirmed();
+        }
         self.queue.send(call).await
     }
 

@@ -48,6 +48,8 @@ pub enum SubmitError {
     #[error("{0}")]
     Invalid(String),
     /// The node cannot serve the document or write now. Some policies may be written, and a retry is safe.
+    ///
+    /// Or the draft [needs a confirmation](CommandError::NeedsConfirmation).
     #[error(transparent)]
     Node(#[from] CommandError),
 }
@@ -64,7 +66,7 @@ pub(crate) struct Submission<'a> {
 /// Writes a draft of the network's document as the operator.
 ///
 /// `document` is the `automerge:` URL of the document that it was forked from. `draft` is its secret name, with 128 random bits.
-/// `changes` is the result of `save_after` with the heads of that fork.
+/// `changes` is the result of `save_after` with the heads of that fork. `confirm` accepts the effects that it does not name.
 ///
 /// # Errors
 /// If the draft is refused as a whole, or the node cannot write.
@@ -73,9 +75,11 @@ pub async fn submit_draft(
     document: &str,
     draft: &str,
     changes: &[u8],
+    confirm: bool,
 ) -> Result<Submitted, SubmitError> {
     let submission = Submission { document, draft, changes, sent_elsewhere: None };
-    submit(&Client::new(node, Viewer::Office), &submission, &mut Vec::new()).await
+    let client = Client::new(node, Viewer::Office).with_confirmation(confirm);
+    submit(&client, &submission, &mut Vec::new()).await
 }
 
 /// Writes a draft as the client's user. Adds the ID of each policy that it writes to `written`, even if it then fails.
@@ -131,6 +135,7 @@ pub(crate) async fn submit(
     let (draft, edits) = reading.await?;
 
     let writer = Writer { client, draft: &draft, secret: &secret, reason, is_retry };
+    writer.require_confirmation(&edits, earlier.values()).await?;
     for (edit, earlier) in edits.iter().zip(earlier.values()) {
         if writer.write(edit, earlier, &mut submitted).await? {
             written.push(edit.policy.clone());

@@ -5,6 +5,7 @@ pub(crate) mod body;
 pub(crate) mod chunks;
 pub(crate) mod compression;
 pub(crate) mod conditions;
+pub(crate) mod confirmation;
 pub(crate) mod csv;
 pub(crate) mod dry_run;
 pub(crate) mod entry_log;

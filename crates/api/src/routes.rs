@@ -21,7 +21,7 @@ use crate::guard::{audit_log, auth, browser, private_access, restored};
 use crate::http::json::JSON;
 use crate::http::operation::{Doc, Input as _, Operation, Output, Success, describer};
 use crate::http::problem::Problem;
-use crate::http::{attachments, dry_run};
+use crate::http::{attachments, confirmation, dry_run};
 use crate::openapi::Endpoint;
 use crate::state::ServerState;
 use crate::v1::automerge::{self, urls as automerge_urls};
@@ -251,6 +251,7 @@ fn endpoints() -> impl Iterator<Item = Endpoint> {
         }
         if is_write(&endpoint) {
             endpoint.describers.push(dry_run::describe);
+            endpoint.describers.push(confirmation::describe);
         }
         endpoint
     })
@@ -348,6 +349,7 @@ fn with_middleware(
     if is_write(&endpoint) {
         let rule = dry_run::Rule::new(endpoint.describers);
         handler = handler.route_layer(from_fn_with_state(rule, dry_run::guard));
+        handler = handler.route_layer(from_fn(confirmation::read));
     }
 
     let Some(role) = endpoint.role else { return handler };

@@ -33,6 +33,7 @@ use crate::access::token_reads::TokenReads;
 use crate::access::tokens::Tokens;
 use crate::doctor::Check;
 use crate::duties::Duties;
+use crate::http::confirmation::Confirmed;
 use crate::http::operation::Input;
 use crate::http::problem::Problem;
 use crate::overdue::OverdueCounts;
@@ -66,7 +67,7 @@ impl std::fmt::Debug for Guard {
 #[derive(Clone)]
 pub(crate) struct AppState {
     server: ServerState,
-    /// Acts on behalf of the caller.
+    /// Acts on behalf of the caller, with the request's confirmation.
     pub(crate) handle: Client,
 }
 
@@ -79,7 +80,9 @@ impl FromRequestParts<ServerState> for AppState {
     ) -> Result<Self, Infallible> {
         let caller = parts.extensions.get::<Arc<Person>>().map(|person| Person::clone(person));
         let viewer = caller.map_or(Viewer::Public(PersonRole::Reader), Viewer::Person);
-        Ok(Self { handle: Client::new(&server.node, viewer), server: server.clone() })
+        let is_confirmed = parts.extensions.get::<Confirmed>().is_some();
+        let handle = Client::new(&server.node, viewer).with_confirmation(is_confirmed);
+        Ok(Self { handle, server: server.clone() })
     }
 }
 

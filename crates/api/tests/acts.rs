@@ -1,4 +1,4 @@
-//! An act names what it ends or leaves undone, in its dry run too. A harmless one has no warning.
+//! An act needs a confirmation for what it ends, and names what it leaves undone, in its dry run too. A harmless one has no warning.
 
 use fasti_test_node::TestNode;
 use serde_json::{Value, json};
@@ -15,6 +15,20 @@ fn warnings(user: &User<'_>, path: &str, body: &Value) -> String {
     let all = actual["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str);
     let others: Vec<&str> = all.filter(|warning| !warning.contains("is pending;")).collect();
     others.join("\n")
+}
+
+/// The effects for which a request is refused, in its dry run too. It then confirms them.
+#[track_caller]
+fn confirm(user: &User<'_>, path: &str, body: &Value) -> String {
+    let [predicted, refused] =
+        ["?dry_run=true", ""].map(|query| user.send(&format!("POST {path}{query}"), body.clone()));
+    refused.assert_problem(409, "needs-confirmation", "nothing was changed");
+    assert_eq!(predicted.json(), refused.json());
+
+    let confirmed = user.ok(&format!("POST {path}?confirm=true"), body.clone());
+    assert_eq!(confirmed["warnings"], Value::Null);
+    let effects: Vec<String> = serde_json::from_value(refused.json()["warnings"].take()).unwrap();
+    effects.join("\n")
 }
 
 #[track_caller]
@@ -153,7 +167,7 @@ fn revoking_a_running_successor_says_that_its_predecessor_does_not_return() {
 
     // The predecessor also returns for the days on which its successor applied.
     let both = "both \"OLD\" and its successor \"NEW\" in force: All offices, 2021-01-01 to ";
-    assert_says(&decide(&kim, "approve", "OLD"), both);
+    assert_says(&confirm(&kim, "/v1/policies/OLD/approve", &json!({})), both);
     assert_eq!(standing(&kim, "OLD"), "in_force");
 }
 
@@ -166,11 +180,11 @@ fn revoking_a_successor_before_its_first_day_has_no_warning() {
 }
 
 #[test]
-fn approving_a_superseded_policy_again_says_that_both_are_in_force() {
+fn approving_a_superseded_policy_again_puts_both_in_force_only_if_confirmed() {
     let node = TestNode::start();
     let kim = supersede(&User::office(&node), "2021-01-01");
     let both = "both \"OLD\" and its successor \"NEW\" in force: All offices, from 2021-01-01";
-    assert_says(&decide(&kim, "approve", "OLD"), both);
+    assert_says(&confirm(&kim, "/v1/policies/OLD/approve", &json!({})), both);
     assert_eq!([standing(&kim, "OLD"), standing(&kim, "NEW")], ["in_force", "in_force"]);
 }
 
@@ -198,7 +212,7 @@ fn an_approval_that_does_not_bring_a_predecessor_back_says_so() {
 
     assert_says(&decide(&kim, "approve", "OLD"), "\"OLD\" stays superseded");
     assert_eq!(standing(&kim, "OLD"), "superseded");
-    decide(&kim, "approve", "OLD");
+    confirm(&kim, "/v1/policies/OLD/approve", &json!({}));
     assert_eq!(standing(&kim, "OLD"), "in_force");
 }
 
@@ -207,7 +221,7 @@ fn daily_meeting(time: &str) -> Value {
 }
 
 #[test]
-fn a_successor_names_the_deadlines_and_rooms_that_end_with_its_predecessor() {
+fn a_successor_ends_its_predecessors_deadlines_and_rooms_only_if_confirmed() {
     let node = TestNode::start();
     let operator = User::office(&node);
     let kim = operator.add("kim", "approver");
@@ -230,7 +244,7 @@ fn a_successor_names_the_deadlines_and_rooms_that_end_with_its_predecessor() {
     }
     book("Hall", "NEW");
 
-    let all = warnings(&kim, "/v1/policies/NEW/approve", &json!({ "supersedes": ["OLD"] }));
+    let all = confirm(&kim, "/v1/policies/NEW/approve", &json!({ "supersedes": ["OLD"] }));
     let [deadline, room] = all.lines().collect::<Vec<_>>()[..] else { panic!("{all}") };
     assert_says(
         deadline,
@@ -264,7 +278,8 @@ fn a_successor_whose_meeting_has_no_room_names_its_predecessors() {
             publish(&operator, "policy_start", id, terms);
         }
         decide(&kim, "approve", "OLD");
-        warnings(&kim, "/v1/policies/NEW/approve", &json!({ "supersedes": ["OLD"] }))
+        let approve = if room.is_some() { warnings } else { confirm };
+        approve(&kim, "/v1/policies/NEW/approve", &json!({ "supersedes": ["OLD"] }))
     };
 
     let released = approve_with(None);

@@ -1122,3 +1122,33 @@ fn a_proposed_cancellation_awaits_approval() {
     assert_eq!(draft.submit(), json!({ "A": "already_written" }));
     assert_eq!(office.get("/v1/policies/A/terms")["standing"], "in_force");
 }
+
+#[test]
+fn a_draft_that_rewrites_the_past_writes_no_policy_until_it_is_confirmed() {
+    // B is written after A, so only a prediction can keep A unchanged.
+    for changes in [
+        json!({ "B/terms/fasti:implement_by": "2090-06-01" }),
+        json!({ "B/terms/fasti:implement_by": "2090-06-01", "A/terms/limit": 200 }),
+    ] {
+        let node = TestNode::start_yesterday();
+        let office = office(&node);
+        office.publish(
+            "B",
+            json!({ "start_date": "2020-01-01", "fasti:implement_by": "2020-06-01" }),
+        );
+        node.begin_today();
+        let due = || office.get("/v1/policies/B/terms")["payload"]["fasti:implement_by"].take();
+
+        let mut draft = Draft::new(&office);
+        draft.set(changes).send().assert_problem(
+            409,
+            "needs-confirmation",
+            "overdue since 2020-06-01",
+        );
+        assert_eq!(json!([terms(&office, "")["limit"], due()]), json!([100, "2020-06-01"]));
+
+        let confirmed =
+            post(&node, &format!("{}&confirm=true", draft.path()), &[], draft.changes());
+        assert_eq!((confirmed.status, due()), (200, json!("2090-06-01")));
+    }
+}

@@ -96,8 +96,7 @@ fn a_dry_run_gives_the_current_etag_and_uses_no_idempotency_key() {
     assert_eq!(predicted["effects"][1], expected);
     let [written, retried] = [(); 2].map(|()| post("?dry_run=0", preview.header("etag")).json());
     assert_eq!(json!([written["replayed"], retried["replayed"]]), json!([null, true]));
-    assert!(written["warnings"][0].as_str().unwrap().contains("out of force"), "{written}");
-    assert_eq!(retried["warnings"], written["warnings"]);
+    assert_eq!(json!([written["warnings"], retried["warnings"]]), json!([null, null]));
 }
 
 #[test]

@@ -11,6 +11,7 @@ mod calendar_names;
 mod chosen_passwords;
 mod cloud_events;
 mod collisions;
+mod confirmations;
 mod contention;
 mod dav;
 mod description;

@@ -10,7 +10,7 @@ mod paused_read;
 use std::collections::VecDeque;
 use std::io;
 use std::net::{SocketAddr, TcpListener};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
@@ -61,6 +61,8 @@ struct State {
     engine: Mutex<Engine>,
     audited: Mutex<Vec<Record>>,
     unready: AtomicBool,
+    /// How far the cores' clocks are behind the machine's, in milliseconds.
+    lag: AtomicI64,
     /// The chunks of the next backup.
     backup: Mutex<Vec<io::Result<Vec<u8>>>>,
 }
@@ -100,15 +102,18 @@ const DENVER: u8 = 0xaa;
 const BOSTON: u8 = 0xbb;
 const AUSTIN: u8 = 0xcc;
 
+const DAY_MILLIS: i64 = 86_400_000;
+
 fn signer(seed: u8) -> Signer {
     Signer::from_seed(&[seed; 32])
 }
 
-fn now() -> Now {
+/// The time on a clock that is `lag` milliseconds behind.
+fn now(lag: i64) -> Now {
     static START: std::sync::OnceLock<Instant> = std::sync::OnceLock::new();
     let passed = START.get_or_init(Instant::now).elapsed().as_micros() as u64;
     let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-    Now { monotonic: fasti_base::time::Instant(passed), wall: wall.as_millis() as i64 }
+    Now { monotonic: fasti_base::time::Instant(passed), wall: wall.as_millis() as i64 - lag }
 }
 
 fn locked<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -132,7 +137,20 @@ impl TestNode {
     /// # Panics
     /// If this machine has no free port or no memory.
     pub fn start_at_level(level: Level) -> Self {
-        Self::launch(level, |_| ())
+        Self::launch(level, 0, |_| ())
+    }
+
+    /// Like [`Self::start`], but its writes are yesterday's until [`Self::begin_today`]. Policies then have a past.
+    ///
+    /// # Panics
+    /// If this machine has no free port or no memory.
+    pub fn start_yesterday() -> Self {
+        Self::launch(Level::NEWEST, DAY_MILLIS, |_| ())
+    }
+
+    /// Sets its clock to the machine's.
+    pub fn begin_today(&self) {
+        self.state.lag.store(0, Ordering::Relaxed);
     }
 
     /// Like [`Self::start`], but `change` first adjusts the server's settings.
@@ -140,10 +158,10 @@ impl TestNode {
     /// # Panics
     /// If this machine has no free port or no memory.
     pub fn start_with(change: impl FnOnce(&mut Guard)) -> Self {
-        Self::launch(Level::NEWEST, change)
+        Self::launch(Level::NEWEST, 0, change)
     }
 
-    fn launch(level: Level, change: impl FnOnce(&mut Guard)) -> Self {
+    fn launch(level: Level, lag: i64, change: impl FnOnce(&mut Guard)) -> Self {
         let mut guard = Guard {
             token: Self::TOKEN.into(),
             tls: None,
@@ -153,7 +171,7 @@ impl TestNode {
             zone: "UTC".into(),
         };
         change(&mut guard);
-        let state = Arc::new(State::found_network(level));
+        let state = Arc::new(State::found_network(level, lag));
         let handle = Arc::clone(&state).serve();
 
         let (keeper, network) = NetworkKeeper::new(&handle, MemoryNetworkStore::default());
@@ -212,8 +230,8 @@ impl TestNode {
         // These rows identify Denver's database, so the copy must get its own.
         let own = ["incarnation", "numbering"];
         disk.commit(&own.map(|it| Write { table: Table::Meta, key: it.into(), value: None }));
-        let mut core = open(self.state.network, BOSTON, disk.clone());
-        core.handle(now(), Input::Connected(self.office()));
+        let mut core = open(self.state.network, BOSTON, disk.clone(), self.state.now());
+        core.handle(self.state.now(), Input::Connected(self.office()));
         Boston { node: self, core, disk }
     }
 
@@ -294,10 +312,10 @@ impl Boston<'_> {
     pub fn patch(&mut self, uid: &str, patch: &Value) {
         let patch = patch.as_object().cloned().unwrap_or_else(Object::new);
         let patch = Patch { uid: uid.into(), patch, condition: Condition::Always };
-        self.core.handle(now(), Input::Call(0, Call::new(patch)));
+        self.core.handle(self.node.state.now(), Input::Call(0, Call::new(patch)));
         let boston = self.core.office();
         self.node.state.input(Input::Connected(boston));
-        for effect in step(&mut self.core, &self.disk) {
+        for effect in step(&mut self.core, &self.disk, self.node.state.now()) {
             match effect {
                 Effect::Reply(_, reply) => drop(Patch::from_reply(reply).unwrap()),
                 Effect::Push { frame, .. } => {
@@ -312,27 +330,28 @@ impl Boston<'_> {
     }
 }
 
-fn open(network: NetworkId, office: u8, disk: Arc<dyn Disk>) -> Core {
-    Core::open(Config::new(network, signer(office), [office; 32]), disk, now()).unwrap()
+fn open(network: NetworkId, office: u8, disk: Arc<dyn Disk>, now: Now) -> Core {
+    Core::open(Config::new(network, signer(office), [office; 32]), disk, now).unwrap()
 }
 
-fn step(core: &mut Core, disk: &Memory) -> Vec<Effect> {
+fn step(core: &mut Core, disk: &Memory, now: Now) -> Vec<Effect> {
     let commit = |writes: &[Write]| {
         disk.commit(writes);
         Ok::<_, DiskError>(())
     };
-    core.step(now()).persist(commit).unwrap()
+    core.step(now).persist(commit).unwrap()
 }
 
 impl State {
-    fn found_network(level: Level) -> Self {
+    fn found_network(level: Level, lag: i64) -> Self {
+        let now = now(lag);
         let disk = Arc::new(Memory::default());
         let (network, rows) =
-            fasti_write::found_at_level(&signer(DENVER), "Denver", [DENVER; 16], now().wall, level)
+            fasti_write::found_at_level(&signer(DENVER), "Denver", [DENVER; 16], now.wall, level)
                 .unwrap();
         disk.commit(&rows);
         let counted = Arc::new(CountingDisk { disk: Arc::clone(&disk), rows: AtomicU64::new(0) });
-        let core = open(network, DENVER, counted.clone());
+        let core = open(network, DENVER, counted.clone(), now);
         let state = Self {
             network,
             disk,
@@ -348,6 +367,7 @@ impl State {
             }),
             audited: Mutex::default(),
             unready: AtomicBool::new(false),
+            lag: AtomicI64::new(lag),
             backup: Mutex::default(),
         };
 
@@ -363,6 +383,10 @@ impl State {
         }
         state.input(Input::Connected(signer(AUSTIN).office()));
         state
+    }
+
+    fn now(&self) -> Now {
+        now(self.lag.load(Ordering::Relaxed))
     }
 
     /// Answers the commands of a new handle on a thread.
@@ -409,8 +433,8 @@ impl State {
     /// Gives the core an input, commits its step and tells followers. Returns the step's response, and drops other effects.
     fn input(&self, input: Input) -> Option<Reply> {
         let mut engine = locked(&self.engine);
-        engine.core.handle(now(), input);
-        let effects = step(&mut engine.core, &self.disk);
+        engine.core.handle(self.now(), input);
+        let effects = step(&mut engine.core, &self.disk, self.now());
 
         let rows = self.counted.rows.swap(0, Ordering::Relaxed);
         engine.most_rows_read = engine.most_rows_read.max(rows);

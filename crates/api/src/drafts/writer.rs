@@ -5,8 +5,8 @@ use fasti_base::ids::EntryHash;
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_document::draft::{CheckedDraft, PolicyEdit, Secret, Status};
 use fasti_model::command::{
-    DraftEdit, DraftEntries, DraftSearch, DraftVersion, EditTerms, FindDraftEntries, KeptValue,
-    Outcome, Reason,
+    Call, DraftEdit, DraftEntries, DraftSearch, DraftVersion, EditTerms, FindDraftEntries,
+    KeptValue, Outcome, Reason, Task, WriteOptions,
 };
 use fasti_policy::documents::Document;
 use serde_json::Value;
@@ -35,12 +35,39 @@ pub(super) struct Writer<'a> {
 enum Failure {
     /// The edit is unacceptable, for this reason.
     Refused(String),
+    /// The node cannot write now, or needs a confirmation. That fails the whole submit.
     Temporary(CommandError),
 }
 
 impl Writer<'_> {
+    /// Refuses an unconfirmed draft of several policies before the first is written. A single write refuses by itself.
+    pub(super) async fn require_confirmation(
+        &self,
+        edits: &[PolicyEdit],
+        earlier: impl Iterator<Item = &DraftEntries>,
+    ) -> Result<(), CommandError> {
+        if self.client.is_confirmed || edits.len() < 2 {
+            return Ok(());
+        }
+        let mut tasks = Vec::new();
+        for (edit, earlier) in edits.iter().zip(earlier) {
+            if edit.is_valid && !edit.is_empty() {
+                let request = request(edit, self.draft_edit(edit, earlier), earlier.erasures);
+                tasks.push(Task::new(request, WriteOptions::default()));
+            }
+        }
+
+        let mut effects = Vec::new();
+        for reply in self.client.call(Call::dry_run(tasks)).await?.into_predictions()? {
+            if let Err(CommandError::NeedsConfirmation(more)) = reply {
+                effects.extend(more);
+            }
+        }
+        if effects.is_empty() { Ok(()) } else { Err(CommandError::NeedsConfirmation(effects)) }
+    }
+
     /// Writes one policy's edit, and adds its outcomes to `submitted`. Returns whether it wrote an entry. Fails only if the node
-    /// cannot write now.
+    /// cannot write now, or needs a confirmation.
     pub(super) async fn write(
         &self,
         edit: &PolicyEdit,
@@ -223,6 +250,10 @@ impl From<CommandError> for Failure {
         if matches!(error, CommandError::AlreadyProcessed) {
             let detail = "another version of this draft was submitted at the same time; retry";
             return Self::Temporary(CommandError::Unavailable(detail.into()));
+        }
+
+        if matches!(error, CommandError::NeedsConfirmation(_)) {
+            return Self::Temporary(error);
         }
 
         // The problem tells the two kinds apart. A temporary failure keeps its original error.

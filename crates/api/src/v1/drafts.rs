@@ -80,7 +80,7 @@ pub(crate) const SUBMIT: Doc = Doc::new("submitDraft", "Submit a draft of the ne
          and any origin may send the request. A retry writes nothing twice, at any office that has the entry.",
     )
     .outcomes(&[
-        (409, "This office lacks the draft's base, or cannot serve the document yet. Retry later."),
+        (409, "The draft needs a confirmation. Or this office lacks its base, or cannot serve the document yet: retry later."),
         (410, "This office's document has another ID, or the URL must be replaced. Do not resubmit the values automatically."),
         (422, "The draft is invalid. The detail has the remedy."),
     ])
@@ -174,6 +174,7 @@ async fn write(
     let user = Url::editor(app, secret)?;
 
     let client = Client::new(&app.node, Viewer::Person(user.as_ref().clone()));
+    let client = client.with_confirmation(app.handle.is_confirmed);
     let submission = Submission { document, draft, changes: &changes, sent_elsewhere };
     drafts::submit(&client, &submission, written).await.map_err(problem)
 }

@@ -4,9 +4,10 @@
 //! `person` is the name in a user's edits, and is empty for edits that were made without a user.
 
 use axum::{Extension, Json};
+use fasti_base::error::CommandError;
 use fasti_base::warning::{Warning, WarningKind, WarningListsIfAny};
 use fasti_model::command::{
-    OtherEditingOffices, Reason, ReasonOutcome, Undo, UndoOutcome, UndoWithEffects,
+    OtherEditingOffices, Reason, ReasonOutcome, Undo, UndoOutcome, UndoWithEffects, WriteOptions,
 };
 use fasti_policy::Effects;
 use jiff::Timestamp;
@@ -89,6 +90,9 @@ pub(crate) async fn undo(
 
     let mode = Mode { dry_run: body.preview };
     let reason = effects::reason(body.reason.as_deref())?;
+    if !mode.dry_run && !app.handle.is_confirmed {
+        require_confirmation(&app, &reason, undo.clone()).await?;
+    }
     let mut result = undo_in_batches(&app, mode, &reason, undo.clone()).await?;
     if result.events.is_empty()
         && let Some(person) = body.person
@@ -107,6 +111,13 @@ pub(crate) async fn undo(
     Ok((Some(done), Json(result)))
 }
 
+/// Refuses an undo before its first batch, if any batch needs a confirmation.
+async fn require_confirmation(app: &AppState, reason: &Reason, undo: Undo) -> Result<(), Problem> {
+    let mut effects = undo_in_batches(app, Mode { dry_run: true }, reason, undo).await?.warnings;
+    effects.retain(|warning| warning.kind.needs_confirmation());
+    if effects.is_empty() { Ok(()) } else { Err(CommandError::NeedsConfirmation(effects).into()) }
+}
+
 /// Repeats the request after the last UID of each batch, and adds up the results.
 async fn undo_in_batches(
     app: &AppState,
@@ -117,8 +128,18 @@ async fn undo_in_batches(
     let mut result = UndoResult::default();
     let mut reason_outcome = None;
     loop {
-        let outcome =
-            mode.write(app, UndoWithEffects { undo: undo.clone() }, reason.clone().into()).await?;
+        let batch = |confirm| {
+            let options = WriteOptions { confirm, ..reason.clone().into() };
+            mode.write(app, UndoWithEffects { undo: undo.clone() }, options)
+        };
+        let outcome = match batch(false).await {
+            // A preview lists these effects, and goes on as if they were confirmed.
+            Err(CommandError::NeedsConfirmation(effects)) if mode.dry_run => {
+                result.warnings.extend(effects);
+                batch(true).await?
+            }
+            outcome => outcome?,
+        };
         let (events, has_more) = outcome.answer;
         undo.after = events.last().map(|last| last.event.uid.clone()).unwrap_or_default();
 

@@ -69,7 +69,8 @@ impl Node {
     /// Publishes a policy event. Returns when it is durable on this node; replication follows.
     ///
     /// # Errors
-    /// If the publication is invalid or not permitted, or the node cannot write.
+    /// If the publication is invalid or not permitted, or the node cannot write. After [`CommandError::NeedsConfirmation`],
+    /// pass it to [`Self::write`] with [`WriteOptions::confirmed`].
     pub async fn publish(&self, event: PolicyEvent) -> Result<Written, CommandError> {
         Ok(self.write(event, WriteOptions::default()).await?.answer)
     }
@@ -138,7 +139,20 @@ impl Node {
         draft: &str,
         changes: &[u8],
     ) -> Result<Submitted, SubmitError> {
-        fasti_api::submit_draft(&self.0.handle, document, draft, changes).await
+        fasti_api::submit_draft(&self.0.handle, document, draft, changes, false).await
+    }
+
+    /// Like [`Self::submit_draft`], and accepts the effects that its [`CommandError::NeedsConfirmation`] has listed.
+    ///
+    /// # Errors
+    /// If the draft is refused as a whole, or the node cannot write.
+    pub async fn submit_confirmed_draft(
+        &self,
+        document: &str,
+        draft: &str,
+        changes: &[u8],
+    ) -> Result<Submitted, SubmitError> {
+        fasti_api::submit_draft(&self.0.handle, document, draft, changes, true).await
     }
 
     /// Sends any request in [`command`](super::command) to the node, with the operator's permissions.
@@ -168,7 +182,7 @@ impl Node {
         self.0.handle.ask(request).instrument(self.span_of::<R>()).await
     }
 
-    /// Like [`Self::request`], with an idempotency key or a reason. The response also has the effects on policies.
+    /// Like [`Self::request`], with an idempotency key, a reason or a confirmation. The response also has the effects on policies.
     ///
     /// # Errors
     /// As for [`Self::request`].
