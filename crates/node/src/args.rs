@@ -61,6 +61,9 @@ pub struct Cli {
     /// Print results and errors as JSON
     #[arg(long, global = true)]
     pub json: bool,
+    /// Confirm without asking
+    #[arg(long, short, global = true)]
+    pub yes: bool,
     /// The command.
     #[command(subcommand)]
     pub call: Call,
@@ -395,9 +398,6 @@ pub enum MemberCall {
     Remove {
         /// The office's name or ID prefix
         office: String,
-        /// Skip the confirmation prompt
-        #[arg(long, short)]
-        yes: bool,
     },
     /// List the policies, rooms and subscriptions that removing an office would affect
     PreviewRemoval {
@@ -450,9 +450,6 @@ pub struct ActivateLevelArgs {
     /// Proceed without outdated offices; they see no later changes, including removals, until they upgrade
     #[arg(long)]
     pub force: bool,
-    /// Skip the confirmation that --force asks for
-    #[arg(long, short)]
-    pub yes: bool,
 }
 
 fn level_parser() -> clap::builder::RangedI64ValueParser<u16> {
@@ -485,9 +482,6 @@ pub struct KeepArgs {
     /// With --dry-run: print every event in the plan as CSV
     #[arg(long, requires = "dry_run")]
     pub csv: bool,
-    /// Skip the confirmation prompt
-    #[arg(long, short)]
-    pub yes: bool,
 }
 
 /// `fasti key`

@@ -76,7 +76,8 @@ fn call(cli: Cli) -> anyhow::Result<String> {
         (None, _) => default_dir()?,
     };
     let json = cli.json;
-    let client = || Client::open(&dir);
+    let yes = cli.yes;
+    let client = || Client::open(&dir).map(|client| if yes { client.confirmed() } else { client });
     match cli.call {
         Call::Status { policy: None } => calls::status::status(&client()?, json),
         Call::Status { policy: Some(policy) } => calls::status::reach(&client()?, &policy, json),

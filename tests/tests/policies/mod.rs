@@ -5,6 +5,7 @@ mod age;
 mod audit;
 mod cloud_events;
 mod compliance;
+mod confirmations;
 pub(crate) mod documents;
 mod endings;
 mod evidence;

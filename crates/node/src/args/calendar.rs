@@ -361,9 +361,6 @@ pub enum EventCall {
         /// With --dry-run: print every event in the plan as CSV
         #[arg(long, requires = "dry_run")]
         csv: bool,
-        /// Skip the confirmation prompt
-        #[arg(long, short)]
-        yes: bool,
     },
     /// Import events and tasks from iCalendar (.ics), a Google Takeout zip, CSV or xlsx
     ///
@@ -875,9 +872,6 @@ pub struct ApproveSideArgs {
     /// Fail unless the policy still has this ETag, so that you approve the value that you reviewed
     #[arg(long, value_name = "ETAG")]
     pub if_match: Option<String>,
-    /// Also approve the terms that the side cannot be approved without, and do not ask
-    #[arg(long)]
-    pub yes: bool,
     /// Show the effects and warnings, and change nothing
     #[arg(long)]
     pub dry_run: bool,

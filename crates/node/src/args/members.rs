@@ -37,9 +37,6 @@ pub struct ReplaceKeyArgs {
     pub office: String,
     /// The line that `fasti key replace` printed at that office
     pub request: String,
-    /// Skip the confirmation prompt
-    #[arg(long, short)]
-    pub yes: bool,
 }
 
 /// `fasti key replace`

@@ -1,4 +1,4 @@
-//! Asks for confirmation before an irreversible action.
+//! Asks for confirmation before an irreversible action, or a write that the node has refused without one.
 
 use std::io::{self, IsTerminal as _, Write as _};
 
@@ -18,7 +18,7 @@ pub(crate) fn confirm(question: &str) -> anyhow::Result<()> {
 /// Like [`confirm`], and lists the effects before the question, or in the error if there is no terminal.
 pub(crate) fn confirm_effects(effects: &str, question: &str) -> anyhow::Result<()> {
     let effects = composed(effects);
-    if !io::stdin().is_terminal() || !io::stderr().is_terminal() {
+    if !has_terminal() {
         let text = format!(
             "this cannot be undone, and there is no terminal to confirm it; add --yes to proceed\n{effects}"
         );
@@ -32,6 +32,11 @@ pub(crate) fn confirm_effects(effects: &str, question: &str) -> anyhow::Result<(
         "y" | "yes" => Ok(()),
         _ => bail!("canceled; nothing was changed"),
     }
+}
+
+/// Whether a user can see a question and answer it.
+pub(crate) fn has_terminal() -> bool {
+    io::stdin().is_terminal() && io::stderr().is_terminal()
 }
 
 /// Reads a secret from standard input, because every user of the machine can see a command's arguments.

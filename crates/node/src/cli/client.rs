@@ -3,6 +3,8 @@
 //!
 //! Requests return the response's JSON, which `--json` prints. For text, a command [`read`]s it into a type: see
 //! [`super::response`].
+//!
+//! If the node refuses a write until it is confirmed, the client asks the user and sends it again. Commands need no code for that.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -17,6 +19,8 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 use ureq::http::{Request, Response};
 use ureq::{Agent, AsSendBody, Body};
+
+use crate::cli::ask;
 
 /// Short, because the node is on this machine.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -50,6 +54,10 @@ pub(crate) struct Problem {
     kind: Option<String>,
     detail: String,
     hint: Option<String>,
+    #[serde(default)]
+    warnings: Vec<String>,
+    #[serde(default)]
+    warning_codes: Vec<String>,
 }
 
 /// The node refused a request.
@@ -61,6 +69,10 @@ pub(crate) struct Refused {
     /// The problem type (RFC 9457, 3.1.1).
     pub(crate) kind: String,
     detail: String,
+    /// The effects that need a confirmation.
+    pub(crate) warnings: Vec<String>,
+    /// The kind of each.
+    pub(crate) warning_codes: Vec<String>,
 }
 
 impl Refused {
@@ -71,8 +83,13 @@ impl Refused {
             Some(hint) => format!("{}; {hint}", problem.detail),
             None => problem.detail,
         };
+        let Problem { warnings, warning_codes, .. } = problem;
         // It can quote users' text.
-        Self { status, kind, detail: one_line(&detail) }
+        Self { status, kind, detail: one_line(&detail), warnings, warning_codes }
+    }
+
+    pub(crate) fn needs_confirmation(&self) -> bool {
+        self.kind == "urn:fasti:problem:needs-confirmation"
     }
 
     /// The HTTP status, if the error is a refusal.
@@ -98,6 +115,7 @@ fn hint(problem: &str) -> Option<&'static str> {
         "unknown-member" | "admin-only" | "approver-only" => {
             "see `fasti member list` for offices and their roles"
         }
+        "needs-confirmation" => "to accept these effects, add --yes",
         "offices-outdated" => "upgrade them first, or add --force to proceed without them",
         "four-eyes" => {
             "ask another approver, such as a user at this office (`fasti user add NAME --role approver`); `fasti policy \
@@ -143,6 +161,11 @@ pub(crate) fn explained_path(path: &str, dry_run: bool, reason: Option<&str>) ->
     format!("{path}{}", query.replacen('&', "?", 1))
 }
 
+/// The path of a write that its author has confirmed.
+fn confirmed_path(path: &str) -> String {
+    format!("{path}{}confirm=true", if path.contains('?') { '&' } else { '?' })
+}
+
 /// The response to a cancellation. Its body is the event itself, so the other facts come in headers.
 pub(crate) struct Canceled {
     pub(crate) body: Value,
@@ -157,6 +180,8 @@ pub(crate) struct Client {
     agent: Agent,
     node: NodeFile,
     dir: PathBuf,
+    /// Whether the user has confirmed every write in advance, as with `--yes`.
+    is_confirmed: bool,
 }
 
 impl Client {
@@ -189,7 +214,44 @@ impl Client {
             Some(socket) => local::agent(socket, config.build()),
             None => node.agent(config.build())?,
         };
-        Ok(Some(Self { agent, node, dir: dir.into() }))
+        Ok(Some(Self { agent, node, dir: dir.into(), is_confirmed: false }))
+    }
+
+    /// A client that confirms its writes without asking.
+    pub(crate) fn confirmed(&self) -> Self {
+        Self { is_confirmed: true, ..self.clone() }
+    }
+
+    /// Whether commands must skip their own questions too.
+    pub(crate) fn is_confirmed(&self) -> bool {
+        self.is_confirmed
+    }
+
+    /// Makes a request. If it needs a confirmation, and the user gives one at a terminal, makes it again.
+    fn confirming<T>(
+        &self,
+        method: &str,
+        path: &str,
+        request: impl Fn(&str) -> anyhow::Result<T>,
+    ) -> anyhow::Result<T> {
+        if self.is_confirmed && method != "GET" {
+            return request(&confirmed_path(path));
+        }
+        let error = match request(path) {
+            Ok(response) => return Ok(response),
+            Err(error) => error,
+        };
+
+        // A dry run predicts the refusal.
+        let can_ask = ask::has_terminal() && !path.contains("dry_run=true");
+        match error.downcast_ref::<Refused>() {
+            Some(refused) if can_ask && refused.needs_confirmation() => {
+                let lines = refused.warnings.iter().map(|effect| one_line(effect) + "\n");
+                ask::confirm_effects(&lines.collect::<String>(), "Continue?")?;
+                request(&confirmed_path(path))
+            }
+            _ => Err(error),
+        }
     }
 
     /// The origin for links, such as `https://calendar.example.org`. It is the node's public one, if it has any.
@@ -249,8 +311,10 @@ impl Client {
 
     /// Sends a request that makes the node scan all events.
     pub(crate) fn scan(&self, method: &str, path: &str, body: &Value) -> anyhow::Result<Value> {
-        let request = self.request(method, path).header("content-type", "application/json");
-        self.run_long(request.body(body.to_string())?)
+        self.confirming(method, path, |path| {
+            let request = self.request(method, path).header("content-type", "application/json");
+            self.run_long(request.body(body.to_string())?)
+        })
     }
 
     /// Like [`Self::scan`], for a POST whose response is not JSON and can have any length.
@@ -267,9 +331,12 @@ impl Client {
     }
 
     /// Posts a file's content.
-    pub(crate) fn upload(&self, path: &str, content: Vec<u8>) -> anyhow::Result<Value> {
-        let request = self.request("POST", path).header("content-type", "application/octet-stream");
-        self.run_long(request.body(content)?)
+    pub(crate) fn upload(&self, path: &str, content: &[u8]) -> anyhow::Result<Value> {
+        self.confirming("POST", path, |path| {
+            let request = self.request("POST", path);
+            let request = request.header("content-type", "application/octet-stream");
+            self.run_long(request.body(content)?)
+        })
     }
 
     fn run_long(&self, request: Request<impl AsSendBody>) -> anyhow::Result<Value> {
@@ -363,7 +430,7 @@ impl Client {
         if_match: Option<&str>,
         body: Option<&Value>,
     ) -> anyhow::Result<(Value, String)> {
-        self.decode(self.send(method, path, if_match, body)?)
+        self.confirming(method, path, |path| self.decode(self.send(method, path, if_match, body)?))
     }
 
     /// Cancels the event at this path.

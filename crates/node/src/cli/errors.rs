@@ -32,6 +32,10 @@ fn object(error: &anyhow::Error) -> Value {
     if let Some(refused) = error.downcast_ref::<Refused>() {
         object["type"] = json!(refused.kind);
         object["status"] = json!(refused.status);
+        if refused.needs_confirmation() {
+            object["warnings"] = json!(refused.warnings);
+            object["warning_codes"] = json!(refused.warning_codes);
+        }
     }
     object
 }

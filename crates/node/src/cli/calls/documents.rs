@@ -280,7 +280,7 @@ fn upload(client: &Client, file: &Path) -> anyhow::Result<Document> {
         .and_then(|file| file.take(DOCUMENT_BYTES_MAX + 1).read_to_end(&mut content));
     reading.with_context(|| format!("cannot read {}", file.display()))?;
     let name = file.file_name().unwrap_or_default().to_string_lossy();
-    read(&client.upload(&format!("/v1/documents?name={}", path_segment(&name)), content)?)
+    read(&client.upload(&format!("/v1/documents?name={}", path_segment(&name)), &content)?)
 }
 
 fn content_of(client: &Client, document: &Document) -> anyhow::Result<impl io::Read> {

@@ -119,19 +119,17 @@ pub(crate) fn call(
         }
         EventCall::History { uid } => history::history(&client()?, &uid, json),
         EventCall::Restore(args) => history::restore(&client()?, &args, json),
-        EventCall::Erase { person: Some(person), void_approvals, yes, dry_run, csv, .. } => {
+        EventCall::Erase { person: Some(person), void_approvals, dry_run, csv, .. } => {
             erase_person::call(
                 &client()?,
                 &person,
                 &void_approvals,
-                erase::Options { yes, dry_run, csv, json },
+                erase::Options { dry_run, csv, json },
             )
         }
-        EventCall::Erase { uids, past, yes, dry_run, csv, .. } => match uids.is_empty() && !csv {
+        EventCall::Erase { uids, past, dry_run, csv, .. } => match uids.is_empty() && !csv {
             true => erase::list(&client()?, json),
-            false => {
-                erase::erase(&client()?, &uids, past, erase::Options { yes, dry_run, csv, json })
-            }
+            false => erase::erase(&client()?, &uids, past, erase::Options { dry_run, csv, json }),
         },
         #[cfg(feature = "add-ons")]
         EventCall::Import(args) => super::import::events(client, &args, json),

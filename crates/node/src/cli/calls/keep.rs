@@ -106,7 +106,7 @@ fn change(client: &Client, args: &KeepArgs, body: &Value, as_json: bool) -> anyh
         return Ok(if as_json { pretty(&response) } else { text + DRY_RUN });
     }
 
-    if may_erase && !args.yes {
+    if may_erase && !client.is_confirmed() {
         // The question shows the text, so the result does not repeat it.
         let text = std::mem::take(&mut text);
         ask::confirm(&format!(

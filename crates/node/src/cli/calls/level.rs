@@ -36,7 +36,7 @@ pub(crate) fn activate(
         if !json {
             anstream::eprintln!("warning: {}", clean(&warning));
         }
-        if !args.yes {
+        if !client.is_confirmed() {
             let context = if json { format!("{warning}. ") } else { String::new() };
             ask::confirm(&format!("{context}Activate level {level} permanently?"))?;
         }

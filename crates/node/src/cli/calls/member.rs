@@ -23,7 +23,7 @@ pub(crate) fn call(client: &Client, call: MemberCall, json: bool) -> anyhow::Res
         MemberCall::List { former: false } => list(client, json),
         MemberCall::List { former: true } => former(client, json),
         MemberCall::Edit(args) => edit(client, &args, json),
-        MemberCall::Remove { office, yes } => remove(client, &office, yes, json),
+        MemberCall::Remove { office } => remove(client, &office, json),
         MemberCall::Tickets => super::ticket::list(client, json),
         MemberCall::RevokeTicket { id } => super::ticket::revoke(client, &id, json),
         MemberCall::PreviewRemoval { office } => {
@@ -98,10 +98,10 @@ fn former(client: &Client, json: bool) -> anyhow::Result<String> {
     Ok(table(names, members.iter().map(row).collect()))
 }
 
-fn remove(client: &Client, who: &str, yes: bool, json: bool) -> anyhow::Result<String> {
+fn remove(client: &Client, who: &str, json: bool) -> anyhow::Result<String> {
     let MemberView { office, name, .. } = find(client, who)?;
     office::warn_if_admin(client, office)?;
-    if !yes {
+    if !client.is_confirmed() {
         let affected = office::preview_removal(client, office, false)?;
         ask::confirm_effects(
             &affected,

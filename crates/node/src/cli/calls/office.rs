@@ -82,7 +82,7 @@ pub(super) fn replace_key(
         .context("the request is damaged; copy the whole line that `fasti key replace` printed")?
         .key;
     warn_if_admin(client, old)?;
-    if !args.yes {
+    if !client.is_confirmed() {
         let effect = if member {
             "Its old keys become invalid"
         } else {

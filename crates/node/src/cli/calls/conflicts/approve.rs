@@ -25,12 +25,14 @@ pub(super) fn call(client: &Client, args: &ApproveSideArgs, json: bool) -> anyho
 
     let path = format!("/v1/conflicts/{}/approve", path_segment(id));
     let mut body = args.reason.added_to(json!({ "keep": keep, "etag": etag, "with_others": true }));
-    let mut response = client.post(&write_path(&path, true), &body)?;
+    // The approval itself asks for a confirmation, so the preview before it must not be refused.
+    let previewer = if args.dry_run { client.clone() } else { client.confirmed() };
+    let mut response = previewer.post(&write_path(&path, true), &body)?;
     let side: ApprovedSide = read(&response)?;
 
     if !args.dry_run {
         let has_others = !side.others.is_empty();
-        if has_others && !args.yes {
+        if has_others && !client.is_confirmed() {
             confirm_effects(&others(&side), "Approve all of this?")?;
         }
         body["with_others"] = json!(has_others);

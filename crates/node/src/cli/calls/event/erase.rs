@@ -38,7 +38,6 @@ struct Listed<T> {
 
 #[derive(Clone, Copy)]
 pub(super) struct Options {
-    pub(super) yes: bool,
     pub(super) dry_run: bool,
     pub(super) csv: bool,
     pub(super) json: bool,
@@ -68,13 +67,14 @@ fn erase_uids(
     client: &Client,
     uids: &[String],
     past: bool,
-    Options { yes, dry_run, csv, json }: Options,
+    Options { dry_run, csv, json }: Options,
 ) -> anyhow::Result<String> {
     let body = json!({ "events": uids, "keep_present": past });
     if csv {
         return plan::csv(client, PATH, &body);
     }
 
+    let yes = client.is_confirmed();
     if dry_run || !yes {
         let mut response =
             client.post(PATH, &json!({ "events": uids, "keep_present": past, "dry_run": true }))?;

@@ -39,7 +39,7 @@ pub(super) fn call(
         return plan::csv(client, PATH, &body(true));
     }
 
-    if options.dry_run || !options.yes {
+    if options.dry_run || !client.is_confirmed() {
         let mut response = send(true)?;
         let mut outcome: Outcome = read(&response)?;
         if options.dry_run {
