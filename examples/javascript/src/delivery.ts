@@ -14,6 +14,7 @@ const RESULT_TIMEOUT_MS = 10_000;
 const HEADS_MAX = 32;
 /** Every office would refuse the same draft. */
 const INVALID_STATUSES = [400, 413, 422];
+const NEEDS_CONFIRMATION = 'urn:fasti:problem:needs-confirmation';
 
 /** What became of one value of a draft. */
 export interface Outcome {
@@ -61,6 +62,8 @@ export interface Attempt {
   body: Uint8Array<ArrayBuffer>;
   /** The heads with which the draft has gone to other offices. */
   elsewhere: Heads;
+  /** Whether the user accepts the effects that the draft does not name. */
+  confirm?: boolean;
 }
 
 /** @internal Retries at every office until one accepts the draft. Throws if none ever can. */
@@ -87,6 +90,7 @@ export async function deliver(replica: Replica, delivery: Delivery): Promise<Ans
       const detail = String(response.body.detail);
       if (response.status === 200) return response.body as unknown as Answer;
       if (INVALID_STATUSES.includes(response.status)) throw new FastiError('invalid', detail);
+      if (response.body.type === NEEDS_CONFIRMATION) throw new FastiError('needs-confirmation', detail, response.body.warnings as string[]);
 
       if (isUnknownSecret(response)) {
         office.stop('revoked');
@@ -144,10 +148,11 @@ function countConnected(replica: Replica): number {
 
 /** `undefined` if the office does not answer. */
 async function send(office: Connection, { document, name, prepare, signal }: Omit<Delivery, 'onDelay'>): Promise<JsonResponse | undefined> {
-  const { body, elsewhere } = await prepare(office.address);
+  const { body, elsewhere, confirm } = await prepare(office.address);
   const url = office.submitUrl();
   url.searchParams.set('document', document);
   url.searchParams.set('draft', name);
+  if (confirm) url.searchParams.set('confirm', 'true');
   // Without the list, the office assumes that any change may have gone elsewhere.
   if (elsewhere.length <= HEADS_MAX) url.searchParams.set('elsewhere', elsewhere.join(','));
 

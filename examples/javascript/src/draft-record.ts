@@ -52,6 +52,8 @@ export interface Submission {
   changeCount: number;
   paths: Path[];
   reason?: string;
+  /** It covers only these changes, so a later submit needs its own. */
+  confirm?: boolean;
 }
 
 /** All that is kept of a draft after its document is replaced. It has none of the old document's other values. */

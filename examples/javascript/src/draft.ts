@@ -134,11 +134,13 @@ export class Draft extends Observable {
    * meanwhile. While the draft is `submitting`, a call without a reason or new edits only waits for the result.
    *
    * If an earlier value turns out to be rejected, it sends nothing, and resolves with that outcome. Another call proposes it again.
+   *
+   * After the error `needs-confirmation`, nothing is written and the draft is open again. `confirm` accepts that error's effects.
    */
-  async submit(reason?: string): Promise<Submitted> {
+  async submit(reason?: string, { confirm = false }: { confirm?: boolean } = {}): Promise<Submitted> {
     this.#ending.signal.throwIfAborted();
     const { submission, edited } = this.#record;
-    if (this.#sending && edited.length === 0 && reason === undefined) return this.#sending;
+    if (this.#sending && edited.length === 0 && reason === undefined && !confirm) return this.#sending;
 
     const onlyAwaitsApproval = !this.#sending && edited.length === 0 && this.#awaitsApproval;
     if (onlyAwaitsApproval && this.#record.repeatable) {
@@ -150,7 +152,7 @@ export class Draft extends Observable {
     const message = reason ?? submission?.reason;
     const doc = Automerge.emptyChange(this.#doc, { message });
     const paths = withPaths(submission?.paths ?? [], edited);
-    this.#updateRecord({ edited: [], submission: { changeCount: this.#changes.length + 1, paths, reason: message } });
+    this.#updateRecord({ edited: [], submission: { changeCount: this.#changes.length + 1, paths, reason: message, confirm } });
 
     const sending = this.#sending ?? this.#startSending();
     this.#commit(doc);
@@ -264,7 +266,8 @@ export class Draft extends Observable {
     const prepare = async (office: string): Promise<Attempt> => {
       await this.#checkBeforeAttempt(office);
       last = { office, submission: this.#record.submission! };
-      return this.#prepareAttempt(office, last.submission.changeCount);
+      const { changeCount, confirm } = last.submission;
+      return { ...(await this.#prepareAttempt(office, changeCount)), confirm };
     };
     const onDelay = (cause: string): void => {
       this.#delay = cause;

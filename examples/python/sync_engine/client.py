@@ -38,13 +38,14 @@ POLL_SECONDS = 0.2
 
 
 class WriteOptions(TypedDict, total=False):
-    """The arguments of `publish_event` for ordering, retries, dry runs and reasons."""
+    """The arguments of `publish_event` that set no terms."""
 
     time: datetime | None
     idempotency_key: str | None
     if_match: str | None
     dry_run: bool
     reason: str | None
+    confirm: bool
 
 
 class TermOptions(WriteOptions, total=False):
@@ -154,6 +155,7 @@ class SyncEngine:
         if_match: str | None = None,
         dry_run: bool = False,
         reason: str | None = None,
+        confirm: bool = False,
     ) -> Publication:
         """Publishes a policy event, and returns once the node has stored it.
 
@@ -177,7 +179,11 @@ class SyncEngine:
 
         With `dry_run`, the call returns its effects and warnings, and changes nothing.
         `reason` says why, in up to 2,000 bytes that all offices can read. It is not a term.
-        Every method that publishes or decides has both arguments.
+
+        A write that ends or rewrites something that it does not name fails with status
+        409, and the error lists those effects. `confirm` accepts them.
+
+        Every method that publishes or decides has these three arguments.
         """
         headers = {"Idempotency-Key": idempotency_key or str(uuid.uuid4())}
         headers |= _precondition(if_match)
@@ -194,7 +200,7 @@ class SyncEngine:
             body["time"] = time.astimezone(UTC).isoformat()
         if reason is not None:
             body["reason"] = reason
-        path = _write_path("/v1/publish", dry_run)
+        path = _write_path("/v1/publish", dry_run, confirm)
         written = self._transport.request("POST", path, body, headers)
         messages = tuple(written.get("warnings", ()))
         for message in messages:
@@ -347,9 +353,10 @@ class SyncEngine:
         if_match: str | None = None,
         dry_run: bool = False,
         reason: str | None = None,
+        confirm: bool = False,
     ) -> Policy:
         """Requests approval of the working copy."""
-        return self._decide(policy_id, "propose", {}, if_match, dry_run, reason)
+        return self._decide(policy_id, "propose", {}, if_match, dry_run, confirm, reason)
 
     def approve(
         self,
@@ -360,6 +367,7 @@ class SyncEngine:
         only: Sequence[str | date] | None = None,
         dry_run: bool = False,
         reason: str | None = None,
+        confirm: bool = False,
     ) -> Policy:
         """Approves the working copy. Pass the ETag that was reviewed as `if_match`.
 
@@ -370,7 +378,7 @@ class SyncEngine:
         body |= _selection(only)
         if reason is not None:
             body["reason"] = reason
-        return self._decide(policy_id, "approve", body, if_match, dry_run)
+        return self._decide(policy_id, "approve", body, if_match, dry_run, confirm)
 
     def reject(
         self,
@@ -380,31 +388,47 @@ class SyncEngine:
         if_match: str | None = None,
         only: Sequence[str | date] | None = None,
         dry_run: bool = False,
+        confirm: bool = False,
     ) -> Policy:
         """Discards a pending change, or cancels a policy that was never approved.
 
         `only` works as for `approve`.
         """
         body = {"reason": reason, **_selection(only)}
-        return self._decide(policy_id, "reject", body, if_match, dry_run)
+        return self._decide(policy_id, "reject", body, if_match, dry_run, confirm)
 
     def retract(
-        self, policy_id: str, *, dry_run: bool = False, reason: str | None = None
+        self,
+        policy_id: str,
+        *,
+        dry_run: bool = False,
+        reason: str | None = None,
+        confirm: bool = False,
     ) -> Policy:
         """Ends this office's proposal. It never ends the policy."""
-        return self._decide(policy_id, "retract", {}, None, dry_run, reason)
+        return self._decide(policy_id, "retract", {}, None, dry_run, confirm, reason)
 
     def reinstate(
-        self, policy_id: str, *, dry_run: bool = False, reason: str | None = None
+        self,
+        policy_id: str,
+        *,
+        dry_run: bool = False,
+        reason: str | None = None,
+        confirm: bool = False,
     ) -> Policy:
         """Brings back a draft, proposal or change that another user retracted or discarded."""
-        return self._decide(policy_id, "reinstate", {}, None, dry_run, reason)
+        return self._decide(policy_id, "reinstate", {}, None, dry_run, confirm, reason)
 
     def revoke(
-        self, policy_id: str, *, dry_run: bool = False, reason: str | None = None
+        self,
+        policy_id: str,
+        *,
+        dry_run: bool = False,
+        reason: str | None = None,
+        confirm: bool = False,
     ) -> Policy:
         """Revokes the policy at every office from today on."""
-        return self._decide(policy_id, "revoke", {}, None, dry_run, reason)
+        return self._decide(policy_id, "revoke", {}, None, dry_run, confirm, reason)
 
     def sign_off(
         self,
@@ -414,6 +438,7 @@ class SyncEngine:
         note: str = "",
         requests: Sequence[str | date] = (),
         dry_run: bool = False,
+        confirm: bool = False,
     ) -> SignOff:
         """Records that this office has implemented a version, by default the current one.
 
@@ -430,7 +455,7 @@ class SyncEngine:
         body: dict[str, Any] = {"version": version, "note": note}
         if requests:
             body["requests"] = requests
-        path = _write_path(f"{_path(policy_id)}/sign-off", dry_run)
+        path = _write_path(f"{_path(policy_id)}/sign-off", dry_run, confirm)
         return SignOff.from_json(self._transport.request("POST", path, body))
 
     def retract_sign_off(self, policy_id: str, *, note: str = "") -> SignOff:
@@ -556,10 +581,11 @@ class SyncEngine:
         body: Mapping[str, Any],
         if_match: str | None,
         dry_run: bool,
+        confirm: bool,
         reason: str | None = None,
     ) -> Policy:
         # Decisions have no idempotency key, so a retry could decide on another user's later work.
-        path = _write_path(f"{_path(policy_id)}/{action}", dry_run, reason)
+        path = _write_path(f"{_path(policy_id)}/{action}", dry_run, confirm, reason)
         headers = _precondition(if_match)
         return Policy.from_json(
             self._transport.request("POST", path, body, headers, repeatable=dry_run)
@@ -586,8 +612,12 @@ def _given(**fields: object) -> dict[str, object]:
     return {name: value for name, value in fields.items() if value is not None}
 
 
-def _write_path(path: str, dry_run: bool, reason: str | None = None) -> str:
-    query = _query(dry_run="true" if dry_run else None, reason=reason)
+def _write_path(path: str, dry_run: bool, confirm: bool, reason: str | None = None) -> str:
+    query = _query(
+        dry_run="true" if dry_run else None,
+        confirm="true" if confirm else None,
+        reason=reason,
+    )
     return f"{path}?{query}" if query else path
 
 

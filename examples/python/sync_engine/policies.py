@@ -132,7 +132,7 @@ class Policy:
     """Up to 100 effects of the decision that returned this value."""
     omitted_effects: int = field(default=0, compare=False)
     warnings: tuple[str, ...] = field(default=(), compare=False)
-    """The surprising ones among them."""
+    """Remarks about the decision, such as collisions."""
     reasons: tuple[Reason, ...] = ()
     """Those for the open work, the decisions in effect and the latest entry."""
     change_pending: bool = False

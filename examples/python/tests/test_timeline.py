@@ -61,6 +61,20 @@ class TimelineTest(unittest.TestCase):
         self.assertEqual({effect.after for effect in revoked.effects}, {"canceled"})
         self.assertEqual(limit("DRY"), ("in_force", 50))
 
+    def test_an_unnamed_effect_needs_a_confirmation(self):
+        publish("AUDIT", **{"fasti:deadlines": {"Audit": "2090-01-18"}})
+        day, deadlines = date(2090, 2, 1), {"Audit": date(2091, 1, 18)}
+        with self.assertRaisesRegex(RequestError, "HTTP 409") as refused:
+            engine.amend("AUDIT", day, {"limit": 5}, deadlines=deadlines)
+        codes = refused.exception.problem["warning_codes"]
+        self.assertEqual(codes, ["deadline_canceled"])
+
+        confirmed = engine.amend(
+            "AUDIT", day, {"limit": 5}, deadlines=deadlines, confirm=True
+        )
+        self.assertEqual(confirmed.warnings, ())
+        self.assertEqual(limit("AUDIT", on=day), ("in_force", 5))
+
     def test_changes_and_decisions_have_reasons(self):
         def reasons(policy):
             return [(reason.decision, reason.text) for reason in policy.reasons]

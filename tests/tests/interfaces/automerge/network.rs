@@ -108,6 +108,12 @@ fn the_client_shows_a_submits_result_when_it_resolves() {
 
 #[test]
 #[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_keeps_a_draft_open_until_its_effects_are_confirmed() {
+    run("module-drafts.mjs", "confirmation", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
 fn the_client_resolves_a_pending_submit_and_keeps_its_draft() {
     run("module-drafts.mjs", "pendingDraft", &["Ohio"]);
 }
