@@ -287,6 +287,17 @@ fn tasks_with_5000_policies_and_40_offices() {
 #[test]
 #[ignore = "needs Node.js, Chromium and libfaketime: .ci/test installs them"]
 fn tasks_about_a_past_day() {
+    tell_from_the_past("past-day", &["Core", "Denver", "Boston"]);
+}
+
+#[test]
+#[ignore = "needs Node.js, Chromium and libfaketime: .ci/test installs them"]
+fn tasks_that_need_a_confirmation() {
+    tell_from_the_past("confirmations", &["Core"]);
+}
+
+/// Runs a file's tests with nodes whose clocks are two days behind, until a test changes the file `FASTI_CLOCK`.
+fn tell_from_the_past(file: &str, offices: &[&str]) {
     let home = tempfile::tempdir().unwrap();
     let offset = home.path().join("offset");
     fs::write(&offset, "-2d").unwrap();
@@ -295,8 +306,8 @@ fn tasks_about_a_past_day() {
         .with_env("FAKETIME_TIMESTAMP_FILE", offset.to_str().unwrap())
         .with_env("FAKETIME_CACHE_DURATION", "1")
         .with_env("FAKETIME_DONT_FAKE_MONOTONIC", "1");
-    let cluster = Cluster::of(&fasti, &["Core", "Denver", "Boston"]).unwrap();
-    run_against(tests("past-day").env("FASTI_CLOCK", &offset), &cluster.nodes);
+    let cluster = Cluster::of(&fasti, offices).unwrap();
+    run_against(tests(file).env("FASTI_CLOCK", &offset), &cluster.nodes);
 }
 
 #[test]

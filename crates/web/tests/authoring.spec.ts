@@ -210,8 +210,6 @@ test('the review predicts each office’s due date, and the table shows what is 
   await page.getByLabel('Boston', { exact: true }).check();
   await author.asCorrection();
   await author.button('Save and request approval').click();
-  await expect(page.getByRole('dialog')).toContainText('on past days');
-  await author.choose('Continue anyway');
   await page.locator('div.changes').waitFor();
   await openReview('OWED');
   await expect(review().locator('p', { hasText: 'must sign off' })).toHaveText([/^\s*Boston must sign off by [^.]*\.\s*$/, /Denver .*Already overdue/s]);

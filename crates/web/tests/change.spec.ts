@@ -136,8 +136,7 @@ test('changed terms need a day, custom fields keep their types, and an earlier e
   await maria.button('Change').click();
   await page.getByLabel('End date').fill('2080-03-15');
   await maria.button('Save and request approval').click();
-  await expect(page.getByRole('dialog')).toContainText('The deadline "Report" on Mar 31, 2080 still applies');
-  await maria.choose('Cancel');
+  await maria.dismiss('The deadline "Report" on Mar 31, 2080 still applies');
 
   await maria.go('report/now/FUND');
   await page.getByRole('article').waitFor();

@@ -42,8 +42,6 @@ test('a document is uploaded, approved, replaced and downloaded at another offic
   await dan.button('Publish').click();
   await dan.choose('Publish now');
   await dan.more('Request approval');
-  await expect(page.getByRole('dialog')).toContainText('out of force');
-  await dan.choose('Continue anyway');
 
   const arrived = (count: number) => expect.poll(async () => (await core.get('/v1/status')).documents.stored, { timeout: 60_000 }).toBe(count);
   await arrived(1);

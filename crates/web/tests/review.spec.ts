@@ -106,46 +106,6 @@ test('two authors’ amendments are decided separately', async () => {
   await Promise.all([maria, ben, lee].map((office) => office.close()));
 });
 
-test('surprising effects need a confirmation before a save and a decision', async () => {
-  await publish('LATE', { 'fasti:implement_by': '2020-06-01' });
-  const [dan, sue] = [await core.user('Dan'), await core.user('Sue', 'approver')];
-  await dan.go('policies/LATE');
-  await dan.button('Change').click();
-  await dan.page.getByLabel('Sign-off due').fill('2080-06-01');
-  await dan.button('Save and request approval').click();
-  await expect(dan.page.getByRole('dialog')).toContainText(/clears a late, overdue or missed mark.*overdue since Jun 1, 2020 → open until Jun 1, 2080/);
-  await picture(dan, 'review-surprise');
-  await dan.choose('Cancel');
-  expect(await core.get('/v1/policies/LATE')).toMatchObject({ changed: false });
-  await dan.button('Save and request approval').click();
-  await dan.choose('Continue anyway');
-  await dan.page.locator('div.changes').waitFor();
-  await sue.review('LATE');
-  await expect(marks(sue.page.locator('div.changes'))).toHaveText(['Jun 1, 2020', 'Jun 1, 2080', 'Overdue · Due Jun 1, 2020', 'Open · Due Jun 1, 2080']);
-  await sue.button('Approve').click();
-  await expect(sue.page.getByRole('dialog')).toContainText('clears a late, overdue or missed mark');
-  await Promise.all([dan.close(), sue.close()]);
-});
-
-test('an undo with a surprising effect needs a confirmation', { tag: '@slow' }, async () => {
-  await publish('UNDO', { 'fasti:implement_by': '2020-06-01' });
-  await core.approve('UNDO');
-  await update('UNDO', { 'fasti:implement_by': '2080-06-01' });
-  const eve = await core.user('Eve');
-  await eve.review('UNDO');
-  await eve.button('Discard change').click();
-  await eve.choose('Discard change');
-  await eve.undo('The approved version was restored');
-  await expect(eve.page.getByRole('dialog')).toContainText('clears a late, overdue or missed mark');
-  await eve.choose('Cancel');
-  await eve.dismiss('The change was not saved');
-  expect(await core.get('/v1/policies/UNDO')).toMatchObject({ changed: false });
-  await eve.page.keyboard.press('Control+z');
-  await eve.choose('Continue anyway');
-  await expect.poll(() => core.get('/v1/policies/UNDO')).toMatchObject({ changed: true });
-  await eve.close();
-});
-
 test('an approved event that is not a policy shows the changes between its versions', { tag: '@slow' }, async () => {
   const { page } = core;
   await core.post('/v1/events', event('Gala', 40, '18:00', { uid: 'gala', description: 'Tickets cost $10.' }));

@@ -466,7 +466,7 @@ test('a policy is published with its text, read by its approver, signed, changed
   await denver.choose('Publish now');
   await expect(page.locator('.document article')).toContainText('Half of the equipment is paid.');
   await denver.more('Request approval');
-  await denver.choose('Continue anyway');
+  await denver.notice('Approval was requested').waitFor();
   await denver.review('YSP-2027');
   // Denver is no approver: it isn't offered to sign, and learns for whom this waits.
   await expect(page.getByText('Waiting for an approver at Core')).toBeVisible();

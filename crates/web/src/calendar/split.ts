@@ -3,7 +3,7 @@
 import { Problem, ask, explain, isPassing, segment } from '../lib/api';
 import type { Undo } from '../lib/notices.svelte';
 import { contested, isSame, replacing } from '../lib/patch';
-import { remindOf } from '../lib/surprises';
+import { remindOf, type Warned } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { unwall, wall } from '../lib/time';
 import type { CalendarEvent, JsonObject, Occurrence } from '../lib/types';
@@ -59,15 +59,15 @@ export async function split(seen: Occurrence, uid: string, patchOf: (first: Occu
     const send = async (options: JsonObject) => {
       const request = { recurrence_id: current.recurrence_id, uid, ...options };
       const path = `/v1/events/${segment(current.uid)}/split`;
-      return (await ask<{ preceding: Seen; following: Seen; warnings?: string[] }>('POST', path, request, { 'if-match': `"${current.etag}"` })).body;
+      return (await ask<{ preceding: Seen; following: Seen } & Warned>('POST', path, request, { 'if-match': `"${current.etag}"` })).body;
     };
     try {
       const theirs = contested(over?.event ?? seen.master, current.master, patchOf(seen));
       if (theirs.length > 0) throw new Contested(theirs, seenOf(current));
       // Moving the occurrences rewrites the new series' rules, so the patch needs the node's count.
       const unpatched = { ...current, uid, master: (await send({ dry_run: true })).following.event };
-      const { preceding, following, warnings } = await send({ patch: patchOf(unpatched) });
-      remindOf(warnings);
+      const { preceding, following, ...warned } = await send({ patch: patchOf(unpatched) });
+      remindOf(warned);
       const first = occurrenceIn(following, unpatched);
       return { first, isSaved: true, undo: rejoin(current, preceding, first) };
     } catch (error) {

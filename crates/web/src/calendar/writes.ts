@@ -6,7 +6,7 @@ import { directory } from '../lib/directory.svelte';
 import { notices, type Undo } from '../lib/notices.svelte';
 import { agrees, contested, difference, inverse, isSame, patched } from '../lib/patch';
 import { dayZone } from '../lib/rooms';
-import { affectsPolicy, confirmSurprises, writeAndWarn, writeChecked } from '../lib/surprises';
+import { affectsPolicy, writeAndWarn, writePolicy } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { localAt, momentIn, readersZone } from '../lib/time';
 import type { ApprovalStatus, Booking, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
@@ -43,9 +43,9 @@ export const seenOf = ({ etag, master }: Occurrence): Seen => ({ etag, event: ma
 
 const path = (uid: string) => `/v1/events/${segment(uid)}`;
 
-/** Every patch of an event goes through here, so that none changes a policy without its dry run. */
+/** Every patch of an event goes through here, so that its warnings are shown. */
 export const patchEvent = (uid: string, patch: JsonObject, etag?: string, reason?: string) =>
-  (affectsPolicy(uid) ? writeChecked : writeAndWarn)<{ pending?: boolean }>('PATCH', withQuery(path(uid), { reason }), patch, etag === undefined ? {} : { 'if-match': `"${etag}"` });
+  (affectsPolicy(uid) ? writePolicy : writeAndWarn)<{ pending?: boolean }>('PATCH', withQuery(path(uid), { reason }), patch, etag === undefined ? {} : { 'if-match': `"${etag}"` });
 
 export async function look(uid: string): Promise<Seen> {
   const { body, etag } = await ask<CalendarEvent>('GET', path(uid));
@@ -167,7 +167,6 @@ export async function create(uid: string, event: JsonObject, room: string) {
 /** Cancels an event, and gives up its rooms. What takes that back books them anew. */
 export async function remove(uid: string, keepsRooms = false): Promise<{ undo: Undo }> {
   const [before, rooms] = await Promise.all([look(uid), keepsRooms ? [] : roomsOf(uid)]);
-  if (affectsPolicy(uid)) await confirmSurprises('DELETE', path(uid));
   await ask('DELETE', path(uid));
   const undo = async () => {
     if (!(await takeBack(uid, { status: 'cancelled' }, { status: before.event.status ?? 'confirmed' }))) return false;

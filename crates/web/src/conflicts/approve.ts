@@ -1,10 +1,10 @@
 // Settles a conflict by approving one side. It asks first only if the approval covers more than the card shows, or has a warning.
 
 import type { SideApproval } from '../lib/answers';
-import { post, Problem, segment } from '../lib/api';
+import { confirmed, post, Problem, segment } from '../lib/api';
 import { confirm } from '../lib/confirm.svelte';
 import { notices } from '../lib/notices.svelte';
-import { readable } from '../lib/surprises';
+import { warningsOf } from '../lib/surprises';
 import { t } from '../lib/texts';
 import type { Conflict } from '../lib/types';
 import type { Unseen } from '../policies/differences';
@@ -30,7 +30,8 @@ export async function approveSide({ id, title, card }: Conflict, offer: Offer, {
   let preview: SideApproval;
   let unseen: Unseen;
   try {
-    preview = await post<SideApproval>(`${path}?dry_run=true`, { ...choice, with_others: true });
+    // The approval itself asks for a confirmation, so its preview must not be refused.
+    preview = await post<SideApproval>(confirmed(`${path}?dry_run=true`), { ...choice, with_others: true });
     unseen = await unseenTerms(card!, offer, preview, adopted);
   } catch (error) {
     notices.fail(isStale(error) ? t.policies.stale : error);
@@ -38,7 +39,7 @@ export async function approveSide({ id, title, card }: Conflict, offer: Offer, {
     return false;
   }
 
-  const warnings = readable(preview.warnings);
+  const warnings = warningsOf(preview);
   const hasUnseen = unseen.changes.length > 0;
   if (hasUnseen || warnings.length > 0) {
     const text = preview.whole ? t.needs.approvesWhole : t.needs.approvesOthers;

@@ -1,10 +1,10 @@
 // Sends a choice. It asks first only if there is more to say than the card shows.
 
-import { announceWrite, post, segment } from '../lib/api';
+import { announceWrite, segment } from '../lib/api';
 import { confirm } from '../lib/confirm.svelte';
 import { undoably } from '../lib/notices.svelte';
 import { isSame } from '../lib/patch';
-import { affectsPolicy, remindOf, surprisesOf } from '../lib/surprises';
+import { affectsPolicy, writeAndWarn, writePolicy } from '../lib/surprises';
 import { t } from '../lib/texts';
 import type { Conflict } from '../lib/types';
 import type { Choice, Offer } from './choices';
@@ -13,13 +13,11 @@ import { conflictsOf } from './list.svelte';
 /** Returns whether the conflict was resolved. */
 export async function resolve({ id, kind, uid = '', title }: Conflict, { offer, button, question }: Choice, reason: string | undefined): Promise<boolean> {
   const [path, { keep }] = [`/v1/conflicts/${segment(id)}/resolve`, offer];
-  // If the dry run fails, the decision reports the same error.
-  const warnings = kind === 'fork' ? [offer.text] : affectsPolicy(uid) ? await surprisesOf('POST', path, { keep }).catch(() => []) : [];
+  const warnings = kind === 'fork' ? [offer.text] : [];
   if ((question || warnings.length > 0) && !(await confirm({ title, text: question ?? '', warnings, action: button, isDanger: kind === 'dispute' && keep === 'withdraw' }))) return false;
   return undoably(async () => {
     if (kind === 'field') await checkOffered(uid, id, offer);
-    const written = await post<{ warnings?: string[] }>(path, { keep, reason });
-    if (!affectsPolicy(uid)) remindOf(written.warnings);
+    await (affectsPolicy(uid) ? writePolicy : writeAndWarn)('POST', path, { keep, reason });
   }, t.today.decided);
 }
 

@@ -1,9 +1,13 @@
 <!-- Shows the question of `confirm`. Leaving the view cancels it. -->
 <script lang="ts">
+  import { whenUnconfirmed } from './api';
   import { confirmation } from './confirm.svelte';
   import Dialog from './Dialog.svelte';
   import ReasonField from './ReasonField.svelte';
+  import { confirmEffects } from './surprises';
   import { t } from './texts';
+
+  whenUnconfirmed(confirmEffects);
 
   const cancel = () => confirmation.open?.answer(false);
   const id = $props.id();

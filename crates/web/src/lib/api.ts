@@ -50,6 +50,13 @@ export function whenLoggedOut(then: () => void) {
   onLoggedOut = then;
 }
 
+let onUnconfirmed: ((effects: string[]) => Promise<void>) | undefined;
+
+/** Called with the effects for which the node refuses a write. Unless it throws, the write is confirmed and sent again. */
+export function whenUnconfirmed(then: (effects: string[]) => Promise<void>) {
+  onUnconfirmed = then;
+}
+
 export interface Answer<T> {
   body: T;
   /** The same as it came. */
@@ -87,8 +94,12 @@ export async function ask<T = unknown>(
   }
   if ((response.ok || response.status === 412) && method !== 'GET' && path !== '/v1/session' && path !== '/v1/merge' && (!response.ok || !/[?&]dry_run=true$/.test(path))) onWritten();
   if (response.ok) return { body: answer as T, text, etag };
-  const problem = (answer ?? {}) as { type?: string; detail?: string };
+  const problem = (answer ?? {}) as { type?: string; detail?: string; warnings?: string[] };
   const kind = (problem.type ?? '').replace('urn:fasti:problem:', '');
+  if (kind === 'needs-confirmation' && onUnconfirmed) {
+    await onUnconfirmed(problem.warnings ?? []);
+    return ask<T>(method, confirmed(path), body, headers);
+  }
   if (response.status === 401 && path !== '/v1/session') {
     onLoggedOut();
     // The node's own text tells programs which header to send.
@@ -103,6 +114,9 @@ export const get = async <T>(path: string, signal?: AbortSignal): Promise<T> =>
   (await ask<T>('GET', path, undefined, {}, signal)).body;
 export const post = async <T>(path: string, body: unknown = {}): Promise<T> =>
   (await ask<T>('POST', path, body)).body;
+
+/** The path of a write whose effects the user has accepted. */
+export const confirmed = (path: string): string => (path.includes('?') ? path.replace('?', '?confirm=true&') : `${path}?confirm=true`);
 
 export const segment = encodeURIComponent;
 

@@ -1,4 +1,4 @@
-// Tries a write that can change a policy as a dry run first, and asks the user if the node warns of its effects.
+// Asks the user about the effects for which the node refuses a write, and shows the warnings of one that has succeeded.
 
 import { ask, type Answer } from './api';
 import { confirm } from './confirm.svelte';
@@ -6,10 +6,19 @@ import { notices } from './notices.svelte';
 import { t } from './texts';
 import { withReadableDays } from './time';
 
-/** `expected` matches the warnings that say nothing new about this write. */
-type Request = [method: string, path: string, body?: object, headers?: Record<string, string>, expected?: RegExp | undefined];
+/** `expected` has the codes of the warnings that say nothing new about this write. */
+type Request = [method: string, path: string, body?: object, headers?: Record<string, string>, expected?: string[] | undefined];
 
-/** The user canceled a write after its warnings. */
+/** The warnings of a write, and the code of each. */
+export interface Warned {
+  warnings?: string[];
+  warning_codes?: string[];
+}
+
+/** The page shows the other warnings about an ordinary event by itself. */
+const REMINDED = ['conflict', 'not_delivered'];
+
+/** The user canceled a write instead of confirming its effects. */
 export class Declined extends Error {
   constructor() {
     super(t.review.declined);
@@ -28,40 +37,44 @@ const PLAIN: Record<string, string> = {
   'back, approve it again': 'back, approve it again on the command line',
 };
 
-/** Without the advice on payload fields and commands, which is for programs. The page itself says that a change is pending, and that sign-offs stay. */
+/** Without the advice on payload fields and commands, which is for programs. */
 export const readable = (warnings: string[]): string[] =>
   warnings
     .map((text) => withReadableDays(text).replace(/ \(fasti:\w+\)|; [^;]*(fasti:|`fasti |publish policy_)[^;]*$/g, '').replaceAll(' -> ', ' → '))
     .map((text) => text.replace(JARGON, (phrase, article?: string) => (article ? `${article} suspension` : (PLAIN[phrase] ?? phrase))))
-    .filter((text) => !/fasti:|^this change to .* is pending|^no new sign-off was requested/.test(text))
     .map((text) => text.charAt(0).toUpperCase() + text.slice(1));
 
-/** The warnings that a write would have. */
-export async function surprisesOf(...[method, path, body = {}, headers, expected]: Request): Promise<string[]> {
-  const { warnings = [] } = (await ask<{ warnings?: string[] }>(method, `${path}${path.includes('?') ? '&' : '?'}dry_run=true`, body, headers)).body;
-  return readable(warnings.filter((text) => !expected?.test(text)));
+/** The readable warnings of some kinds. It omits those about payload fields, and that a change is pending, which the page says. */
+export function warningsOf({ warnings = [], warning_codes: codes = [] }: Warned, isWanted: (code: string) => boolean = () => true): string[] {
+  const wanted = warnings.filter((_, index) => codes[index] !== 'pending' && isWanted(codes[index] ?? ''));
+  return readable(wanted).filter((text) => !text.includes('fasti:'));
 }
 
-/** Throws `Declined` unless the user accepts the warnings, if there are any. */
-export async function confirmSurprises(...request: Request) {
-  const warnings = await surprisesOf(...request);
-  if (warnings.length > 0 && !(await confirm({ title: t.review.surprising, warnings, action: t.review.saveAnyway }))) throw new Declined();
+/** Throws `Declined` unless the user accepts the effects. */
+export async function confirmEffects(effects: string[]): Promise<void> {
+  const answer = await confirm({ title: t.review.surprising, warnings: readable(effects), action: t.review.saveAnyway });
+  if (!answer) throw new Declined();
 }
 
-export async function writeChecked<T>(...request: Request): Promise<Answer<T>> {
-  await confirmSurprises(...request);
-  const [method, path, body, headers] = request;
-  return ask<T>(method, path, body, headers);
+function remind(texts: string[]) {
+  for (const text of texts) notices.show({ text, isReminder: true });
 }
 
-/** Says what became of the conflicts that a write touched, and which removed guests are not told. The page shows the rest. */
-export function remindOf(warnings: string[] = []) {
-  for (const text of readable(warnings)) if (/ conflict in "|^These removed guests /.test(text)) notices.show({ text, isReminder: true });
+/** Writes to a policy, and shows the warnings. */
+export async function writePolicy<T>(...[method, path, body, headers, expected = []]: Request): Promise<Answer<T>> {
+  const answer = await ask<T & Warned>(method, path, body, headers);
+  remind(warningsOf(answer.body, (code) => !expected.includes(code)));
+  return answer;
 }
 
-/** Writes without a dry run. */
+/** Says what became of the conflicts that a write touched, and which removed guests are not told. */
+export function remindOf(written: Warned) {
+  remind(warningsOf(written, (code) => REMINDED.includes(code)));
+}
+
+/** Writes to an ordinary event. */
 export async function writeAndWarn<T>(...[method, path, body, headers]: Request): Promise<Answer<T>> {
-  const answer = await ask<T & { warnings?: string[] }>(method, path, body, headers);
-  remindOf(answer.body.warnings);
+  const answer = await ask<T & Warned>(method, path, body, headers);
+  remindOf(answer.body);
   return answer;
 }

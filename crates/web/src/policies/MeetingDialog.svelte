@@ -14,7 +14,7 @@
   import ReasonField from '../lib/ReasonField.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
-  import { Declined, writeChecked } from '../lib/surprises';
+  import { Declined, writePolicy } from '../lib/surprises';
   import { t } from '../lib/texts';
   import { atDay, isDay } from '../lib/time';
   import type { Policy } from '../lib/types';
@@ -60,7 +60,7 @@
     const request: [string, string, object] = from
       ? ['POST', '/v1/publish', { type: 'policy_update', reason, payload: { policy_id: policy.policy, 'fasti:amendments': { [from]: { 'fasti:meeting': { ...meeting, room: roomOf(meeting)?.id } } } } }]
       : ['PATCH', withQuery(`/v1/events/${segment(policy.uid)}`, { reason }), { 'fasti:policy': { meetings: [meeting] } }];
-    const { body } = await writeChecked<Written>(...request, ifMatch(policy), /overrides this change to "Meeting"/);
+    const { body } = await writePolicy<Written>(...request, ifMatch(policy), ['other_terms']);
     tellMeeting(occurrence, body.pending, t.review.skipped(shown.title, atDay(entry.start)));
   }
 

@@ -10,7 +10,7 @@
   import { reading } from '../lib/read.svelte';
   import ReasonField from '../lib/ReasonField.svelte';
   import { route } from '../lib/route.svelte';
-  import { Declined, writeChecked } from '../lib/surprises';
+  import { Declined, writePolicy } from '../lib/surprises';
   import { t } from '../lib/texts';
   import { atWall } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
@@ -47,7 +47,7 @@
     // The policy exists now, so submitting the form again would not help.
     try {
       if (Object.keys(form.documents).length > 0) await patchEvent(uid, { links: form.documents });
-      if (action === 'submit') await writeChecked('POST', `${pathOf({ uid })}/propose`, {});
+      if (action === 'submit') await writePolicy('POST', `${pathOf({ uid })}/propose`, {});
       notices.tell(action === 'publish' ? t.policies.published(number) : (action === 'submit' ? t.policies.proposed : t.authoring.saved)(form.title));
     } catch (error) {
       notices.fail(t.authoring.incomplete(explain(error)));

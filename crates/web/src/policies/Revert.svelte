@@ -1,7 +1,7 @@
 <!-- Undoes the user's own approval, after showing the effects that the node predicts. -->
 <script lang="ts">
   import type { UndoResult } from '../lib/answers';
-  import { post } from '../lib/api';
+  import { confirmed, post } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
   import { notices } from '../lib/notices.svelte';
   import ReasonField from '../lib/ReasonField.svelte';
@@ -25,8 +25,8 @@
   let reason = $state<string>();
 
   /** The node undoes a user's acts in a period, so the period is the approval's millisecond. */
-  async function undo(time: string, options: object) {
-    const result = await post<UndoResult>('/v1/undo', { since: time, until: time, ...options });
+  async function undo(time: string, options: object, path = '/v1/undo') {
+    const result = await post<UndoResult>(path, { since: time, until: time, ...options });
     const own = result.events.find(({ uid }) => uid === policy.uid);
     if (!own?.withdrawn) throw new Error(own?.problem ? readable([own.problem]).join() : t.policies.stale);
     return { ...result, time };
@@ -38,9 +38,11 @@
 
   async function revert(event: SubmitEvent) {
     event.preventDefault();
-    const { time } = preview!;
+    const { time, warnings } = preview!;
+    // The dialog has shown the effects that need a confirmation.
+    const path = warnings?.length ? confirmed('/v1/undo') : undefined;
     preview = undefined;
-    if (await attempt(() => undo(time, { reason: reason?.trim() || undefined }), t.review.reverted(policy.title))) reason = undefined;
+    if (await attempt(() => undo(time, { reason: reason?.trim() || undefined }, path), t.review.reverted(policy.title))) reason = undefined;
     document.getElementById('title')?.focus();
   }
 </script>

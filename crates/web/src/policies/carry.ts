@@ -16,7 +16,7 @@ const QUOTES_MAX = 5;
 const QUOTE_LENGTH_MAX = 60;
 
 /** The node's warning about the fields on which `carry` has already reported. */
-export const OVERRIDDEN = /overrides this change to "(Text|Documents)"/;
+export const OVERRIDDEN = ['other_terms'];
 
 /**
  * Adds to `amendments` the edits of later ones that follow from turning the terms of `day` into `form`. It writes nothing.

@@ -6,11 +6,11 @@ import { isOfVersions, isOutdated, summaryOf } from '../conflicts/summary';
 import { wholePolicy } from '../conflicts/unseen';
 import UnseenTerms from '../conflicts/UnseenTerms.svelte';
 import type { TakeOver } from '../lib/answers';
-import { get, inTurn, withQuery } from '../lib/api';
+import { get, inTurn, post, withQuery } from '../lib/api';
 import { confirm } from '../lib/confirm.svelte';
 import { notices } from '../lib/notices.svelte';
 import { replacing } from '../lib/patch';
-import { surprisesOf, writeChecked } from '../lib/surprises';
+import { warningsOf, writePolicy, type Warned } from '../lib/surprises';
 import type { Conflict, JsonObject, Policy } from '../lib/types';
 import { signer } from '../views/said';
 import { adoptedOf, contentOn } from './amendments';
@@ -25,7 +25,7 @@ import { verbOf, withdrawalsOf, type Withdrawal } from './withdrawal';
 /** With its ETag, the proposal takes over other users' rejected edits. So it shows those first. */
 export async function propose(policy: Policy): Promise<boolean> {
   if (policy.take_over && !(await confirmTakeOver(policy, policy.take_over))) return false;
-  return attempt(() => writeChecked('POST', `${pathOf(policy)}/propose`, {}, ifMatch(policy)), t.policies.proposed(policy.title));
+  return attempt(() => writePolicy('POST', `${pathOf(policy)}/propose`, {}, ifMatch(policy)), t.policies.proposed(policy.title));
 }
 
 function confirmTakeOver({ title, content }: Policy, { authors, whole, changes }: TakeOver) {
@@ -33,24 +33,19 @@ function confirmTakeOver({ title, content }: Policy, { authors, whole, changes }
   return confirm({ title, text: t.sendBack.takesOver(listOf(authors.map(signer))), terms, action: t.sendBack.takeOver });
 }
 
-/** Without `only`, it approves the whole working copy. The review has shown the change, so it asks only if there is a warning. */
+/** Without `only`, it approves the whole working copy. The review has shown the change, so it asks only about open conflicts. */
 export async function approve(policy: Policy, only: Proposal | undefined, reason: string | undefined): Promise<boolean> {
-  const path = `${pathOf(policy)}/approve`;
-  const body = { only: only?.names };
-  const headers = ifMatch(policy);
-
   const conflicts = await conflictsOf(policy.uid).catch(notices.fail);
   if (!Array.isArray(conflicts)) return false;
-  const surprises = await dryRun(path, body, headers);
-  if (!surprises) return false;
 
   const clashes = conflicts.filter((conflict) => !isOutdated(conflict) && !isOfVersions(conflict));
-  const warnings = [...new Set(clashes.map(describeClash)), ...surprises];
+  const warnings = [...new Set(clashes.map(describeClash))];
   if (warnings.length > 0) {
     const text = only && `${only.title}. ${t.review.othersStay}`;
     if (!(await confirm({ title: policy.title, text, warnings, action: t.policies.sign }))) return false;
   }
-  return attempt(() => send(path, { ...body, reason }, headers), t.policies.signed(policy.title));
+  const act = () => writePolicy('POST', `${pathOf(policy)}/approve`, { only: only?.names, reason }, ifMatch(policy));
+  return attempt(act, t.policies.signed(policy.title));
 }
 
 function describeClash(conflict: Conflict): string {
@@ -61,7 +56,7 @@ function describeClash(conflict: Conflict): string {
 
 /** Calls `left` with the version that remains. */
 export function reject(policy: Policy, only: Proposal | undefined, reason: string, left: (version: string) => void): Promise<boolean> {
-  const act = async () => left((await writeChecked<Policy>('POST', `${pathOf(policy)}/reject`, { reason, only: only?.names }, ifMatch(policy))).body.version);
+  const act = async () => left((await writePolicy<Policy>('POST', `${pathOf(policy)}/reject`, { reason, only: only?.names }, ifMatch(policy))).body.version);
   return attempt(act, t.rejection.rejected(policy.title));
 }
 
@@ -92,9 +87,9 @@ export async function discardChange(policy: Policy, action: string): Promise<boo
 }
 
 /** The node's warnings. If the dry run fails, so would the decision: it then shows the error, and returns null. */
-async function dryRun(...request: [path: string, body?: object, headers?: Record<string, string>]): Promise<string[] | null> {
+async function dryRun(path: string): Promise<string[] | null> {
   try {
-    return await surprisesOf('POST', ...request);
+    return warningsOf(await post<Warned>(`${path}?dry_run=true`));
   } catch (error) {
     notices.fail(isStale(error) ? t.policies.stale : error);
     return null;

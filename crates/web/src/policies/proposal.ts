@@ -2,7 +2,7 @@
 
 import { change } from '../calendar/writes';
 import { get, segment, withQuery } from '../lib/api';
-import { writeChecked } from '../lib/surprises';
+import { writePolicy } from '../lib/surprises';
 import { t } from '../lib/texts';
 import type { CalendarEvent, JsonObject, Policy } from '../lib/types';
 import { adoptedOf, amendedDay, amendmentsOf, contentOn, isUnadopted } from './amendments';
@@ -33,7 +33,7 @@ export interface Draft {
 }
 
 /** Sending back ends the deadlock that the correction causes. */
-const EXPECTED_IN_SEND_BACK = new RegExp(`${OVERRIDDEN.source}|^no approver can approve`);
+const EXPECTED_IN_SEND_BACK = [...OVERRIDDEN, 'four_eyes'];
 
 /** Starts from the working copy's terms on that day, or today. A change to a policy that has not begun is a correction by default. */
 export function draftOf({ content, terms }: Policy, day?: string): Draft {
@@ -92,7 +92,7 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
       // A publication from the first day would be an amendment. Only a patch reaches the original terms.
       const terms = { ...(patch['fasti:policy'] as JsonObject), documents: fields['fasti:documents'], replaces: fields['fasti:replaces'], ...review };
       const carried = await carry(latest, from, form);
-      const { body } = await writeChecked<Written>('PATCH', withQuery(`/v1/events/${segment(latest.uid)}`, { reason }), { ...patch, 'fasti:policy': terms }, ifMatch(latest), expected);
+      const { body } = await writePolicy<Written>('PATCH', withQuery(`/v1/events/${segment(latest.uid)}`, { reason }), { ...patch, 'fasti:policy': terms }, ifMatch(latest), expected);
       await updateWith({ ...latest, etag: body.etag }, review, carried, undefined, expected);
       return [];
     }
@@ -110,7 +110,7 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
   if (Object.keys(patch).length > 0) ({ etag } = (await change(latest.uid, { etag, event }, patch, submits ? undefined : reason)).seen);
   else if (reason && !submits) throw new Error(t.authoring.unchanged);
   // With an ETag, the proposal would take over other users' edits that this form has not marked.
-  if (submits) await writeChecked('POST', withQuery(`${pathOf(latest)}/propose`, { reason }), {}, latest.take_over ? {} : ifMatch({ etag }), expected);
+  if (submits) await writePolicy('POST', withQuery(`${pathOf(latest)}/propose`, { reason }), {}, latest.take_over ? {} : ifMatch({ etag }), expected);
   return [];
 }
 

@@ -2,7 +2,7 @@
 
 import { Problem, ask, inTurn, segment } from '../lib/api';
 import { notices, type Notice } from '../lib/notices.svelte';
-import { Declined, writeChecked } from '../lib/surprises';
+import { Declined, writePolicy } from '../lib/surprises';
 import { t } from '../lib/texts';
 import type { JsonObject, Policy } from '../lib/types';
 
@@ -28,15 +28,15 @@ export function warn(text: string) {
 /** Posts a request whose warnings the user has seen. */
 export const send = async <T = Written>(path: string, request: object = {}, headers: Record<string, string> = {}) => (await ask<T>('POST', path, request, headers)).body;
 
-/** Publishes, unless the user declines a warning. */
-export async function publish(request: object, headers: Record<string, string>, expected?: RegExp) {
-  const { body } = await writeChecked<Written>('POST', '/v1/publish', request, headers, expected);
+/** Publishes, unless the user declines an effect. */
+export async function publish(request: object, headers: Record<string, string>, expected?: string[]) {
+  const { body } = await writePolicy<Written>('POST', '/v1/publish', request, headers, expected);
   for (const warning of warnings.splice(0)) notices.dismiss(warning);
   return body;
 }
 
 /** Fails if the policy has changed since this version. */
-export const update = (policy: Policy, fields: JsonObject, type = 'policy_update', reason?: string, expected?: RegExp) =>
+export const update = (policy: Policy, fields: JsonObject, type = 'policy_update', reason?: string, expected?: string[]) =>
   publish({ type, reason, payload: { ...fields, policy_id: policy.policy } }, ifMatch(policy), expected);
 
 /** Returns whether the action succeeded. */

@@ -1,7 +1,7 @@
 // An approver's correction, which goes back to the request's author in one step.
 
 import { get } from '../lib/api';
-import { writeChecked } from '../lib/surprises';
+import { writePolicy } from '../lib/surprises';
 import type { Policy } from '../lib/types';
 import { isUnadopted } from './amendments';
 import type { Clash, Side } from './merge';
@@ -22,6 +22,6 @@ export async function sendBack(policy: Policy, draft: Draft, choices: Record<str
   if (clashes.length > 0) return clashes;
 
   const corrected = await get<Policy>(pathOf(policy));
-  await writeChecked('POST', `${pathOf(policy)}/reject`, { reason: draft.reason?.trim() || t.sendBack.reason }, ifMatch(corrected));
+  await writePolicy('POST', `${pathOf(policy)}/reject`, { reason: draft.reason?.trim() || t.sendBack.reason }, ifMatch(corrected));
   return [];
 }

@@ -5,7 +5,7 @@ import type { UserDuty } from '../lib/answers';
 import { ask, segment } from '../lib/api';
 import { undoably } from '../lib/notices.svelte';
 import { login } from '../lib/session.svelte';
-import { writeChecked } from '../lib/surprises';
+import { writePolicy } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { atWall, localAt } from '../lib/time';
 import type { Conflict } from '../lib/types';
@@ -46,7 +46,7 @@ export function needOfDuty(duty: UserDuty): Need {
     }
     case 'revise': {
       const run = () => undoably(() => ask('DELETE', `/v1/duties/${segment(id)}`), t.needs.dismissed);
-      const reinstate = () => undoably(() => writeChecked('POST', `/v1/policies/${segment(subject)}/reinstate`, {}), t.needs.reinstated(title));
+      const reinstate = () => undoably(() => writePolicy('POST', `/v1/policies/${segment(subject)}/reinstate`, {}), t.needs.reinstated(title));
       const wording = { retracted: t.needs.retracted, draft_discarded: t.needs.draftDiscarded, change_discarded: t.needs.discarded };
       const undo = duty.ended ? [{ label: t.frame.undo, run: reinstate }] : [];
       const decided = duty.overruled?.length ? t.needs.overruled : t.needs.rejected;
