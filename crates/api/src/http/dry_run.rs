@@ -73,8 +73,8 @@ pub(crate) async fn guard(
 
     if unknown::is_lenient(&places.query) {
         let mut names: Vec<String> = pairs(query).map(|(name, _)| name).collect();
-        // A flag that gets here is off, as in `dry_run=false`. Every route honors that, and every route takes a confirmation.
-        names.retain(|name| !reads(&places.query, name) && !is_flag(name) && name != "confirm");
+        // A flag that gets here is off, as in `dry_run=false`. Every route honors that.
+        names.retain(|name| !reads(&places.query, name) && !is_flag(name));
         unknown::refuse(&names, "query")?;
     }
 
