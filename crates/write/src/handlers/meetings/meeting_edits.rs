@@ -144,6 +144,7 @@ pub(crate) fn split(
     if dry_run {
         return Ok(None);
     }
+    tx.require_confirmation(outcome.discarded_changes())?;
     outcome.write_terms(tx)?;
 
     let approval = effective::of(tx.state(), &tx.event(&outcome.policy)?).approval;
@@ -175,8 +176,11 @@ pub(crate) fn edit(
     }
 
     let mut outcome = Outcome::new(tx, uid, edit);
-    if !is_from_calendar && !outcome.edit.dropped.is_empty() {
-        return Err(outcome.refusal());
+    if !is_from_calendar {
+        if !outcome.edit.dropped.is_empty() {
+            return Err(outcome.refusal());
+        }
+        tx.require_confirmation(outcome.discarded_changes())?;
     }
     outcome.write_terms(tx)?;
     Ok(outcome)

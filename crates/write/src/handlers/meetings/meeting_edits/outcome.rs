@@ -141,6 +141,15 @@ impl Outcome {
         })
     }
 
+    /// Calendars show the adopted meeting, so an editor may not know of a pending change that the edit replaces.
+    pub(super) fn discarded_changes(&self) -> Vec<Warning> {
+        if !self.edit.replaces_pending {
+            return Vec::new();
+        }
+        let text = "this replaces a pending change to the same meetings";
+        vec![Warning::new(WarningKind::ChangeDiscarded, text)]
+    }
+
     pub(super) fn refusal(&self) -> CommandError {
         CommandError::NotAllowed(self.reasons().unwrap_or_default())
     }
@@ -197,11 +206,8 @@ impl Outcome {
                 format!("meetings before {from} keep their time"),
             ));
         }
-        if self.edit.replaces_pending {
-            written.warnings.push(Warning::new(
-                WarningKind::Overwritten,
-                "this replaces a pending change to the same meetings",
-            ));
+        if !tx.is_confirmed() {
+            written.warnings.extend(self.discarded_changes());
         }
         if let Some(publication) = self.written {
             written.warnings.extend(publication.warnings);
