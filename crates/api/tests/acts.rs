@@ -67,40 +67,6 @@ fn assert_says(warnings: &str, words: &str) {
 }
 
 #[test]
-fn a_cancellation_says_that_it_does_not_wait_for_a_last_day() {
-    let node = TestNode::start();
-    let operator = User::office(&node);
-    let record = json!({ "start_date": "2020-01-01", "end_date": "2090-06-30" });
-    let cancel = |id: &str, payload: Value| {
-        assert_eq!(publish(&operator, "policy_start", id, record.clone()), "");
-        publish(&operator, "policy_cancel", id, payload)
-    };
-
-    let earlier = cancel("A", json!({ "end_date": "2089-06-30" }));
-    assert_says(&earlier, "this cancels \"A\" from today, not after its last day, 2089-06-30");
-    assert_eq!(standing(&operator, "A"), "cancelled");
-    assert_says(&cancel("B", json!({ "end_date": "2090-06-30" })), "not after its last day");
-
-    assert_eq!(cancel("C", json!({})), "");
-    assert_eq!(cancel("D", record.clone()), "");
-    assert_eq!(cancel("E", json!({ "end_date": "2021-06-30" })), "");
-}
-
-#[test]
-fn the_author_and_the_approver_of_an_early_cancellation_are_both_warned() {
-    let node = TestNode::start();
-    let operator = User::office(&node);
-    let ann = operator.add("ann", "editor");
-    let kim = operator.add("kim", "approver");
-    start(&operator, "A", "2020-01-01");
-    decide(&kim, "approve", "A");
-
-    let proposal = publish(&ann, "policy_cancel", "A", json!({ "end_date": "2090-06-30" }));
-    assert_says(&proposal, "if approved, this cancels \"A\" from today");
-    assert_says(&decide(&kim, "approve", "A"), "this cancels \"A\" from today");
-}
-
-#[test]
 fn new_days_of_a_canceled_policy_say_that_it_stays_canceled() {
     let node = TestNode::start();
     let operator = User::office(&node);
@@ -117,23 +83,6 @@ fn new_days_of_a_canceled_policy_say_that_it_stays_canceled() {
 
     start(&operator, "A", "2089-02-01");
     assert_eq!(standing(&operator, "A"), "upcoming");
-}
-
-#[test]
-fn a_status_is_named_as_ignored_unless_the_policy_has_it() {
-    let node = TestNode::start();
-    let operator = User::office(&node);
-    start(&operator, "A", "2020-01-01");
-    let send =
-        |kind: &str, status: &str| publish(&operator, kind, "A", json!({ "fasti:status": status }));
-
-    assert_says(&send("policy_update", "cancelled"), "publish policy_cancel");
-    assert_says(&send("policy_update", "suspended"), "set fasti:suspended");
-    assert_eq!(standing(&operator, "A"), "in_force");
-
-    assert_eq!(send("policy_cancel", "cancelled"), "");
-    assert_eq!(send("policy_update", "cancelled"), "");
-    assert_says(&send("policy_update", "active"), "\"fasti:status\": ignored");
 }
 
 #[test]

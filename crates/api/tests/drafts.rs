@@ -1081,7 +1081,7 @@ fn a_rejected_new_policy_is_proposed_again_only_by_a_changed_draft() {
 }
 
 #[test]
-fn a_description_must_be_a_string_in_a_draft_and_gets_a_warning_in_a_publication() {
+fn a_description_must_be_a_string_in_a_draft() {
     let node = TestNode::start();
     let office = office(&node);
     let text = terms(&office, "")["description"].take();
@@ -1096,17 +1096,23 @@ fn a_description_must_be_a_string_in_a_draft_and_gets_a_warning_in_a_publication
         assert_eq!(draft.submit(), json!({ "amendments/2080-01-01/description": "not_applied" }));
         assert_eq!(terms(&office, "?on=2080-01-01")["description"], text);
     }
+}
 
-    for mut payload in [
-        json!({ "fasti:amendments": { "2080-01-01": { "description": 5 } } }),
-        json!({ "fasti:from": "2081-01-01", "description": true }),
-        json!({ "description": ["Pay 5.", "Ask HR."] }),
-    ] {
-        payload["policy_id"] = json!("A");
-        let body = json!({ "type": "policy_update", "payload": payload });
-        let warnings = office.ok("POST /v1/publish", body)["warnings"].to_string();
-        assert!(warnings.contains("is not a string"), "{warnings}");
-    }
+#[test]
+fn a_draft_writes_no_misspelled_term() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let before = terms(&office, "");
+
+    let mut draft = Draft::new(&office);
+    draft.set(json!({ "A/terms/endDate": "2089-06-30" }));
+    assert_eq!(draft.submit(), json!({ "terms/endDate": "not_applied" }));
+
+    let mut draft = Draft::new(&office);
+    draft.set(json!({ "A/terms/fasti:reveiw": "proposal", "A/terms/limit": 1 }));
+    assert_eq!(draft.submit()["terms/fasti:reveiw"], "not_applied");
+
+    assert_eq!(terms(&office, ""), before);
 }
 
 #[test]

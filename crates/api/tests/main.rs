@@ -27,6 +27,7 @@ mod holds;
 mod import;
 mod long_lists;
 mod merge;
+mod mistakes;
 mod offboarding;
 mod outcomes;
 mod overview;

@@ -111,11 +111,8 @@ fn a_publication_names_the_members_that_it_ignores() {
     let amendments = json!({ "2090-06-01": { "limit": 1 } });
     let cloud = json!({ "specversion": "1.0", "id": "1", "source": "/erp", "data": { "policy_id": "A" }, "payload": null });
     for (envelope, payload, expected) in [
-        (json!({ "end_date": "2092-01-01" }), json!({}), "\\\"end_date\\\": ignored"),
-        (json!({ "amendments": amendments }), json!({}), "\\\"amendments\\\": ignored"),
-        (json!({ "time": "yesterday" }), json!({}), "RFC 3339"),
-        (json!({}), json!({ "end_date": null }), "null keeps the last day"),
-        (json!({}), json!({ "title": null }), "cannot be cleared"),
+        (json!({ "limit": 5 }), json!({}), "\\\"limit\\\": ignored"),
+        (json!({ "title": "Travel" }), json!({ "title": "Travel" }), "\\\"title\\\": ignored"),
         (
             json!({ "source": "/fasti/n/o", "id": "1", "version": 1, "event": {}, "amendments": amendments }),
             json!({ "fasti:status": "proposed" }),

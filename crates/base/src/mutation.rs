@@ -49,7 +49,7 @@ pub enum Mutation {
     MergeNewestOnly,
     /// A merged list has the items of every side, including those that they share.
     ConcatenateLists,
-    /// A misspelled field, which gets a warning, makes a publication lose its title.
+    /// A custom field named `end` makes a publication lose its title.
     DropTitleWithWarning,
     /// An edit of a calendar's copy is ignored if the copy has a note about an earlier edit.
     IgnoreEditAfterNote,

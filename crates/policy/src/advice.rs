@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::Object;
 use fasti_base::warning::{Warning, WarningKind};
-use fasti_events::event::{self, FieldEdits, Leaf};
+use fasti_events::event::FieldEdits;
 use jiff::civil::Date;
 use serde_json::Value;
 
@@ -18,64 +18,19 @@ use super::amendments::{self, ORIGINAL, locate};
 use super::dating::Dated;
 use super::display::label;
 use super::duties::Request;
-use super::fields::{DUE, END, FROM, Kind, MEETING, MOVES, START, SUSPENDED, TITLE, Term};
+use super::fields::{DUE, Kind, MEETING, MOVES, SUSPENDED, Term};
 use super::timeline::Timeline;
-use super::{PolicyEvent, PolicyKind, STATUS, parse_day, parts, text};
+use super::{PolicyEvent, PolicyKind, STATUS, mistakes, parts};
 
-/// Warns if edits of a policy write a description that is not a string, in any period.
-pub fn on_text_type(edits: &FieldEdits) -> Option<Warning> {
-    let is_other_type = |path: &str, leaf: &Leaf| {
-        let Some((_, name)) = locate(path) else { return false };
-        match name.strip_prefix(text::FIELD) {
-            Some("") => leaf.as_str().is_none() && *leaf != amendments::null(),
-            Some(member) => member.starts_with('/'),
-            None => false,
-        }
-    };
-
-    let mut values = edits.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?)));
-    let warning = "\"description\" is not a string, so it was stored as a custom field in place of the policy's text";
-    values
-        .any(|(path, leaf)| is_other_type(path, leaf))
-        .then(|| Warning::new(WarningKind::Ignored, warning))
-}
-
-/// Warns that a payload's `fasti:status` has no effect. A cancellation already says what any status could ask for.
+/// Warns that a write-back's `fasti:status` has no effect. A cancellation already says what any status could ask for.
 pub fn on_status(kind: PolicyKind, status: Option<&Value>) -> Option<Warning> {
     let status = status.filter(|status| !status.is_null())?;
-    (kind != PolicyKind::Cancel).then(|| ignored_status(status.as_str().unwrap_or_default()))
-}
-
-/// The text of [`on_status`], which names the request that leads to a status.
-pub fn ignored_status(status: &str) -> Warning {
-    let remedy = match status {
-        "cancelled" | "canceled" => "to cancel the policy, publish policy_cancel",
-        "suspended" => "to suspend the policy, set fasti:suspended",
-        "superseded" => "to supersede the policy, name it in its successor's fasti:replaces",
-        "not_applicable" => "to change the policy's offices, set fasti:offices",
-        "proposed" | "draft" => "to ask for approval, set fasti:review",
-        _ => "the publication's type starts, ends or cancels a policy",
-    };
-    Warning::new(
-        WarningKind::Ignored,
-        format!("{STATUS:?}: ignored, because only Fasti sets it; {remedy}"),
-    )
-}
-
-/// Warns if a publication's undated stay is not in the working copy `after`.
-pub fn on_stay(publication: &PolicyEvent, after: &Object, today: Date) -> Option<Warning> {
-    let stay = Dated::of(publication, Some(after)).ok()?.stay?;
-    // Null enters no stay.
-    if stay.is_null() {
+    if kind == PolicyKind::Cancel {
         return None;
     }
-    let is_recorded = amendments::values(after, &SUSPENDED).any(|(day, _)| day == today);
-    (!is_recorded).then(|| {
-        Warning::new(WarningKind::Ignored, format!(
-            "{} repeats today's value and was not recorded; to record it, publish it without the first day",
-            SUSPENDED.name
-        ))
-    })
+    let remedy = mistakes::status_remedy(status.as_str().unwrap_or_default());
+    let text = format!("{STATUS:?}: ignored, because only Fasti sets it; {remedy}");
+    Some(Warning::new(WarningKind::NotApplied, text))
 }
 
 /// Warns if the amendment from a day begins after the policy's last day.
@@ -101,25 +56,6 @@ fn overridden(
         WarningKind::OtherTerms,
         format!("the amendment from {day} overrides this change to {label:?} from that day on"),
     ))
-}
-
-/// Warns about the overridden fields of a publication with `fasti:from`. [`on_edit`] misses those that it only repeats.
-pub fn on_dated(publication: &PolicyEvent, after: &Object) -> BTreeSet<Warning> {
-    let from = publication.terms.get(FROM.member).and_then(Value::as_str).and_then(parse_day);
-    let Some(from) = from else { return BTreeSet::new() };
-    let by_date = Dated::of(publication, Some(after));
-    let given = by_date.map(|by_date| by_date.amendments).unwrap_or_default();
-    let Some(Some(fields)) = given.get(&from) else { return BTreeSet::new() };
-
-    let all = amendments::all(after);
-    let warning = |path: String| {
-        let is_new = |day: &Date| {
-            given.get(day).into_iter().flatten().any(|fields| amendments::sets(fields, &path))
-        };
-        overridden(&all, from, &path, &is_new)
-    };
-    let paths = event::flatten(fields).unwrap_or_default().into_keys();
-    paths.filter(|path| path != DUE.name).filter_map(warning).collect()
 }
 
 /// The warnings about field edits. `before` and `after` are the working copy.
@@ -218,25 +154,7 @@ pub fn on_publication(publication: &PolicyEvent, before: &Object) -> Vec<Warning
         )),
         _ => None,
     };
-
-    // A policy that was published without a title has its ID, `publication.policy`, as the title. That counts as no value.
-    let is_set =
-        |term: &&Term| term.value(before).is_some_and(|value| *value != publication.policy);
-    let kept = nulls(publication).filter(is_set).map(|term| match term.kind {
-        Kind::LastDay => Warning::new(
-            WarningKind::Ignored,
-            format!("{:?}: null keeps the last day; to remove it, send \"\"", term.name),
-        ),
-        _ => Warning::new(WarningKind::Ignored, format!("{:?}: cannot be cleared", term.name)),
-    });
-    dated.amendments.into_iter().filter_map(warning).chain(kept).collect()
-}
-
-/// The fields that a publication sets to null, although null does not clear them.
-pub fn nulls(publication: &PolicyEvent) -> impl Iterator<Item = &'static Term> {
-    // Parsing turns a null into an absent field, and notes it as `true` under the field's name in `verbatim`.
-    let is_null = |term: &&Term| publication.verbatim.get(term.name) == Some(&Value::Bool(true));
-    [&START, &END, &TITLE].into_iter().filter(is_null)
+    dated.amendments.into_iter().filter_map(warning).collect()
 }
 
 /// Names the first due date and the first amendment that the first day passes in moving from `old` to `new`.

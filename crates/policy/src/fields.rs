@@ -1,20 +1,19 @@
 //! The table of the policy terms that Fasti interprets. Any other field is the publisher's own.
 //!
-//! The policy's event stores the fields of a payload in its member `fasti:policy`. Parsing, validation, warnings, the schema,
+//! The policy's event stores the fields of a payload in its member `fasti:policy`. Parsing, validation, the schema,
 //! spreadsheet headers and display all read this table.
 
 use fasti_base::error::Object;
 use fasti_base::level::Level;
 use fasti_events::event;
 use fasti_events::policy_terms::Policy;
-use fasti_events::property::typos;
 use serde_json::Value;
 
 /// Keeps the optional terms apart from publishers' own fields.
-const PREFIX: &str = "fasti:";
+pub(crate) const PREFIX: &str = "fasti:";
 
 /// The prefix of the field paths of publishers' own fields.
-pub(crate) const CUSTOM: &str = "fasti:policy/payload/";
+pub const CUSTOM: &str = "fasti:policy/payload/";
 
 /// A payload field that Fasti interprets.
 #[derive(Clone, Copy, Debug)]
@@ -114,10 +113,10 @@ terms! {
          effectiveto effectiveuntil effectivethrough effectivethru effectiveenddate validthrough validthru validtill inforceuntil \
          expireson expiresat expiredate dateexpires dateexpiry dateofexpiry dateexpiration dateofexpiration \
          ends endson endedon endingdate dateend dateended todate dateto terminationdate dateoftermination dateterminated ablaufdatum enddatum",
-        "The last day. Required for `policy_end`. An empty string or 9999-12-31 means no end.";
+        "The last day. Required for `policy_end`. Null, an empty string or 9999-12-31 means no end.";
     TITLE: "title", "", "Title", Text, Dated, level 1,
         "title policytitle policyname name subject shorttitle titel titre título",
-        "The title in calendars.";
+        "The title in calendars. Null restores the default, which is the ID.";
     OFFICES: "fasti:offices", "offices", "Offices", Offices, Dated, level 2,
         "fastioffices offices",
         "The offices that the policy applies to. Null or empty means all.";
@@ -220,51 +219,4 @@ impl Term {
 /// The terms that a payload can have beside the ID, the days and the title.
 pub(super) fn optional() -> impl Iterator<Item = &'static Term> {
     TERMS.iter().filter(|term| term.name.starts_with(PREFIX) && term.kind != Kind::Internal)
-}
-
-/// The fields that were probably meant for Fasti, each with the valid names for it.
-pub(super) fn near_misses(payload: &Object) -> Vec<(String, String)> {
-    let custom = payload.keys().filter(|found| Term::named(found).is_none());
-    let misses = custom.filter_map(|found| Some((found.clone(), suggestion(found, payload)?)));
-    misses.take(TERMS.len()).collect()
-}
-
-/// The valid names that a custom field may have been meant as. `None` if it looks like the publisher's own.
-fn suggestion(found: &str, payload: &Object) -> Option<String> {
-    let plain = plain(found);
-    let meant =
-        TERMS.iter().find(|term| resembles(&plain, term) && !payload.contains_key(term.name));
-    match meant {
-        // `startDate` gets `start_date`.
-        Some(term) if !term.name.starts_with(PREFIX) => Some(term.name.to_owned()),
-        None if !found.to_lowercase().starts_with(PREFIX) => None,
-        // `fasti:office` and `fasti:other` get the names of all optional terms.
-        _ => Some(Vec::from_iter(optional().map(|term| term.name)).join(", ")),
-    }
-}
-
-/// Without case and punctuation.
-fn plain(name: &str) -> String {
-    let mut plain = name.to_lowercase();
-    plain.retain(char::is_alphanumeric);
-    plain
-}
-
-/// Compares a [`plain`] name with a term's, and allows one typo or swapped letters. A basic field may also be shortened.
-fn resembles(found: &str, &Term { name, member, .. }: &Term) -> bool {
-    let sorted = |text: &str| {
-        let mut letters: Vec<char> = text.chars().collect();
-        letters.sort_unstable();
-        letters
-    };
-    let known = plain(name);
-    // As in "start" for "start_date".
-    let is_short = name.split_once('_').is_some_and(|(word, _)| found == word || found == member);
-    if is_short {
-        return true;
-    }
-    if found.len().abs_diff(known.len()) > 1 {
-        return false;
-    }
-    typos(found, &known) <= 1 || sorted(found) == sorted(&known)
 }

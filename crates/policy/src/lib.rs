@@ -23,6 +23,7 @@
 //! |---|---|
 //! | The root, `id`, `payload` | Parse a publication, turn it into a patch, and rebuild its payload |
 //! | [`fields`], [`schemas`], [`paths`] | The table of terms, their JSON Schemas, and a payload as flat paths |
+//! | [`mistakes`] | The values that would not do what their sender means |
 //! | [`days`], [`text`], [`documents`], [`meeting`], `skips` | The rules for single terms |
 //! | [`dating`], [`amendments`] | Assign changes to periods, and compute the terms on a day |
 //! | [`carry`], [`marks`] | Carry a change into later amendments, and mark removals and reviews |
@@ -85,6 +86,7 @@ mod id;
 pub mod marks;
 pub mod meeting;
 pub mod meeting_edit;
+pub mod mistakes;
 pub mod outcomes;
 pub mod paragraphs;
 pub mod parts;
@@ -180,7 +182,11 @@ pub struct PolicyEvent {
     pub open_ended: bool,
     /// A merge patch for `fasti:policy/verbatim`, which lets subscribers get a cleared field as null.
     pub verbatim: Object,
-    /// Probable mistakes that do not prevent the publication.
+    /// The names of the [`mistakes::BASIC_TERMS`] that its sender included, even if they are not applied.
+    pub stated: Vec<&'static str>,
+    /// The payload's `fasti:status`, which is checked but never stored.
+    pub status: Option<Value>,
+    /// Remarks that do not prevent the publication.
     pub warnings: Vec<Warning>,
     /// The precondition on the policy's event.
     pub condition: Condition,
@@ -222,7 +228,12 @@ impl PolicyEvent {
         })?;
         let source = envelope.get("source").and_then(Value::as_str);
         let is_delivery = source.is_some_and(|source| source.starts_with("/fasti/"));
-        sender_time::Sent::attach(&envelope, is_delivery, &mut publication);
+        sender_time::Sent::attach(&envelope, is_delivery, &mut publication)?;
+
+        // A write-back has its sender's edits, which must not be lost over its envelope.
+        if publication.base().is_none() && !is_delivery {
+            check_misplaced(&envelope, is_cloud_event, &publication)?;
+        }
 
         let ignored = ignored_members(&envelope, is_cloud_event, is_delivery);
         let reason = format!("ignored; a policy's fields belong in {payload_key:?}");
@@ -249,44 +260,46 @@ impl PolicyEvent {
             Some(_) => return Err(invalid(BASE, "expected the string that was delivered")),
         }
 
-        let status = payload.shift_remove(STATUS);
-        let misses = fields::near_misses(&payload);
-        if is(Mutation::DropTitleWithWarning) && !misses.is_empty() {
+        let status = payload.shift_remove(STATUS).filter(|status| !status.is_null());
+        if is(Mutation::DropTitleWithWarning) && payload.contains_key("end") {
             payload.shift_remove(fields::TITLE.name);
         }
-        let mut parsed = Self::parse(kind, payload);
-        if let Ok(event) = &mut parsed {
-            event.warnings.extend(advice::on_status(kind, status.as_ref()));
-        }
-        for (found, expected) in misses {
-            match &mut parsed {
-                Ok(event) => event.warnings.push(Warning::new(WarningKind::Ignored, format!(
-                    "{found:?} was stored as a custom field and has no effect on the calendar. Did you mean: {expected}?"
-                ))),
-                Err(CommandError::Invalid { path, problem }) if *path == expected => {
-                    problem.push_str(&format!("; rename {found:?} to {expected:?}"));
-                }
-                Err(_) => {}
+        let misspelled = misspelled_day(kind, &payload);
+        match (Self::parse(kind, payload), misspelled) {
+            (Ok(publication), _) => Ok(Self { status, ..publication }),
+            (Err(CommandError::Invalid { path, problem }), Some((found, day))) if path == day => {
+                Err(invalid(day, format!("{problem}; rename {found:?} to {day:?}")))
             }
+            (Err(error), _) => Err(error),
         }
-        parsed
     }
 
     fn parse(kind: PolicyKind, mut payload: Object) -> Result<Self, CommandError> {
         let terms = Box::new(payload::take_terms(&mut payload));
         let mut verbatim = payload::null_marks(&payload);
         let policy = take_id(&mut payload)?;
+        let basic_names = mistakes::BASIC_TERMS.iter().map(|term| term.name);
+        let stated = basic_names.filter(|name| payload.contains_key(*name)).collect();
 
         let start = take_date(&mut payload, "start_date")?;
-        let open_ended = payload.get("end_date").is_some_and(|end| end == "" || end == NO_END);
+        let has_placeholder = payload.get("end_date").is_some_and(|end| end == "" || end == NO_END);
+        let open_ended = has_placeholder || payload.get("end_date").is_some_and(Value::is_null);
         if payload.get("end_date").is_some_and(|end| end == "") {
             verbatim.extend(payload.shift_remove_entry("end_date"));
         }
         // NO_END stays among the custom fields, where Fasti 0.1 also delivers it.
-        let end = if open_ended { None } else { take_date(&mut payload, "end_date")? };
+        let end = if has_placeholder { None } else { take_date(&mut payload, "end_date")? };
         let title = match payload.shift_remove("title") {
-            None | Some(Value::Null) => None,
-            Some(Value::String(title)) => Some(title),
+            None => None,
+            // The ID is the default title.
+            Some(Value::Null) => Some(policy.clone()),
+            Some(Value::String(title)) => {
+                // This records that the publisher gave the default title, so that subscribers get it.
+                if title == policy {
+                    verbatim.insert("title".into(), json!(policy));
+                }
+                Some(title)
+            }
             Some(_) => return Err(invalid("title", "expected a string")),
         };
 
@@ -296,7 +309,7 @@ impl PolicyEvent {
                 "missing: policy_start requires a date, such as \"2024-04-01\"",
             ));
         }
-        if kind == PolicyKind::End && end.is_none() && !open_ended {
+        if kind == PolicyKind::End && end.is_none() && !has_placeholder {
             return Err(invalid(
                 "end_date",
                 "missing: policy_end requires a date, such as \"2024-12-31\"",
@@ -308,10 +321,6 @@ impl PolicyEvent {
             return Err(invalid("end_date", format!("{end} is before the start, {start}")));
         }
 
-        // The ID is the default title, so this records that the publisher gave it.
-        if title.as_ref() == Some(&policy) {
-            verbatim.insert("title".into(), json!(policy));
-        }
         let mut warnings = Vec::new();
         if kind == PolicyKind::End && open_ended {
             warnings.push(Warning::new(WarningKind::NoEffect, "this policy_end has an end_date that means \"no end\", so the policy stays in effect"));
@@ -326,12 +335,14 @@ impl PolicyEvent {
             terms,
             open_ended,
             verbatim,
+            stated,
+            status: None,
             warnings,
             condition: Condition::Always,
         })
     }
 
-    /// The payload that it was parsed from, without the ID and the nulls that have no effect.
+    /// The payload that it was parsed from, without the ID. A cleared last day is empty, and a cleared title is the ID.
     pub fn fields(&self) -> Object {
         let end = self.end.map(|day| day.to_string()).or(self.open_ended.then(String::new));
         let start = self.start.map(|day| day.to_string());
@@ -350,7 +361,13 @@ impl PolicyEvent {
         let mut payload = paths::nest(fields);
         payload.insert(fields::ID.name.into(), json!(self.policy));
         let condition = self.condition.clone();
-        Ok(Self { kind, condition, ..Self::new(PolicyKind::Update, payload)? })
+        let stated = self.stated.clone();
+        Ok(Self { kind, condition, stated, ..Self::new(PolicyKind::Update, payload)? })
+    }
+
+    /// Whether its `start_date` is null.
+    pub fn clears_first_day(&self) -> bool {
+        self.verbatim.get(fields::START.name) == Some(&Value::Bool(true))
     }
 
     /// The base of a write-back.
@@ -492,6 +509,46 @@ fn move_base(envelope: &mut Object, payload: &mut Object) -> Result<(), CommandE
     }
     if payload.get(BASE).is_some_and(Value::is_string) {
         write_back::Copies::carry(envelope, payload);
+    }
+    Ok(())
+}
+
+/// The custom field that stands in place of the day which a type requires, and that day's name.
+fn misspelled_day(kind: PolicyKind, payload: &Object) -> Option<(String, &'static str)> {
+    let required = match kind {
+        PolicyKind::Start => fields::START.name,
+        PolicyKind::End => fields::END.name,
+        PolicyKind::Update | PolicyKind::Cancel => return None,
+    };
+    if payload.contains_key(required) {
+        return None;
+    }
+    payload.iter().find_map(|(name, value)| {
+        let meant = mistakes::meant_term(name, value.as_str()?)?;
+        (meant.name == required).then(|| (name.clone(), required))
+    })
+}
+
+/// Refuses a policy's field beside the payload, unless the payload has it too.
+fn check_misplaced(
+    envelope: &Object,
+    is_cloud_event: bool,
+    publication: &PolicyEvent,
+) -> Result<(), CommandError> {
+    for (name, value) in envelope {
+        // A CloudEvent can have extension attributes, such as `title`.
+        let is_attribute = is_cloud_event && name.chars().all(|char| char.is_ascii_alphanumeric());
+        let is_empty = value.is_null() || *value == json!({});
+        let is_field = name == "amendments" || mistakes::is_meant_as_term(name, value);
+        if is_attribute || is_empty || !is_field {
+            continue;
+        }
+
+        let is_own_id = name == fields::ID.name && *value == publication.policy;
+        if !is_own_id && publication.fields().get(name) != Some(value) {
+            let place = if is_cloud_event { "data" } else { "payload" };
+            return Err(invalid(name, format!("a policy's fields belong in {place:?}")));
+        }
     }
     Ok(())
 }

@@ -8,7 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use fasti_base::error::Object;
+use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::ids::EntryHash;
 use fasti_base::person::Tag;
 use fasti_base::warning::{Warning, WarningKind};
@@ -36,7 +36,8 @@ const OVERTAKEN: &str =
 pub const AHEAD: &str = "\"time\" is more than five minutes ahead of this node's clock, so it counts as now; check the sender's clock";
 const SUPERSEDED: &str =
     "not applied, because it was set by a publication from the same source with a later time";
-const UNREADABLE: &str = "\"time\" was ignored; expected an RFC 3339 time with an offset, such as \"2027-03-01T09:00:00Z\"";
+const EXPECTED_TIME: &str =
+    "expected an RFC 3339 time with an offset, such as \"2027-03-01T09:00:00Z\"";
 
 /// When and where a publication was made, according to its envelope.
 #[derive(Serialize, Deserialize)]
@@ -144,11 +145,21 @@ impl Sender {
 }
 
 impl Sent {
-    /// Gives a publication the time in its envelope, or a warning if that is unreadable.
-    pub(super) fn attach(envelope: &Object, is_delivery: bool, publication: &mut PolicyEvent) {
-        let Some(time) = envelope.get("time").filter(|time| !time.is_null()) else { return };
+    /// Gives a publication the time in its envelope. Fails if that is unreadable, because it would then replace newer values.
+    pub(super) fn attach(
+        envelope: &Object,
+        is_delivery: bool,
+        publication: &mut PolicyEvent,
+    ) -> Result<(), CommandError> {
+        let Some(time) = envelope.get("time").filter(|time| !time.is_null()) else { return Ok(()) };
         let Some(time) = time.as_str().and_then(|text| text.parse::<Timestamp>().ok()) else {
-            return publication.warnings.push(Warning::new(WarningKind::Ignored, UNREADABLE));
+            if publication.base().is_none() {
+                return Err(invalid("time", EXPECTED_TIME));
+            }
+            // A write-back is safe without a time: a newer value that it replaces stays as a conflict.
+            let text = format!("\"time\" was ignored; {EXPECTED_TIME}");
+            publication.warnings.push(Warning::new(WarningKind::SenderFault, text));
+            return Ok(());
         };
 
         let is_cloud_event = envelope.contains_key("specversion");
@@ -157,6 +168,7 @@ impl Sent {
             _ => String::new(),
         };
         Self { time: time.as_microsecond(), source, is_delivery }.add_to(publication);
+        Ok(())
     }
 
     /// Stores this in a publication's terms.

@@ -2,7 +2,7 @@
 //!
 //! Every write keeps a copy as `description` in the payload, as signed entries and peers on release 0.8 do. Releases 0.1 and 0.2
 //! could leave that copy outdated, so it counts only if the event has no description. A payload `description` that is not a
-//! string is an ordinary custom field.
+//! string, which releases up to 0.8 stored, is an ordinary custom field.
 
 use fasti_base::error::Object;
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};

@@ -46,7 +46,7 @@ use super::fields::{END, ID, REQUEST, START, TITLE};
 use super::outcomes::FieldOutcome;
 use super::outcomes::OutcomeKind::NotApplied;
 use super::sender_time::{self, Sender};
-use super::{BASE, PolicyEvent, PolicyKind, STATUS, amendments, paths};
+use super::{BASE, PolicyEvent, PolicyKind, STATUS, amendments, mistakes, paths};
 
 /// The member of a delivered CloudEvent's data that has the whole payload.
 pub(super) const PAYLOAD: &str = "fasti:payload";
@@ -116,12 +116,14 @@ pub fn merge(
         return Err(invalid(BASE, problem));
     }
     plan.take_both_days_if_crossed(&record, working_copy);
+    let malformed = plan.drop_mistakes(&record)?;
     // As in a publication without a base, a malformed value is an error even if a newer one would hold it back.
     request.with_fields(plan.kind, &plan.changes)?;
     let returned =
         ignored::Returned { salt, delivered, held, record: &record, changes: &plan.changes };
     plan.outcomes = returned.outcomes(request.kind, &payload, working_copy);
     plan.outcomes.extend(possible_repeats);
+    plan.outcomes.extend(malformed);
 
     // Drop those that must not be written.
     let periods = Periods::of(salt, held, &plan.changes);
@@ -264,6 +266,30 @@ impl PlannedWrite {
         }
     }
 
+    /// Drops the changes that a publication would be refused for, and returns their outcomes. The system's other edits apply.
+    ///
+    /// A misspelled `fasti:review` or `fasti:from` is an error, because those edits would take effect too early.
+    fn drop_mistakes(&mut self, record: &Flat) -> Result<Vec<FieldOutcome>, CommandError> {
+        let basic_names = mistakes::BASIC_TERMS.iter().map(|term| term.name);
+        let stated: Vec<&str> = basic_names.filter(|name| record.contains_key(*name)).collect();
+
+        let mut outcomes = Vec::new();
+        for (path, leaf) in &self.changes {
+            let (_, field) = paths::split(path);
+            let Some(problem) = mistakes::find(field, leaf, &stated) else { continue };
+            if mistakes::is_meant_as_directive(&paths::name(field)) {
+                return Err(invalid(path, problem));
+            }
+            outcomes.push(NotApplied.of(path, Some(&problem)));
+        }
+
+        for outcome in &outcomes {
+            self.changes.remove(&outcome.field);
+            self.undone.remove(&outcome.field);
+        }
+        Ok(outcomes)
+    }
+
     /// A policy always has a first day and a title.
     fn drop_unclearable(&mut self) {
         for path in [START.name, TITLE.name] {
@@ -324,7 +350,7 @@ fn payload_of(salt: Salt, delivered: &Base, request: &PolicyEvent) -> Result<Obj
     }
     record.retain(|name, _| ![ID.name, REQUEST.name, BASE, STATUS].contains(&name.as_str()));
 
-    // Without a base, null keeps the last day. With one, it shows that the system cleared it.
+    // The later steps know a cleared last day by one spelling.
     if let Some(end) = record.get_mut(END.name).filter(|end| end.is_null()) {
         *end = json!("");
     }

@@ -44,19 +44,6 @@ fn a_cloud_event_has_the_payload_as_its_data() {
 }
 
 #[test]
-fn misspelled_fields_are_stored_with_a_warning() {
-    for (name, warns) in [("endDate", true), ("fasti:unknown", true), ("budget", false)] {
-        let publication = parse("policy_update", &json!({ name: "x" })).unwrap();
-        assert_eq!(publication.data[name], "x");
-        assert_eq!(
-            publication.warnings.texts().iter().any(|text| text.contains(name)),
-            warns,
-            "{name}"
-        );
-    }
-}
-
-#[test]
 fn a_publication_changes_only_the_fields_that_it_has() {
     let before = policy(&json!({
         "title": "Travel", "end_date": "2024-12-31", "description": "Text.", "limits": { "meals": 50 },
@@ -65,9 +52,8 @@ fn a_publication_changes_only_the_fields_that_it_has() {
     let cases = json!([
         [{ "title": "Trips" }, "title", "Trips"],
         [{ "title": "Trips" }, "limits", { "meals": 50 }],
-        [{ "title": null }, "title", "Travel"],
-        [{ "start_date": null }, "start_date", "2024-01-01"],
-        [{ "end_date": null }, "end_date", "2024-12-31"],
+        [{ "title": null }, "title", "P"],
+        [{ "end_date": null }, "end_date", null],
         [{ "description": null }, "description", null],
         [{ "limits": { "hotel": 90 } }, "limits", { "meals": 50, "hotel": 90 }],
         [{ "limits": null }, "limits", null],

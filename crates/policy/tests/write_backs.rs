@@ -146,6 +146,18 @@ fn null_clears_a_field_and_an_omission_does_not() {
 }
 
 #[test]
+fn a_malformed_field_is_not_applied_and_the_other_edits_are() {
+    for (name, value) in [("description", json!(5)), ("fasti:office", json!("Ohio"))] {
+        let record = json!({ name: value, "budget": 2 });
+
+        let merged = System::new().write_back("policy_update", &record);
+
+        let outcomes = json!({ name: "not_applied", "budget": "applied" });
+        assert_eq!(summary(&merged), [json!({ "budget": 2 }), outcomes]);
+    }
+}
+
+#[test]
 fn a_text_merges_by_sentence_and_the_write_back_wins_clashes() {
     let text =
         |meals, month| json!({ "description": format!("Meals are ${meals}. Submit by {month}.") });

@@ -26,6 +26,7 @@ mod import;
 mod invited_rooms;
 mod layers;
 pub(crate) mod meeting;
+mod mistakes;
 mod others;
 mod ownership;
 mod personal;

@@ -242,9 +242,11 @@ class ClientTest(NodeTest):
 
     def test_mistakes_are_reported(self):
         engine = SyncEngine()
-        with self.assertWarnsRegex(PublishWarning, "endDate.*end_date"):
+        with self.assertRaisesRegex(RequestError, "endDate.*end_date"):
+            engine.publish_event("policy_start", start("M") | {"endDate": "2025-01-01"})
+        with self.assertWarnsRegex(PublishWarning, "ahead of this node's clock"):
             first = engine.publish_event(
-                "policy_start", start("M") | {"endDate": "2025-01-01"}
+                "policy_start", start("M"), time=datetime(2200, 1, 1, tzinfo=UTC)
             )
         engine.publish_event(
             "policy_start", start("M", "2024-05-01"), if_match=first.etag

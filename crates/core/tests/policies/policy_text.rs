@@ -173,16 +173,15 @@ fn a_text_can_fill_an_entry() {
 }
 
 #[test]
-fn a_structured_description_stays_a_custom_field() {
-    let (mut offices, translations) = (Offices::new(), json!({"en": "Meals"}));
+fn a_structured_description_does_not_replace_the_text() {
+    let mut offices = Offices::new();
     publish_text(&mut offices, OLD);
-    publish_text(&mut offices, translations.clone());
-    assert_eq!(stored(&mut offices), json!([null, translations]));
-    patch(&mut offices, json!({"description": NEW}));
-    publish_text(&mut offices, translations.clone());
-    assert_eq!(stored(&mut offices), json!([NEW, translations]));
-    patch(&mut offices, json!({"description": null}));
-    assert_eq!(stored(&mut offices), json!([null, translations]));
+
+    let translations = json!({"description": {"en": "Meals"}});
+    let refusal = offices.publish("policy_update", translations).unwrap_err();
+
+    assert!(refusal.to_string().contains("expected a string"), "{refusal}");
+    assert_eq!(stored(&mut offices), json!([OLD, OLD]));
 }
 
 #[test]

@@ -1,14 +1,17 @@
-//! Policy IDs, dates, warnings and the lifetime of idempotency keys.
+//! Policy IDs, dates, malformed values and the lifetime of idempotency keys.
 #![allow(clippy::unwrap_used)]
 
 use fasti_base::disk::{Disk as _, Table};
 use fasti_base::error::CommandError;
 use fasti_base::warning::WarningList as _;
+use fasti_events::event::{Leaf, LeafExt as _};
 use fasti_model::command::{Call, Command, IdempotencyKey, Policies, Request as _, WriteOptions};
 use fasti_policy::PolicyEvent;
+use fasti_replication::statement::EventEdit;
 use serde_json::{Value, json};
 
 use crate::common::World;
+use crate::common::mallory::Mallory;
 
 fn start(fields: &Value) -> Result<PolicyEvent, CommandError> {
     let mut payload = json!({"policy_id": "YSP", "start_date": "2030-04-01"});
@@ -17,50 +20,57 @@ fn start(fields: &Value) -> Result<PolicyEvent, CommandError> {
 }
 
 #[test]
-fn placeholder_end_dates_remove_the_end_and_null_keeps_it() {
+fn null_and_placeholder_end_dates_remove_the_end() {
     let (mut world, denver) = World::new();
-    for (given, expected) in [
-        (json!(""), json!([null, "P1D"])),
-        (json!("9999-12-31"), json!([null, "P1D"])),
-        (json!(null), json!(["2030-04-30", "P30D"])),
-    ] {
+    for given in [json!(""), json!("9999-12-31"), json!(null)] {
         for end in [json!("2030-04-30"), given] {
             world.ask(denver, start(&json!({"end_date": end})).unwrap()).unwrap();
         }
         let event = world.event(denver, "policy-YSP").unwrap().event;
-        assert_eq!(json!([event["fasti:policy"]["end"], event["duration"]]), expected);
+        assert_eq!(json!([event["fasti:policy"]["end"], event["duration"]]), json!([null, "P1D"]));
     }
 }
 
 #[test]
-fn near_misses_are_reported_and_custom_fields_are_not() {
-    for name in
-        ["endDate", "End Date", "end-date", "end_dat", "end_dtae", "date_end", "end", "Title"]
-    {
-        let warnings = start(&json!({name: "2030-12-31"})).unwrap().warnings.texts();
-        assert!(warnings.len() == 1 && warnings[0].contains(name), "{name}: {warnings:?}");
-    }
-    let custom =
-        json!({"id": 1, "state": 1, "due_date": 1, "time": 1, "mandate": 1, "start_time": 1});
-    assert_eq!(start(&custom).unwrap().warnings.texts(), [""; 0]);
+fn a_missing_first_day_names_its_misspelling() {
     let payload = json!({"policy_id": "YSP", "startDate": "2030-04-01"});
     let error = PolicyEvent::from_json(json!({"type": "policy_start", "payload": payload}));
     assert!(error.unwrap_err().to_string().contains(r#"rename "startDate" to "start_date""#));
 }
 
 #[test]
-fn misspelled_terms_are_reported_with_the_valid_names() {
-    let valid = "fasti:offices, fasti:meeting, fasti:deadlines, fasti:implement_by";
-    for name in ["fasti:office", "fasti:implementBy", "Fasti:Offices", "fasti_meeting", "fasti:due"]
-    {
-        let warnings = start(&json!({name: "Denver"})).unwrap().warnings.texts();
+fn malformed_values_of_an_earlier_release_can_be_repeated_or_cleared_but_not_changed() {
+    for (name, stored, changed) in [
+        ("endDate", json!("2030-12-31"), json!("2031-12-31")),
+        ("fasti:due", json!("May"), json!("June")),
+        ("description", json!(["Meals"]), json!(["Hotels"])),
+    ] {
+        let (mut world, offices) = World::of(3);
+        world.publish(offices[0], "A", "2030-04-01");
+        world.settle();
+        // An office on release 0.8 stores the value.
+        let mut older = Mallory::in_world_of(&mut world, &offices);
+        let fields = vec![(format!("fasti:policy/payload/{name}"), Leaf::of(&stored))];
+        let link = older.editing(EventEdit { uid: "policy-A".into(), fields });
+        older.write(&mut world, offices[0], link);
+
+        let mut update = |mut payload: Value| {
+            payload["policy_id"] = json!("A");
+            let publication = json!({"type": "policy_update", "payload": payload});
+            world.ask(offices[0], PolicyEvent::from_json(publication).unwrap())
+        };
+        update(json!({name: stored, "limit": 1})).unwrap();
+        update(json!({name: stored, "limit": 2, "fasti:from": "2031-01-01"})).unwrap();
+        let refusal = update(json!({name: changed})).unwrap_err();
         assert!(
-            matches!(&warnings[..], [one] if one.contains(name) && one.contains(valid)),
-            "{name}: {warnings:?}"
+            matches!(&refusal, CommandError::Invalid { path, .. } if path == name),
+            "{refusal}"
         );
+        update(json!({name: null})).unwrap();
+
+        let event = world.event(offices[0], "policy-A").unwrap().event;
+        assert_eq!(event["fasti:policy"]["payload"], json!({"limit": 1}), "{name}");
     }
-    let correct = json!({"fasti:offices": [], "offices": 3, "implement_by": 1, "name": 1, "to": 1});
-    assert_eq!(start(&correct).unwrap().warnings.texts(), [""; 0]);
 }
 
 #[test]

@@ -406,7 +406,7 @@ fn terms_of(policy: &Value) -> Object {
     terms
 }
 
-/// Whether a description becomes a value that is no text. One that a program has published as such a value stays editable.
+/// Whether a description becomes a value that is no text.
 fn replaces_text(before: Option<&Value>, after: Option<&Value>) -> bool {
     let is_text = |value: &Value| value.is_string() || value.is_null();
     before.is_none_or(is_text) && !after.is_none_or(is_text)

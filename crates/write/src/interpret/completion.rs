@@ -174,9 +174,6 @@ fn complete(
 
     warnings.extend(schedule_input::warnings(&after, edits));
     warnings.extend(series_edit::warn_of_orphans(target.fields(), edits));
-    if after.contains_key(Policy::FIELD) {
-        warnings.extend(advice::on_text_type(edits));
-    }
 
     if let Some(policy) = target.current().filter(|current| current.event.policy().is_some()) {
         let before = policy.event.object();

@@ -14,6 +14,7 @@ use fasti_state::rules::office_names;
 
 use super::calendar_name::{self, Naming};
 use super::change::{self, Change, Remarks};
+use super::mistakes::Checks;
 use super::target::{EditTarget, Resolved};
 use super::{
     Channel, Edit, EditImpact, Interpretation, Request, booking_zone, completion, descriptions,
@@ -32,7 +33,11 @@ pub(super) fn edit(
 
     let naming = Naming::of(&change);
     let office_warnings = office_warnings(state.log, &change);
+    let checks = Checks::of(&change);
     let (mut resolved, remarks) = change::resolve(state, &target, change, condition)?;
+    if let (Some(checks), Resolved::Current(edits)) = (checks, &resolved) {
+        checks.run(state, &target, edits)?;
+    }
 
     let mut warnings = Vec::new();
     warnings.extend(calendar_name::resolve(state, actor, naming, fields, &mut resolved)?);

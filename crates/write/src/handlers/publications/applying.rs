@@ -6,12 +6,11 @@
 use fasti_base::error::{CommandError, Object, Written};
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::event::{Flat, Leaf};
-use fasti_policy::fields::{FROM, SUSPENDED};
 use fasti_policy::marks::under;
 use fasti_policy::write_back::record_of;
 use fasti_policy::{
-    FieldOutcome, OutcomeKind, PolicyEvent, Standing, advice, amendments, dating, name_in_payload,
-    outcomes, paths,
+    FieldOutcome, OutcomeKind, PolicyEvent, advice, amendments, dating, name_in_payload, outcomes,
+    paths,
 };
 use fasti_state::rules::office_names;
 
@@ -38,13 +37,10 @@ pub(super) fn apply_as(
     change: Change<'_>,
 ) -> Result<Written, CommandError> {
     let uid = publication.uid();
-    let mut warnings = parsing_warnings(tx, publication);
+    let mut warnings = publication.warnings.clone();
     warnings.extend(office_names::warnings(tx.log(), &publication.terms));
     warnings.extend(advice_before(tx, publication));
 
-    // A stay or an amendment is checked against the timeline that results from it.
-    let is_dated = matches!(change, Change::Publish(_))
-        && [SUSPENDED, FROM].iter().any(|term| publication.terms.contains_key(term.member));
     let written = match change {
         Change::Publish(fields) if publisher::adopts(tx, publication) => {
             if tx.event(&uid).is_err() {
@@ -62,11 +58,6 @@ pub(super) fn apply_as(
         written.warnings.retain(|warning| warning.kind != WarningKind::Pending);
     }
 
-    if is_dated && let Ok(after) = tx.event(&uid) {
-        warnings.extend(advice::on_stay(publication, after.event.object(), tx.calendars().today()));
-        let overridden = advice::on_dated(publication, after.event.object()).into_iter();
-        warnings.extend(overridden.filter(|warning| !written.warnings.contains(warning)));
-    }
     let pending_fields = still_pending(tx, publication, &written).unwrap_or_default();
     warnings.extend(outcomes::warnings(&pending_fields));
 
@@ -74,31 +65,6 @@ pub(super) fn apply_as(
         submission::submit(tx, &uid, true)?;
     }
     Ok(Written { warnings: [warnings, written.warnings].concat(), ..written })
-}
-
-/// The publication's own warnings, except about a `fasti:status` that the sender may only have received.
-fn parsing_warnings(tx: &Transaction<'_>, publication: &PolicyEvent) -> Vec<Warning> {
-    let mut warnings = publication.warnings.clone();
-    if !warnings.is_empty() {
-        for status in delivered_statuses(tx, &publication.uid()) {
-            let about_repeat = advice::ignored_status(status);
-            warnings.retain(|warning| *warning != about_repeat);
-        }
-    }
-    warnings
-}
-
-/// A policy's status at this office, and `proposed`, which a system's record can still have after the approval.
-fn delivered_statuses(tx: &Transaction<'_>, uid: &str) -> Vec<&'static str> {
-    let Some(record) = tx.policy(uid).existing() else { return Vec::new() };
-    let current = match record.timeline().nearest_standing(&tx.log().origin(), record.today) {
-        Standing::Cancelled => Some("cancelled"),
-        Standing::Suspended => Some("suspended"),
-        Standing::Superseded => Some("superseded"),
-        Standing::NotApplicable => Some("not_applicable"),
-        Standing::InForce | Standing::Upcoming | Standing::Ended | Standing::Draft => None,
-    };
-    current.into_iter().chain(["proposed"]).collect()
 }
 
 /// Makes an error name the field as the publisher sent it, instead of by its stored path.
@@ -113,7 +79,7 @@ fn with_payload_name(error: CommandError) -> CommandError {
 
 /// The warnings that follow from comparing a publication with the policy that it is about to change.
 fn advice_before(tx: &Transaction<'_>, publication: &PolicyEvent) -> Vec<Warning> {
-    if publication.terms.is_empty() && advice::nulls(publication).next().is_none() {
+    if publication.terms.is_empty() {
         return Vec::new();
     }
     let uid = publication.uid();

@@ -11,12 +11,12 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Object, Written, invalid};
 use fasti_model::EditTerms;
-use fasti_policy::fields::{FROM, ID, REVIEW};
+use fasti_policy::fields::{END, FROM, ID, REVIEW};
 use fasti_policy::outcomes::OutcomeKind::{Applied, NotApplied};
 use fasti_policy::sender_time::Sender;
 use fasti_policy::term_edits::{Edited, pending_merge_warning, terms_on};
 use fasti_policy::write_back::{Base, Salt};
-use fasti_policy::{self as policy, FieldOutcome, PolicyEvent, PolicyKind, paths};
+use fasti_policy::{self as policy, FieldOutcome, PolicyEvent, PolicyKind, mistakes, paths};
 use fasti_state::State;
 use fasti_state::rules::{history, meetings};
 
@@ -134,6 +134,11 @@ fn update(
         Some(false) => PolicyKind::Start,
         None => PolicyKind::Update,
     };
+    let new_last_day = edited.record.get(END.name).and_then(|day| policy::parse_day(day.as_str()?));
+    if let (PolicyKind::Cancel, Some(day)) = (kind, new_last_day) {
+        mistakes::check_cancellation(day, tx.calendars().today())?;
+    }
+
     let only_id = Object::from_iter([(ID.name.to_owned(), request.policy.as_str().into())]);
     let publication = PolicyEvent {
         kind,

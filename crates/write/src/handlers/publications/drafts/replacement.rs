@@ -10,7 +10,7 @@ use fasti_base::error::{CommandError, Object};
 use fasti_events::event;
 use fasti_model::decisions::StatementKind;
 use fasti_model::{DraftEdit, EditTerms};
-use fasti_policy::fields::{END, ID, TITLE};
+use fasti_policy::fields::{ID, TITLE};
 use fasti_policy::outcomes::OutcomeKind::Applied;
 use fasti_policy::term_edits::Edited;
 use fasti_policy::{self as policy, PolicyEvent, PolicyKind, amendments, paths};
@@ -110,10 +110,6 @@ fn adds_unadopted(tx: &Transaction<'_>, uid: &str, draft: &DraftEdit) -> bool {
 }
 
 fn publication_of(policy: &str, mut record: Object) -> Result<PolicyEvent, CommandError> {
-    // In a publication, null keeps the last day.
-    if let Some(end) = record.get_mut(END.name).filter(|end| end.is_null()) {
-        *end = "".into();
-    }
     record.insert(ID.name.into(), policy.into());
     Ok(PolicyEvent { kind: PolicyKind::Start, ..PolicyEvent::new(PolicyKind::Update, record)? })
 }
