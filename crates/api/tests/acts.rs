@@ -273,31 +273,21 @@ fn a_start_that_the_clocks_skip_is_named_on_every_route() {
 }
 
 #[test]
-fn a_new_meeting_names_the_options_that_it_drops() {
-    let with_options = |time: &str| {
-        let mut meeting = daily_meeting(time);
-        meeting["room"] = json!("Hall");
-        meeting["except"] = json!(["2090-01-05", "2090-03-05"]);
-        meeting
-    };
-    let change = |meeting: Value| {
-        let node = TestNode::start();
-        let operator = User::office(&node);
-        operator.ok("POST /v1/resources", json!({ "name": "Hall" }));
-        let terms = json!({ "start_date": "2090-01-01", "fasti:meeting": with_options("09:00") });
-        publish(&operator, "policy_start", "A", terms);
-        let amendment = json!({ "fasti:from": "2090-02-01", "fasti:meeting": meeting });
-        publish(&operator, "policy_update", "A", amendment)
-    };
+fn a_new_time_keeps_a_meetings_room_and_skipped_days() {
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    operator.ok("POST /v1/resources", json!({ "name": "Hall" }));
+    let mut meeting = daily_meeting("09:00");
+    meeting["room"] = json!("Hall");
+    meeting["except"] = json!(["2090-03-05"]);
+    let terms = json!({ "start_date": "2090-01-01", "fasti:meeting": meeting });
+    publish(&operator, "policy_start", "A", terms);
 
-    let dropped = change(daily_meeting("10:00"));
-    assert_says(&dropped, "drops the meeting's room \"Hall\" and skipped day 2090-03-05");
-    assert_eq!(change(with_options("10:00")), "");
+    let amendment = json!({ "fasti:from": "2090-02-01", "fasti:meeting": daily_meeting("10:00") });
+    assert_eq!(publish(&operator, "policy_update", "A", amendment), "");
 
-    // These change nothing else, so they mean it.
-    for option in ["room", "except"] {
-        let mut meeting = with_options("09:00");
-        meeting.as_object_mut().unwrap().remove(option);
-        assert_eq!(change(meeting), "");
-    }
+    let terms = operator.get("/v1/policies/A/terms?on=2090-02-01");
+    let amended = &terms["payload"]["fasti:meeting"];
+    let kept = json!([amended["time"], amended["room"]["name"], amended["except"]]);
+    assert_eq!(kept, json!(["10:00", "Hall", ["2090-03-05"]]));
 }

@@ -15,6 +15,9 @@ pub(crate) const PREFIX: &str = "fasti:";
 /// The prefix of the field paths of publishers' own fields.
 pub const CUSTOM: &str = "fasti:policy/payload/";
 
+/// The member of an object in `fasti:suspended` that lists the offices to add to a stay.
+pub const STAY_ADDITION: &str = "add";
+
 /// A payload field that Fasti interprets.
 #[derive(Clone, Copy, Debug)]
 pub struct Term {
@@ -122,7 +125,7 @@ terms! {
         "The offices that the policy applies to. Null or empty means all.";
     MEETING: "fasti:meeting", "meetings", "Meeting", Meeting, Dated, level 2,
         "",
-        "A recurring meeting between the first and last day. Null removes it.";
+        "A recurring meeting between the first and last day. Omitted members stay, and null removes one or the meeting.";
     DEADLINES: "fasti:deadlines", "deadlines", "Deadlines", Deadlines, Undated, level 2,
         "",
         "Days by name. Names that are not listed stay, and null removes one or all.";
@@ -134,7 +137,7 @@ terms! {
         "All of the policy's documents, as `POST /v1/documents` returned them. Null or empty removes them.";
     SUSPENDED: "fasti:suspended", "suspended", "Suspended for", Stay, Dated, level 3,
         "fastisuspended suspendedfor",
-        "A stay for all offices or the listed ones, from today by default. False ends it.";
+        "A stay for all offices or the listed ones, from today by default. `{\"add\": [...]}` keeps the offices that are suspended. False ends it.";
     MOVES: "fasti:moved_meetings", "movedMeetings", "Moved meetings", Moves, Undated, level 3,
         "",
         "New local start times, by the meeting's regular day. Null moves one or all back.";
@@ -196,13 +199,14 @@ impl Term {
         }
     }
 
-    /// Converts a value from a payload.
+    /// Converts a value from a payload. A list keeps an object from being flattened into several fields.
     pub(crate) fn stored(&self, value: Value) -> Value {
-        if self.kind == Kind::Meeting && !value.is_null() {
-            Value::Array(vec![value])
-        } else {
-            value
-        }
+        let is_one_object = match self.kind {
+            Kind::Meeting => !value.is_null(),
+            Kind::Stay => value.get(STAY_ADDITION).is_some(),
+            _ => false,
+        };
+        if is_one_object { Value::Array(vec![value]) } else { value }
     }
 
     /// Converts a stored value to its form in a payload.

@@ -78,7 +78,9 @@ pub(crate) fn meeting_on(meetings: &MeetingsByPeriod, day: Date) -> Option<&Anch
 }
 
 impl Meeting {
-    const MEMBERS: [&str; 7] = ["title", "time", "timeZone", "duration", "rule", "except", "room"];
+    /// The members of its JSON form.
+    pub const MEMBERS: [&str; 7] =
+        ["title", "time", "timeZone", "duration", "rule", "except", "room"];
 
     /// Reads a policy's meetings. A change that keeps the rule keeps its anchor. `first` is the policy's first day.
     pub(crate) fn by_period(event: &Object, first: Date) -> MeetingsByPeriod {

@@ -5,7 +5,7 @@ use schemars::{Schema, SchemaGenerator, json_schema};
 use serde_json::{Value, json};
 
 use super::documents::Document;
-use super::fields::{Kind, START, TERMS};
+use super::fields::{Kind, START, STAY_ADDITION, TERMS};
 use super::{PolicyEvent, PolicyKind};
 
 schema!("PolicyPayload" for Payload = payload);
@@ -68,7 +68,16 @@ fn payload(generator: &mut SchemaGenerator) -> Schema {
             Kind::LastDay => {
                 nullable(json!({ "type": "string", "pattern": "^([0-9]{4}-[0-9]{2}-[0-9]{2})?$" }))
             }
-            Kind::Meeting => nullable(json!(generator.subschema_for::<Meeting>())),
+            Kind::Meeting => nullable(meeting_change(generator)),
+            Kind::Stay => {
+                let offices = value(generator, Kind::Offices);
+                let addition = json!({
+                    "type": "object",
+                    "required": [STAY_ADDITION],
+                    "properties": { STAY_ADDITION: offices },
+                });
+                json!({ "anyOf": [{ "type": "boolean" }, offices, addition, { "type": "null" }] })
+            }
             kind => nullable(value(generator, kind)),
         };
         properties[term.name]["description"] = json!(term.about);
@@ -80,6 +89,15 @@ fn payload(generator: &mut SchemaGenerator) -> Schema {
         "required": ["policy_id"],
         "properties": properties,
     })
+}
+
+/// A meeting whose members are all optional, and can be null.
+fn meeting_change(generator: &mut SchemaGenerator) -> Value {
+    let mut members = json!(meeting(generator))["properties"].take();
+    for member in members.as_object_mut().into_iter().flat_map(|members| members.values_mut()) {
+        *member = nullable(member.take());
+    }
+    json!({ "type": "object", "properties": members })
 }
 
 fn office(_: &mut SchemaGenerator) -> Schema {

@@ -29,6 +29,7 @@ pub(crate) mod meeting;
 mod mistakes;
 mod others;
 mod ownership;
+mod partial;
 mod personal;
 mod privacy;
 mod publication;

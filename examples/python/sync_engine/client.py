@@ -161,8 +161,10 @@ class SyncEngine:
 
         `offices` names the audience (empty means all), and `implement_by` is the due
         date for sign-offs. `deadlines` are merged by name, and a day of None removes
-        one. Omitted terms stay as they are. To remove the meeting or the due date, set
-        "fasti:meeting" or "fasti:implement_by" to None in the payload.
+        one. Omitted terms stay as they are, and so do a meeting's title, room and skipped
+        days. To remove the meeting or the due date, set "fasti:meeting" or
+        "fasti:implement_by" to None in the payload. To remove only the meeting's room, set
+        "fasti:meeting" to {"room": None}.
 
         `documents` come from `upload`, and replace the policy's whole list.
 
@@ -313,11 +315,11 @@ class SyncEngine:
     ) -> Publication:
         """Stays a policy, by default from today and at all offices.
 
-        `offices` replaces the list of an earlier stay.
+        The offices of an earlier stay remain suspended.
         """
         if offices is not None and not offices:
             raise ValueError("offices is empty; omit it to suspend at all offices")
-        fields = {"fasti:suspended": offices or True}
+        fields = {"fasti:suspended": {"add": offices} if offices else True}
         return self._update(policy_id, fields, from_day, options)
 
     def resume(

@@ -47,14 +47,11 @@ class TimelineTest(unittest.TestCase):
         first = publish("DRY", limit=50)
         engine.suspend("DRY", date(2021, 1, 1), offices=["Texas"])
         etag = engine.policy("DRY").etag
-        with self.assertWarnsRegex(PublishWarning, "lifts a stay.*Texas"):
-            stay = engine.suspend(
-                "DRY", date(2022, 1, 1), offices=["Ohio"], dry_run=True
-            )
-        lifted = next(effect for effect in stay.effects if effect.after == "in force")
+        stay = engine.suspend("DRY", date(2022, 1, 1), offices=["Ohio"], dry_run=True)
+        (added,) = (effect for effect in stay.effects if effect.kind == "standing")
         self.assertEqual(
-            (lifted.kind, lifted.offices, lifted.from_day, lifted.until),
-            ("standing", ("Texas",), date(2022, 1, 1), None),
+            (added.after, added.offices, added.from_day, added.until),
+            ("suspended", ("Ohio",), date(2022, 1, 1), None),
         )
         self.assertEqual((first.dry_run, stay.dry_run, stay.etag), (False, True, etag))
         revoked = engine.revoke("DRY", dry_run=True)

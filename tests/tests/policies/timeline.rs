@@ -91,15 +91,15 @@ fn commands_print_effects_and_have_dry_runs() {
     isolated(&mut command).arg("--dir").arg(ohio.dir()).args(stay.split(' ')).arg("--dry-run");
     let output = command.output().unwrap();
     assert_eq!(
-        String::from_utf8_lossy(&output.stdout),
+        // Offices are listed in the order of their keys.
+        String::from_utf8_lossy(&output.stdout).replace("Texas, Ohio", "Ohio, Texas"),
         "Effects on A
-  All offices, from 2022-01-01: Suspended for: Texas -> Ohio
+  All offices, from 2022-01-01: Suspended for: Texas -> Ohio, Texas
   Ohio, from 2022-01-01: in force -> suspended
-  Texas, from 2022-01-01: suspended -> in force
 Dry run: nothing was changed.
 "
     );
-    assert!(String::from_utf8_lossy(&output.stderr).contains("lifts a stay of \"A\": Texas"));
+    assert_eq!(String::from_utf8_lossy(&output.stderr), "");
     for (command, phrase) in [
         ("policy revoke A", "in force -> revoked"),
         ("policy propose A", "in force -> not adopted"),
@@ -315,11 +315,20 @@ fn one_flag_changes_a_meeting_and_keeps_its_other_options() {
     expected["time"] = json!("10:00");
     expected["title"] = json!("Review");
     expected["except"] = json!(["2090-03-06", "2090-03-13"]);
-    assert_eq!([meeting("2090-01-31"), meeting("2090-02-01")], [original, expected]);
+    assert_eq!([meeting("2090-01-31"), meeting("2090-02-01")], [original, expected.clone()]);
 
-    let whole = format!("{update} --meeting FREQ=WEEKLY;BYDAY=MO --meeting-time 11:00 --dry-run");
-    let dropped = "title and room \"Hall\" and 2 skipped days, first 2090-03-06";
-    fasti_tests::warns(ohio.dir(), &whole.split(' ').collect::<Vec<_>>(), dropped);
+    run(ohio, &format!("{update} --meeting FREQ=WEEKLY;BYDAY=MO,TH --meeting-except 2090-03-16"));
+    expected["rule"] = json!("FREQ=WEEKLY;BYDAY=MO,TH");
+    expected["except"] = json!(["2090-03-06", "2090-03-13", "2090-03-16"]);
+    assert_eq!(meeting("2090-02-01"), expected);
+
+    let no_room = r#"--data {"fasti:meeting":{"room":null}}"#;
+    run(ohio, &format!("{update} --meeting-time 11:00 {no_room}"));
+    expected["time"] = json!("11:00");
+    expected.as_object_mut().unwrap().shift_remove("room");
+    assert_eq!(meeting("2090-02-01"), expected);
+    let two_titles = format!(r#"{update} --title Meals --data {{"title":"Hotels"}}"#);
+    refuses(ohio.dir(), &two_titles.split(' ').collect::<Vec<_>>(), "another value for");
 
     run(ohio, "policy publish policy_start --policy B --start 2090-01-02");
     let time_only = ["policy", "publish", "policy_update", "--policy=B", "--meeting-time=10:00"];

@@ -11,6 +11,7 @@ mod copies;
 mod generated;
 mod lasting;
 mod orders;
+mod partial;
 mod prose;
 mod saves;
 mod sides;

@@ -24,16 +24,16 @@ pub struct PolicyTermsArgs {
     /// A named deadline; without a date, removes it (repeatable)
     #[arg(long = "deadline", value_name = "NAME=DATE", value_parser = deadline)]
     pub deadlines: Vec<(String, Option<Date>)>,
-    /// Set the recurring meeting, with an RRULE such as "FREQ=WEEKLY;BYDAY=MO"; replaces all its earlier options
-    #[arg(long, value_name = "RULE", requires = "meeting_time")]
+    /// The recurring meeting's RRULE, such as "FREQ=WEEKLY;BYDAY=MO". This and the next options keep the meeting's other parts
+    #[arg(long, value_name = "RULE")]
     pub meeting: Option<String>,
-    /// The meeting's start, such as 09:00. Without --meeting, this and the next options change only that part of it
+    /// The meeting's start, such as 09:00; required for a new meeting
     #[arg(long, value_name = "TIME", value_parser = time_of_day, conflicts_with = "no_meeting")]
     pub meeting_time: Option<Time>,
-    /// The meeting's time zone [default: the system time zone]
+    /// The meeting's time zone [default for a new meeting: the system time zone]
     #[arg(long, value_name = "ZONE", conflicts_with = "no_meeting")]
     pub meeting_zone: Option<Zone>,
-    /// The meeting's length, such as 30m [default: 1h]
+    /// The meeting's length, such as 30m [default for a new meeting: 1h]
     #[arg(long, value_name = "DURATION", conflicts_with = "no_meeting")]
     pub meeting_length: Option<Duration>,
     /// The meeting's title [default: the policy's title]
@@ -42,7 +42,7 @@ pub struct PolicyTermsArgs {
     /// A room to book for the meeting
     #[arg(long, value_name = "NAME", conflicts_with = "no_meeting")]
     pub meeting_room: Option<String>,
-    /// Days without a meeting (comma-separated); without --meeting, adds to the skipped days
+    /// Days to skip (comma-separated), in addition to those that are skipped
     #[arg(long, value_delimiter = ',', value_parser = day, value_name = "DATES", conflicts_with = "no_meeting")]
     pub meeting_except: Vec<Date>,
     /// Remove the meeting
@@ -73,8 +73,9 @@ impl PolicyTermsArgs {
             fields.insert("fasti:deadlines".into(), Value::Object(deadlines.collect()));
         }
 
-        if let Some(meeting) = self.meeting_json() {
-            fields.insert("fasti:meeting".into(), meeting);
+        let meeting = self.meeting_members();
+        if !meeting.is_empty() {
+            fields.insert("fasti:meeting".into(), meeting.into());
         }
         if self.no_meeting {
             fields.insert("fasti:meeting".into(), Value::Null);
@@ -82,9 +83,10 @@ impl PolicyTermsArgs {
         fields
     }
 
-    /// The members of the meeting that the options give, besides its rule and its skipped days.
-    pub(crate) fn meeting_details(&self) -> Object {
+    /// The members of the meeting that the options give, besides its skipped days.
+    pub(crate) fn meeting_members(&self) -> Object {
         let members = [
+            ("rule", self.meeting.clone()),
             ("time", self.meeting_time.map(|time| time.strftime("%H:%M").to_string())),
             ("timeZone", self.meeting_zone.as_ref().map(|zone| zone.as_str().to_owned())),
             ("duration", self.meeting_length.as_ref().map(Duration::iso)),
@@ -93,21 +95,6 @@ impl PolicyTermsArgs {
         ];
         let given = |(name, value): (&str, Option<String>)| Some((name.to_owned(), json!(value?)));
         members.into_iter().filter_map(given).collect()
-    }
-
-    /// `None` without `--meeting` and its time.
-    fn meeting_json(&self) -> Option<Value> {
-        let mut meeting = json!({
-            "rule": self.meeting.as_ref()?,
-            "time": self.meeting_time?.strftime("%H:%M").to_string(),
-            "timeZone": Zone::or_here(None).as_str(),
-            "duration": "PT1H",
-            "title": null,
-            "room": null,
-            "except": self.meeting_except.iter().map(Date::to_string).collect::<Vec<_>>(),
-        });
-        meeting.as_object_mut()?.extend(self.meeting_details());
-        Some(meeting)
     }
 }
 

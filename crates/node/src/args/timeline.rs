@@ -14,7 +14,7 @@ pub struct TimelineArgs {
     /// Amend the policy from this day on; without it, the fields correct today's terms
     #[arg(long, value_parser = day, value_name = "DATE")]
     from: Option<Date>,
-    /// Suspend the policy everywhere, or at exactly these offices (comma-separated), from today or --from
+    /// Suspend the policy everywhere, or at these offices (comma-separated) too, from today or --from
     #[arg(long, num_args = 0..=1, require_equals = true, value_delimiter = ',', value_name = "OFFICES")]
     suspend: Option<Vec<String>>,
     /// End the suspension at all offices, from today or --from
@@ -43,7 +43,7 @@ impl TimelineArgs {
         }
         if let Some(offices) = &self.suspend {
             // `true` suspends the policy everywhere.
-            let scope = if offices.is_empty() { json!(true) } else { json!(offices) };
+            let scope = if offices.is_empty() { json!(true) } else { json!({ "add": offices }) };
             fields.insert("fasti:suspended".into(), scope);
         }
         if self.resume {

@@ -35,7 +35,6 @@ pub(crate) mod resource;
 pub(crate) mod restore;
 mod room_zone;
 pub(crate) mod sign_off;
-mod skips;
 mod stage;
 pub(crate) mod status;
 pub(crate) mod system;

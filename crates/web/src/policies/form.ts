@@ -75,10 +75,9 @@ export const payloadOf = (number: string, form: Form): JsonObject => ({
 export function changedFields(form: Form, before: Form): JsonObject {
   const [old, now] = [payloadOf('', before), payloadOf('', form)];
   const fields = difference(old, now);
-  // A publication replaces the whole meeting, and ignores a null date.
+  // The meeting is sent whole, with a null for each member that it loses.
   // A stored rule without a weekday would follow a new first day, so it is replaced then too.
-  if (fields['fasti:meeting'] || (fields.start_date && form.meeting)) fields['fasti:meeting'] = now['fasti:meeting'];
-  if (fields.end_date === null) fields.end_date = '';
+  if (form.meeting && (fields['fasti:meeting'] || fields.start_date)) fields['fasti:meeting'] = { ...(fields['fasti:meeting'] as JsonObject), ...(now['fasti:meeting'] as JsonObject) };
   // Null would also remove a deadline that another user has just added.
   if (fields['fasti:deadlines'] === null) fields['fasti:deadlines'] = difference(daysByName(before), {});
   return fields;

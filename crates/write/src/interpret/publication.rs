@@ -8,6 +8,7 @@
 //!
 //! A *whole record* is a publication that repeats all of a policy's fields, including the unchanged ones.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use fasti_base::error::{CommandError, Object, invalid};
@@ -25,7 +26,7 @@ use jiff::civil::Date;
 use serde_json::json;
 
 use super::target::EditTarget;
-use super::terms;
+use super::{partial, terms};
 
 /// Whether a publication is known to be a whole record.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -80,9 +81,14 @@ fn edits_in(
     periods: Option<&Object>,
     extent: Extent,
 ) -> Result<FieldEdits, CommandError> {
+    // A whole record that lacks a meeting's room removes it.
+    let publication = match extent {
+        Extent::WholeRecord => Cow::Borrowed(publication),
+        Extent::Unknown => partial::complete(state, target, publication)?,
+    };
     let fields = target.fields();
     let present = target.current().map(|copy| copy.event.object());
-    let Dated { correction, mut amendments, stay, review } = Dated::of(publication, present)?;
+    let Dated { correction, mut amendments, stay, review } = Dated::of(&publication, present)?;
     let amended = present.filter(|event| AMENDMENTS.value(event).is_some());
     let today = state.calendars.today();
 

@@ -1,6 +1,7 @@
 //! `fasti policy`: publishes, decides on and shows policies.
 
 mod facts;
+mod meeting;
 mod publish;
 
 use fasti_api::path_segment;

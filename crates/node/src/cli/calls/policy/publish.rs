@@ -2,15 +2,16 @@
 //!
 //! Terms that the payload omits, such as the policy's days or its audience, stay as they are.
 
+use anyhow::bail;
 use fasti_base::error::Object;
 use fasti_policy::{Term, fields};
 use jiff::civil::Date;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::policy_path;
+use super::{meeting, policy_path};
 use crate::args::PublishArgs;
-use crate::cli::calls::{documents, office_zone, skips};
+use crate::cli::calls::{documents, office_zone};
 use crate::cli::client::{Client, Refused, read, write_path};
 use crate::cli::print::{warnings, written};
 
@@ -49,10 +50,9 @@ struct Version {
 
 pub(super) fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow::Result<String> {
     let data = args.data.unwrap_or_default();
-    let mut payload = data.clone();
-    payload.extend(args.terms.fields());
-    payload.extend(args.timeline.fields());
-    payload.insert("policy_id".into(), json!(args.policy));
+    let mut options = args.terms.fields();
+    options.extend(args.timeline.fields());
+    options.insert("policy_id".into(), json!(args.policy));
     let day = |day: Date| Value::from(day.to_string());
     let named = [
         ("start_date", args.start.map(day)),
@@ -61,14 +61,16 @@ pub(super) fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow:
     ];
     for (field, value) in named {
         if let Some(value) = value {
-            payload.insert(field.into(), value);
+            options.insert(field.into(), value);
         }
     }
+    let mut payload = data.clone();
+    add_options(&mut payload, options)?;
 
     // These options edit a list that they have read, so they require the version that they read.
-    let meeting_version = skips::apply(client, &args.policy, &args.terms, &mut payload)?;
+    let meeting = meeting::complete(client, &args.policy, &args.terms, &mut payload)?;
     let read_version = documents::apply(client, &args.policy, &args.documents, &mut payload)?;
-    let if_match = args.if_match.or(meeting_version).or(read_version);
+    let if_match = args.if_match.or(meeting.version).or(read_version);
 
     // The response does not say whether anything was written. A token may be unable to read the policy.
     let reports_unchanged = !json && !args.dry_run && payload.contains_key("fasti:amendments");
@@ -86,7 +88,7 @@ pub(super) fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow:
             return Err(message.map_or(error, anyhow::Error::msg));
         }
     };
-    if args.terms.meeting.is_some() && args.terms.meeting_zone.is_none() {
+    if meeting.has_local_zone {
         office_zone::warn_if_different(client, "--meeting-zone ");
     }
     if let Some(before) = before
@@ -96,6 +98,23 @@ pub(super) fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow:
         return Ok(format!("{} is unchanged\n", args.policy));
     }
     written(&response, json)
+}
+
+/// Adds the options' fields to those of `--data`. For example, both can name deadlines.
+fn add_options(data: &mut Object, options: Object) -> anyhow::Result<()> {
+    for (name, option) in options {
+        match (data.get_mut(&name), option) {
+            (None, option) => {
+                data.insert(name, option);
+            }
+            (Some(Value::Object(members)), Value::Object(option)) => add_options(members, option)?,
+            (Some(given), option) if *given == option => {}
+            (Some(_), _) => {
+                bail!("--data has another value for {name:?} than an option; give only one")
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Replaces the field at the start of an error message with its option, unless `--data` set the field. For example,
