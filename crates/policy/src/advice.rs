@@ -3,18 +3,18 @@
 //! [`Dated::of`] divides a publication by date. Its `amendments` has the fields for each day, or `None` to remove that day's
 //! amendment, and its `stay` is a stay that names no day. A publication that it refuses gets no warnings here.
 //!
-//! An amendment stores whole values. So a change to an earlier period's text reaches it only if the change is *carried* into
-//! it, by the three-way merge in [`carry`](super::carry).
+//! A later amendment that sets the same field overrides a change, unless that is [carried](super::carry::forward) into it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::Object;
 use fasti_base::warning::{Warning, WarningKind};
-use fasti_events::event::FieldEdits;
+use fasti_events::event::{FieldEdits, Leaf};
 use jiff::civil::Date;
 use serde_json::Value;
 
 use super::amendments::{self, ORIGINAL, locate};
+use super::carry::forward;
 use super::dating::Dated;
 use super::display::label;
 use super::duties::Request;
@@ -51,11 +51,15 @@ fn overridden(
 ) -> Option<Warning> {
     let mut later = all.range(period..).filter(|(day, _)| **day > period && !is_new(day));
     let (day, _) = later.find(|(_, fields)| amendments::sets(fields, path))?;
+    Some(overridden_from(*day, path))
+}
+
+/// The warning that the amendment from a day lacks a change to the field at `path`.
+pub fn overridden_from(day: Date, path: &str) -> Warning {
     let label = label(path.split('/').next().unwrap_or(path));
-    Some(Warning::new(
-        WarningKind::OtherTerms,
-        format!("the amendment from {day} overrides this change to {label:?} from that day on"),
-    ))
+    let text =
+        format!("the amendment from {day} overrides this change to {label:?} from that day on");
+    Warning::new(WarningKind::OtherTerms, text)
 }
 
 /// The warnings about field edits. `before` and `after` are the working copy.
@@ -65,7 +69,8 @@ pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<
     let mut warnings = BTreeSet::new();
 
     let mut changes_terms = false;
-    for (period, path) in edits.keys().filter_map(|path| locate(path)) {
+    for (stored_path, leaf) in edits {
+        let Some((period, path)) = locate(stored_path) else { continue };
         let name = path.split('/').next().unwrap_or(path);
         let is_removal = period != ORIGINAL && !all.contains_key(&period);
         let is_internal = Term::named(name).is_some_and(|term| term.kind == Kind::Internal);
@@ -74,8 +79,12 @@ pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<
         }
 
         changes_terms |= name != SUSPENDED.name;
+        let is_carried =
+            forward::is_carried(path, &leaf.as_ref().map_or(Value::Null, Leaf::to_json));
         let is_new = |day: &Date| edits.contains_key(&amendments::path_in(*day, path));
-        warnings.extend(overridden(&all, period, path, &is_new));
+        if !is_carried {
+            warnings.extend(overridden(&all, period, path, &is_new));
+        }
         warnings.extend(after_last_day(&timeline, period));
     }
 

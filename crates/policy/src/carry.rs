@@ -6,6 +6,8 @@
 //!
 //! From feature level 4, [`fasti_events::merge`] does the merge. [`apply`] has the rules of level 3.
 
+pub mod forward;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::level::Level;

@@ -24,6 +24,7 @@ mod completion;
 mod descriptions;
 mod import;
 mod invited_rooms;
+mod later_amendments;
 mod layers;
 pub(crate) mod meeting;
 mod mistakes;
@@ -136,6 +137,8 @@ pub(crate) struct EditImpact {
     pub(crate) has_private_details: bool,
     /// The fields whose values are the results of a merge.
     pub(crate) merges: FieldNotes,
+    /// The values that a second edit must propose for pending amendments, because this one applies at once.
+    pub(crate) carried_proposal: FieldEdits,
 }
 
 /// The circumstances of a change, which all steps share.
@@ -293,6 +296,7 @@ impl EditImpact {
             settles_conflicts: false,
             has_private_details: false,
             merges: FieldNotes::new(),
+            carried_proposal: FieldEdits::new(),
         }
     }
 }

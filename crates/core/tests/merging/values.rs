@@ -8,6 +8,7 @@ mod carry;
 mod choosing;
 mod concurrent;
 mod copies;
+mod corrections;
 mod generated;
 mod lasting;
 mod orders;

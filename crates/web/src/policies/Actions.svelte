@@ -5,7 +5,7 @@
   import { t } from '../lib/texts';
   import type { Policy } from '../lib/types';
   import { amendmentsOf, isUnadopted } from './amendments';
-  import { removeAmendment } from './carry';
+  import { removeAmendment } from './removal';
   import { datesOf } from './dates';
   import { propose, withdraw } from './decisions';
   import NewPolicy from './NewPolicy.svelte';

@@ -4,7 +4,7 @@ import './styles';
 
 export { default as ConflictCard } from '../conflicts/ConflictCard.svelte';
 export { default as Actions } from './Actions.svelte';
-export { removeAmendment } from './carry';
+export { removeAmendment } from './removal';
 export { default as Editor } from './Editor.svelte';
 export { default as MeetingDialog } from './MeetingDialog.svelte';
 export { default as NewPolicy } from './NewPolicy.svelte';

@@ -27,7 +27,7 @@ export interface Clash extends Merged<unknown> {
 }
 
 /** `field` has its name in a payload, and the values have their stored form. */
-export async function mergeField<T>(field: string, base: T, sides: [T, T]): Promise<Merged<T>> {
+async function mergeField<T>(field: string, base: T, sides: [T, T]): Promise<Merged<T>> {
   const [mine, theirs] = sides;
   if (!isSame(base, mine) && !isSame(base, theirs) && !isSame(mine, theirs)) return post('/v1/merge', { field, base, sides });
   const changed = isSame(base, mine) ? theirs : mine;

@@ -6,12 +6,11 @@ import { writePolicy } from '../lib/surprises';
 import { t } from '../lib/texts';
 import type { CalendarEvent, JsonObject, Policy } from '../lib/types';
 import { adoptedOf, amendedDay, amendmentsOf, contentOn, isUnadopted } from './amendments';
-import { OVERRIDDEN, carry, updateWith } from './carry';
 import { datesOf } from './dates';
 import { nameOf } from './documents';
 import { changedFields, changes, datedChanges, formOf, isUndated, type Form } from './form';
 import { mergeForms, type Clash, type Side } from './merge';
-import { ifMatch, pathOf, type Written } from './requests';
+import { ifMatch, pathOf, update, type Written } from './requests';
 
 export interface Draft {
   /** The terms that the form started from. */
@@ -33,7 +32,7 @@ export interface Draft {
 }
 
 /** Sending back ends the deadlock that the correction causes. */
-const EXPECTED_IN_SEND_BACK = [...OVERRIDDEN, 'four_eyes'];
+const EXPECTED_IN_SEND_BACK = ['four_eyes'];
 
 /** Starts from the working copy's terms on that day, or today. A change to a policy that has not begun is a correction by default. */
 export function draftOf({ content, terms }: Policy, day?: string): Draft {
@@ -81,7 +80,7 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
   const fields = changedFields(form, theirs);
   // A save can take several requests, and only one of them has the reason.
   let reason = draft.reason?.trim() || undefined;
-  const expected = draft.sendsBack ? EXPECTED_IN_SEND_BACK : OVERRIDDEN;
+  const expected = draft.sendsBack ? EXPECTED_IN_SEND_BACK : undefined;
   let [etag, patch] = [latest.etag, changes(form, theirs)];
   if (Object.keys({ ...fields, ...patch, ...moved }).length === 0 && (!latest.changed || latest.proposed.length > 0) && clashes.length === 0 && !isUnadopted(latest)) throw new Error(t.authoring.unchanged);
   if (canAmend(latest)) {
@@ -91,16 +90,13 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
     if (!isAmendment && from === theirs.first && amendmentsOf(latest.content).every(([day]) => day > from) && Object.keys(fields).length > 0) {
       // A publication from the first day would be an amendment. Only a patch reaches the original terms.
       const terms = { ...(patch['fasti:policy'] as JsonObject), documents: fields['fasti:documents'], replaces: fields['fasti:replaces'], ...review };
-      const carried = await carry(latest, from, form);
       const { body } = await writePolicy<Written>('PATCH', withQuery(`/v1/events/${segment(latest.uid)}`, { reason }), { ...patch, 'fasti:policy': terms }, ifMatch(latest), expected);
-      await updateWith({ ...latest, etag: body.etag }, review, carried, undefined, expected);
+      if (submits) await update({ ...latest, etag: body.etag }, review, 'policy_update', undefined, expected);
       return [];
     }
     if (moved || Object.keys(fields).length > 0) {
-      const day = draft.amendment ?? (from || latest.terms!.on);
       const dated = from && !Object.keys(fields).every(isUndated) ? { 'fasti:from': from } : {};
-      const carried = await carry(latest, day > theirs.first ? day : theirs.first, form, moved);
-      ({ etag } = await updateWith(latest, { ...fields, ...review, ...dated }, carried, reason, expected));
+      ({ etag } = await update(latest, { ...fields, ...review, ...dated, 'fasti:amendments': moved }, 'policy_update', reason, expected));
       if (!patch.links) return [];
       reason = undefined;
     }

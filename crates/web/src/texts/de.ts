@@ -667,7 +667,6 @@ const de: Texts = {
     canceled: 'Ihre Änderungen wurden verworfen.',
     edit: 'Bearbeiten',
     editing: 'Entwurf bearbeiten',
-    notCarried: (day, passages) => `Ein Teil lässt sich nicht in die Änderung vom ${day} übernehmen, die ihre eigene Fassung behält${passages && `: ${passages}`}. Korrigieren Sie jene Änderung, wenn er auch danach gelten soll.`,
     otherTerms: 'An diesem Tag gilt eine andere Fassung als die, mit der das Formular begann. Nur Ihre Bearbeitungen werden darauf angewendet.',
     unsaved: (button) => `Sie haben ungespeicherte Eingaben. Wählen Sie „${button}“, um fortzufahren.`,
     drops: 'Ihre ausstehenden Änderungen an der Regelung werden verworfen.',

@@ -621,7 +621,6 @@ const en = {
     canceled: 'Your edits were discarded.',
     edit: 'Edit',
     editing: 'Edit draft',
-    notCarried: (day: string, passages: string) => `Part of this change cannot be carried into the amendment of ${day}, which keeps its own version${passages && `: ${passages}`}. Correct that amendment if the change should still apply from then on.`,
     otherTerms: 'The terms on this day differ from those that the form started with. Only your edits are applied to them.',
     unsaved: (button: string) => `You have an unsaved policy. Choose “${button}” to continue.`,
     drops: 'This discards your pending changes to the policy.',

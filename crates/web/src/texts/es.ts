@@ -667,7 +667,6 @@ const es: Texts = {
     canceled: 'Sus cambios se descartaron.',
     edit: 'Editar',
     editing: 'Editar borrador',
-    notCarried: (day, passages) => `Parte de este cambio no se puede trasladar a la enmienda del ${day}, que conserva su versión${passages && `: ${passages}`}. Corrija esa enmienda si el cambio debe seguir vigente.`,
     otherTerms: 'Los términos de ese día difieren de los iniciales del formulario. Solo se les aplican sus modificaciones.',
     unsaved: (button) => `Tiene datos sin guardar. Elija «${button}» para continuar.`,
     drops: 'Se descartan sus cambios pendientes en la norma.',

@@ -667,7 +667,6 @@ const fr: Texts = {
     canceled: 'Vos modifications ont été abandonnées.',
     edit: 'Modifier',
     editing: 'Modifier le brouillon',
-    notCarried: (day, passages) => `Une partie de cette modification ne peut pas être reportée dans l’amendement du ${day}, qui garde sa version${passages && ` : ${passages}`}. Corrigez cet amendement si elle doit continuer à s’appliquer.`,
     otherTerms: 'Les dispositions de ce jour diffèrent de celles du formulaire initial. Seules vos modifications leur sont appliquées.',
     unsaved: (button) => `Votre saisie n’est pas enregistrée. Choisissez « ${button} » pour continuer.`,
     drops: 'Vos changements en attente sur la règle sont abandonnés.',

@@ -99,7 +99,7 @@ pub enum Change<'a> {
     Fields(FieldEdits),
     /// Like [`Self::Fields`], for edits that restore earlier values.
     Undo(FieldEdits),
-    /// Takes the passages of a rejected or removed change out of later amendments.
+    /// Makes later pending amendments follow a change that was withdrawn, or that applied at once.
     Carry(FieldEdits, FieldNotes),
     /// A merge patch for a calendar's properties, or `None` to delete the calendar.
     Calendar(Option<Object>),
@@ -177,6 +177,8 @@ pub(super) struct Remarks {
     pub(super) outcomes: Vec<FieldOutcome>,
     /// The notes on the values that are the results of a merge.
     pub(super) merges: FieldNotes,
+    /// The new values of pending amendments, which the edit itself must not write.
+    pub(super) carried_proposal: FieldEdits,
 }
 
 /// Turns a change into edits of its target's fields, and checks its precondition.

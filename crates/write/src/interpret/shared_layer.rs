@@ -1,6 +1,7 @@
 //! Interprets a change to an event's *shared layer*: the fields that are the same for all users, such as its title and time.
 //!
-//! 1. *Resolve* the change: turn it into edits of fields, for the current version or for an earlier one.
+//! 1. *Resolve* the change: turn it into edits of fields, for the current version or for an earlier one. Edits of a policy are checked
+//!    for mistakes, and carried into its later amendments.
 //! 2. Adjust those edits in the ways that are the same for both: the calendar's name, the description's forms, a room's zone.
 //! 3. Pass them to [`completion`], which validates them and creates the edit.
 
@@ -14,6 +15,7 @@ use fasti_state::rules::office_names;
 
 use super::calendar_name::{self, Naming};
 use super::change::{self, Change, Remarks};
+use super::later_amendments::Carrier;
 use super::mistakes::Checks;
 use super::target::{EditTarget, Resolved};
 use super::{
@@ -34,12 +36,18 @@ pub(super) fn edit(
     let naming = Naming::of(&change);
     let office_warnings = office_warnings(state.log, &change);
     let checks = Checks::of(&change);
-    let (mut resolved, remarks) = change::resolve(state, &target, change, condition)?;
+    let carrier = Carrier::of(&change);
+    let (mut resolved, mut remarks) = change::resolve(state, &target, change, condition)?;
     if let (Some(checks), Resolved::Current(edits)) = (checks, &resolved) {
         checks.run(state, &target, edits)?;
     }
 
     let mut warnings = Vec::new();
+    if let (Some(carrier), Resolved::Current(edits)) = (carrier, &mut resolved) {
+        let carried = carrier.carry(state, &target, edits)?;
+        remarks.carried_proposal = carried.proposed;
+        warnings.extend(carried.warnings);
+    }
     warnings.extend(calendar_name::resolve(state, actor, naming, fields, &mut resolved)?);
     descriptions::keep_in_step(fields, &mut resolved)?;
     // Other changes restore or choose stored values, which must stay exactly as they were.
@@ -85,6 +93,7 @@ fn edit_current_version(
             let effect = &mut edit.0.effect;
             effect.outcomes = remarks.outcomes;
             effect.merges = remarks.merges;
+            effect.carried_proposal = remarks.carried_proposal;
             effect.warnings.extend(warnings);
             if let Some(requested) = &with_others_responses {
                 others::report(requested, effect)?;

@@ -141,13 +141,17 @@ class History:
         return self.fields(*self.random.sample(names, self.random.randint(1, 2)))
 
     def fields(self, *names: str) -> Terms:
-        """Values come from small sets, so that some repeat the previous one."""
+        """Values come from small sets, so that some repeat the previous one.
+
+        Texts are unique, because a repeated text would follow a correction of the earlier one.
+        """
+        unique = self.random.randrange(10**9)
         choice = self.random.choice
         rule = f"FREQ=WEEKLY;BYDAY={choice(WEEKDAYS)}"
         meeting = {"time": choice(["09:00", "19:30"]), "timeZone": ZONE, "duration": "PT1H", "rule": rule}
         values: dict[str, list[Any]] = {
-            "title": [f"{self.id} title {letter}" for letter in "ABC"],
-            "description": ["One text", "Another text", None],
+            "title": [f"{self.id} title {unique}"],
+            "description": [f"Text {unique}", f"Wording {unique}", None],
             "limit": [50, 75, 80, None],
             OFFICES: [self.some_offices(), None],
             MEETING: [meeting, meeting, meeting, None],

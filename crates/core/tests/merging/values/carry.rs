@@ -305,7 +305,7 @@ fn every_value_with_parts_loses_the_rejected_part() {
 }
 
 #[test]
-fn an_amendment_keeps_what_its_author_wrote_first_and_what_is_approved() {
+fn an_amendment_keeps_the_passage_that_its_author_wrote_first() {
     let march = "Meals: $60. Mileage: 70 cents. Hotels: $100.";
     let february = amended(FEBRUARY, "description", "Meals: $60. Mileage: 60 cents. Hotels: $100.");
     let mut network = Network::new(text(ORIGINAL));
@@ -314,13 +314,19 @@ fn an_amendment_keeps_what_its_author_wrote_first_and_what_is_approved() {
     network.propose(network.erie, "dana", february);
     network.reject(FEBRUARY);
     assert_eq!(network.terms()[MARCH], text(march));
+}
 
+#[test]
+fn removing_an_amendment_proposes_to_take_it_out_of_an_approved_one() {
+    let march = "Meals: $60. Mileage: 70 cents. Hotels: $100.";
     let mut network = Network::with_pending_amendments(true, march);
     network.approve(&[]).unwrap();
-    let result =
-        network.propose(network.erie, "dana", json!({"fasti:amendments": {FEBRUARY: null}}));
-    assert!(result.answer.warnings.texts().concat().contains("may still contain"), "{result:?}");
-    assert_eq!(network.terms()[MARCH], text(march));
+
+    network.propose(network.erie, "dana", json!({"fasti:amendments": {FEBRUARY: null}}));
+
+    assert_eq!(network.terms()[MARCH], text("Meals: $50. Mileage: 70 cents. Hotels: $100."));
+    assert_eq!(network.adopted_amendments()[MARCH], text(march));
+    assert_eq!(network.pending_authors(), json!(["dana"]));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Amendments that undo a concurrent change to an earlier period.
 
+use std::collections::BTreeSet;
+
 use fasti_model::command::{ConflictKind, ConflictView};
 use fasti_reports::planned;
 
@@ -178,7 +180,7 @@ fn known_and_included_changes_are_no_conflict() {
     network.diverge(&[amendment(MAY, "A b c")], amendment(JULY, "A b C"));
     network.update(amendment(SEPTEMBER, "a b C"));
     network.update(amendment("2024-08-01", "A B C"));
-    network.assert_text(SEPTEMBER, "a b C");
+    network.assert_text(SEPTEMBER, "a B C");
 }
 
 #[test]
@@ -224,7 +226,7 @@ fn documents_merge_by_name() {
 }
 
 #[test]
-fn a_change_that_does_not_reach_a_later_amendment_warns() {
+fn a_change_or_a_removal_reaches_a_later_amendment_without_a_warning() {
     let documents = |names: &str| {
         let document = |name| json!({"name": name, "size": 1, "sha256": "ab".repeat(32)});
         names.split(' ').map(document).collect::<Value>()
@@ -234,20 +236,27 @@ fn a_change_that_does_not_reach_a_later_amendment_warns() {
             |parts| if field == "description" { json!(text(parts)) } else { documents(parts) };
         let from = |day, parts| json!({"fasti:from": day, field: value(parts)});
         let removal = json!({"fasti:amendments": {MAY: null}});
-        let carried = json!({"fasti:amendments": {MAY: null, JULY: {field: value("a b z")}}});
-        for (july, change, expected) in [
-            ("x b z", json!({field: value("a y c")}), "2024-05-01 overrides"),
-            ("x b z", from("2024-06-01", "x y c"), "2024-07-01 overrides"),
-            ("x b z", removal.clone(), "2024-07-01 may still contain"),
-            ("a b z", removal, ""),
-            ("x b z", carried, ""),
+        let listed = json!({"fasti:amendments": {MAY: null, JULY: {field: value("x m b n z")}}});
+        for (change, expected) in [
+            (json!({field: value("a m y n c")}), "x m y n z"),
+            (from("2024-06-01", "x m y n c"), "x m y n z"),
+            (removal, "a m b n z"),
+            (listed, "x m b n z"),
         ] {
-            let mut network = Network::new(json!({field: value("a b c")}));
-            network.update(from(MAY, "x b c"));
-            network.update(from(JULY, july));
-            let warnings = network.update(change.clone()).warnings.texts().concat();
-            assert!(warnings.contains(expected), "{field}, {change}: {warnings}");
-            assert_eq!(warnings.is_empty(), expected.is_empty(), "{field}, {change}: {warnings}");
+            let mut network = Network::new(json!({field: value("a m b n c")}));
+            network.update(from(MAY, "x m b n c"));
+            network.update(from(JULY, "x m b n z"));
+
+            let warnings = network.update(change.clone()).warnings;
+
+            // A merge may reorder documents.
+            let in_any_order = |value: &Value| match value.as_array() {
+                Some(items) => items.iter().map(Value::to_string).collect(),
+                None => BTreeSet::from([value.to_string()]),
+            };
+            let july = network.terms(JULY).1[field].take();
+            assert_eq!(in_any_order(&july), in_any_order(&value(expected)), "{field}, {change}");
+            assert_eq!(warnings, [], "{field}, {change}");
         }
     }
 }

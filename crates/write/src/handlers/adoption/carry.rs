@@ -16,7 +16,8 @@
 //! | The other side, the amendment's `own` | Ana's sentence and Bo's change |
 //! | The result, [`Rebased`] | Only Bo's change |
 //!
-//! The next amendment inherits that result. An adopted amendment is never rewritten, and only causes a warning.
+//! The next amendment inherits that result. An adopted amendment is never rewritten here, and only causes a warning. A removal has
+//! already changed it in the first edit (`interpret::later_amendments`), which may leave more values for the second.
 
 use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::EntryHash;
@@ -49,8 +50,16 @@ pub(crate) fn commit(
     let conflicts = outdated::with_waiting(Scope::now(tx.state()), &uid);
     let (entry, mut effect) = tx.commit(edit)?;
 
-    let Carried { edits, notes, mut warnings } =
+    let Carried { edits: withdrawn, notes, mut warnings } =
         Carried::after(tx, &uid, &effect, &conflicts).unwrap_or_default();
+    let mut edits = std::mem::take(&mut effect.carried_proposal);
+    edits.extend(withdrawn);
+
+    // Without the mark, an edit of a published policy would put the pending amendments in force.
+    if !edits.is_empty() && tx.policy(&uid).lifecycle.was_only_published() {
+        edits.insert(marks::REVIEW_PATH.into(), Some(Leaf::Text(marks::PROPOSAL.into())));
+    }
+
     // The first edit cannot be taken back, so an error must not end the command.
     match write(tx, &uid, edits, notes) {
         Ok(Some(carried)) => {
@@ -59,7 +68,7 @@ pub(crate) fn commit(
         }
         Ok(None) => {}
         Err(error) => warnings.push(Warning::new(WarningKind::OtherTerms, format!(
-            "later amendments may still contain the discarded change; check them before approval: {error}"
+            "later pending amendments could not follow this change; check them before approval: {error}"
         ))),
     }
 
@@ -182,12 +191,6 @@ impl Carried {
         let mut carried = Self::default();
         for (name, shape) in carry::with_parts(&withdrawal.before) {
             withdrawal.carry(&name, shape, &mut carried);
-        }
-
-        // Without the mark, an edit of a published policy would put the pending amendments in force.
-        if record.lifecycle.was_only_published() && !carried.edits.is_empty() {
-            let proposal = Leaf::Text(marks::PROPOSAL.into());
-            carried.edits.insert(marks::REVIEW_PATH.into(), Some(proposal));
         }
         Some(carried)
     }

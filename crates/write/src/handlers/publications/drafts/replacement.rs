@@ -10,7 +10,7 @@ use fasti_base::error::{CommandError, Object};
 use fasti_events::event;
 use fasti_model::decisions::StatementKind;
 use fasti_model::{DraftEdit, EditTerms};
-use fasti_policy::fields::{ID, TITLE};
+use fasti_policy::fields::{AMENDMENTS, ID, TITLE};
 use fasti_policy::outcomes::OutcomeKind::Applied;
 use fasti_policy::term_edits::Edited;
 use fasti_policy::{self as policy, PolicyEvent, PolicyKind, amendments, paths};
@@ -82,8 +82,14 @@ pub(super) fn write(
     let edited = Edited::between(&request.policy, old_terms, terms)?;
     let edited = edited.with_amendments(&old_amendments, &draft.amendments)?;
 
+    // Amendments that are listed do not follow a change to the earlier terms.
+    let mut record = edited.record;
+    if !draft.amendments.is_empty() {
+        record.entry(AMENDMENTS.name).or_insert_with(|| draft.amendments.clone().into());
+    }
+
     // Publishing its start also reinstates a canceled policy.
-    let publication = publication_of(&request.policy, edited.record)?;
+    let publication = publication_of(&request.policy, record)?;
     let dropped = dropped_fields(&old_amendments, &draft.amendments)?;
     let change = Change::PolicyRow {
         publication: &publication,
