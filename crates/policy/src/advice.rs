@@ -17,8 +17,7 @@ use super::amendments::{self, ORIGINAL, locate};
 use super::carry::forward;
 use super::dating::Dated;
 use super::display::label;
-use super::duties::Request;
-use super::fields::{DUE, Kind, MEETING, MOVES, SUSPENDED, Term};
+use super::fields::{DUE, Kind, MEETING, MOVES, Term};
 use super::timeline::Timeline;
 use super::{PolicyEvent, PolicyKind, STATUS, mistakes, parts};
 
@@ -68,7 +67,7 @@ pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<
     let timeline = Timeline::of(after);
     let mut warnings = BTreeSet::new();
 
-    let mut changes_terms = false;
+    let existing = amendments::all(before);
     for (stored_path, leaf) in edits {
         let Some((period, path)) = locate(stored_path) else { continue };
         let name = path.split('/').next().unwrap_or(path);
@@ -78,28 +77,21 @@ pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<
             continue;
         }
 
-        changes_terms |= name != SUSPENDED.name;
         let is_carried =
             forward::is_carried(path, &leaf.as_ref().map_or(Value::Null, Leaf::to_json));
         let is_new = |day: &Date| edits.contains_key(&amendments::path_in(*day, path));
         if !is_carried {
             warnings.extend(overridden(&all, period, path, &is_new));
         }
-        warnings.extend(after_last_day(&timeline, period));
+        if !existing.contains_key(&period) {
+            warnings.extend(after_last_day(&timeline, period));
+        }
     }
 
     let previous = Timeline::of(before);
-    warnings.extend(on_delay(previous.first, timeline.first, after));
     if previous.last != timeline.last {
         warnings.extend(all.keys().find_map(|day| after_last_day(&timeline, *day)));
         warnings.extend(on_earlier_end(previous.last, timeline.last, before, after));
-    }
-
-    if changes_terms && has_only_old_requests(before, after) {
-        warnings.insert(Warning::new(WarningKind::OtherTerms, format!(
-            "no new sign-off was requested, and existing ones stay; to request one, change the terms together with a new {}",
-            DUE.name
-        )));
     }
 
     let is_about_meetings = |path: &String| {
@@ -109,14 +101,6 @@ pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<
         warnings.extend(on_moved_meetings(before, after, &timeline));
     }
     warnings
-}
-
-/// Whether the policy has sign-off requests, and the edit opens none.
-fn has_only_old_requests(before: &Object, after: &Object) -> bool {
-    let ids =
-        |event| BTreeSet::from_iter(Request::all(event).into_iter().map(|request| request.id));
-    let remaining = ids(after);
-    !remaining.is_empty() && remaining.is_subset(&ids(before))
 }
 
 /// Names the moves of meetings that do not exist, and the new moves to a day on which the policy is not in force.
@@ -164,24 +148,6 @@ pub fn on_publication(publication: &PolicyEvent, before: &Object) -> Vec<Warning
         _ => None,
     };
     dated.amendments.into_iter().filter_map(warning).collect()
-}
-
-/// Names the first due date and the first amendment that the first day passes in moving from `old` to `new`.
-fn on_delay(old: Date, new: Date, after: &Object) -> Vec<Warning> {
-    let is_passed = |day: &Date| (old..new).contains(day);
-    let due = Request::all(after).iter().map(|request| request.due).find(is_passed).map(|day| {
-        Warning::new(
-            WarningKind::OtherTerms,
-            format!("a sign-off is still due on {day}, before the new first day"),
-        )
-    });
-    let amendment = amendments::all(after).into_keys().find(is_passed).map(|day| {
-        Warning::new(
-            WarningKind::OtherTerms,
-            format!("the amendment from {day} now applies from the first day, {new}"),
-        )
-    });
-    due.into_iter().chain(amendment).collect()
 }
 
 /// Names the deadlines that the last day passes in moving from `old` to `new`.

@@ -36,7 +36,7 @@ fn publication(mut payload: Value) -> PolicyEvent {
 
 fn told(outcome: Outcome<Written>) -> Told {
     let mut warnings = outcome.answer.warnings.texts();
-    warnings.retain(|text| !text.contains("is pending") && !text.starts_with("no new sign-off"));
+    warnings.retain(|text| !text.contains("is pending"));
     (outcome.effects.lines(), warnings)
 }
 

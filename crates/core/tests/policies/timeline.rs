@@ -452,7 +452,7 @@ fn sign_offs_answer_requests_and_can_be_retracted() {
     let mut network = Network::new(json!({"title": "Meels", "fasti:implement_by": "2023-11-02"}));
     network.sign_off();
     let written = network.update(json!({"title": "Meals"}));
-    assert!(written.warnings.texts()[0].contains("no new sign-off was requested"));
+    assert_eq!(written.warnings, []);
     assert_eq!(network.duties(), [DutyState::Late]);
     network.update(json!({"fasti:implement_by": "2023-11-20"}));
     assert_eq!(network.duties(), [DutyState::Signed]);
