@@ -1099,6 +1099,21 @@ fn a_description_must_be_a_string_in_a_draft() {
 }
 
 #[test]
+fn a_sentence_that_a_draft_corrects_reaches_a_later_amendment() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let text = |meals: u32, hotels: u32| format!("Meals cost ${meals}. Hotels cost ${hotels}.");
+    office.publish("A", json!({ "description": text(50, 100) }));
+    office.publish("A", json!({ "fasti:from": "2080-01-01", "description": text(50, 120) }));
+
+    let mut draft = Draft::new(&office);
+    draft.set(json!({ TEXT: text(55, 100) }));
+
+    assert_eq!(draft.submit(), json!({ "terms/description": "applied" }));
+    assert_eq!(terms(&office, "?on=2080-01-01")["description"], text(55, 120));
+}
+
+#[test]
 fn a_draft_writes_no_misspelled_term() {
     let node = TestNode::start();
     let office = office(&node);
