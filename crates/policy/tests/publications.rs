@@ -1,7 +1,6 @@
 //! Parsing and applying a publication: `docs/reference/publications.md` and `docs/publishing.md`.
 
 use fasti_base::error::CommandError;
-use fasti_base::warning::WarningList as _;
 use fasti_events::status::Status;
 use fasti_policy::{PolicyEvent, published};
 use serde_json::json;

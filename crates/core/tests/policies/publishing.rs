@@ -3,7 +3,6 @@
 
 use fasti_base::disk::{Disk as _, Table};
 use fasti_base::error::CommandError;
-use fasti_base::warning::WarningList as _;
 use fasti_events::event::{Leaf, LeafExt as _};
 use fasti_model::command::{Call, Command, IdempotencyKey, Policies, Request as _, WriteOptions};
 use fasti_policy::PolicyEvent;
