@@ -39,12 +39,11 @@ async function submit(office = author) {
   await expect(office.page.locator('.policy-form .primary')).toBeHidden();
 }
 
-/** Accepts the warning that part of the change cannot be carried into a later amendment. */
-async function submitDespite(warning: RegExp) {
-  await author.button('Save and request approval').click();
-  await expect(author.page.getByRole('dialog')).toContainText(warning);
-  await author.choose('Continue anyway');
-  await expect(author.page.locator('.policy-form .primary')).toBeHidden();
+/** Submits, and expects the warning that a later amendment keeps its own text. */
+async function submitDespite(day: string) {
+  await submit();
+  const warning = author.page.getByText(`The amendment from ${day} overrides this change to "Text"`);
+  await expect(warning.first()).toBeVisible();
 }
 
 async function openReview(id: string) {
@@ -119,7 +118,7 @@ test('a long draft is approved, amended three times, and read by day and by vers
 
   // The third amendment precedes the second, and is rejected at first.
   await amend('2085-01-01', { 1: 99, 3: 60 });
-  await submitDespite(/Jan 1, 2090.*: “Limit 3 is \$60.”\./);
+  await submitDespite('Jan 1, 2090');
   await openReview('TRAVEL');
   await look(approver.page, 'policy-review', true);
   await approver.button('Reject…').click();
@@ -128,7 +127,7 @@ test('a long draft is approved, amended three times, and read by day and by vers
   await author.button('Revise').click();
   await expect(page.getByLabel('Changes apply from')).toHaveValue('2085-01-01');
   await setLimits(author, { 1: 60 });
-  await submitDespite(/“Limit 3 is \$60.”/);
+  await submitDespite('Jan 1, 2090');
   await approve('TRAVEL');
   for (const [day, limits] of Object.entries({ '2020-12-31': {}, '2084-12-31': { 28: 75 }, '2085-01-01': { 1: 60, 3: 60, 28: 75 }, '2090-01-01': { 1: 60, 2: 90, 3: 90, 28: 75 } })) {
     expect((await termsOn('TRAVEL', day)).payload.description).toBe(withLimits(limits));
@@ -309,14 +308,13 @@ test('a later amendment keeps its own text through edits of a pending one, with 
   expect((await denver.get('/v1/events/policy-KEEP'))['fasti:policy'].amendments['2080-03-01'].description).toContain('No alcohol.');
   await author.button('Edit').click();
   await page.getByLabel('Text', { exact: true }).fill(text('online', 'Meals: $60.'));
-  await submitDespite(/Mar 1, 2080.*“Meals: \$60.”/);
+  await submitDespite('Mar 1, 2080');
   await approve('KEEP');
   expect((await termsOn('KEEP', '2080-03-01')).payload.description).toBe(march('online'));
 
   await page.getByLabel('Terms on').fill('2080-02-01');
   await author.more('Remove amendment…');
   await author.choose('Remove amendment');
-  await author.choose('Continue anyway');
   await expect(page.locator('div.changes')).toBeVisible();
   await openReview('KEEP');
   await core.post('/v1/policies/KEEP/reject', { reason: 'Not yet' });
