@@ -185,6 +185,11 @@ impl Agenda {
     }
 }
 
+/// The path below `/v1/` of the agenda of all compared days, for a user who asks for no version.
+pub(crate) fn default_agenda() -> String {
+    format!("events?expand=true&limit=10000&zone={ZONE}&from={FIRST_COMPARED}&to={LAST_COMPARED}")
+}
+
 /// The response of `GET /v1/policies/ID/terms` at an office, or null.
 pub(crate) fn terms(world: &mut World, office: Office, policy: &str, day: Date) -> Value {
     world.find(office.operator(), &format!("/v1/policies/{policy}/terms?on={day}"))

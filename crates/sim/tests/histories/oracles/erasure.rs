@@ -224,13 +224,17 @@ fn outputs(world: &mut World, office: Office) -> Vec<(Output, String, Vec<u8>)> 
     all.push((Output::Cache, "the cache of recent policies".into(), recent.into()));
 
     let schedule = "report?schedule=true&format=csv";
+    let agenda = views::default_agenda();
     let lists = [
+        "events?limit=1000",
         "events?limit=1000&version=working",
+        &agenda,
         "policies",
         "report",
         schedule,
         "conflicts",
         "duties",
+        "search?words=zq",
         "search?words=zq&version=working",
     ];
     let histories = POLICIES.map(|policy| format!("events/{}/history", policy_uid(policy)));

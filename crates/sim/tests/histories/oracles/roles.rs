@@ -15,8 +15,10 @@ pub(crate) const fn fault(subject: &'static str) -> Fault {
 
 /// The state of every policy, and of every event except that of the office's staff user.
 pub(crate) fn protected(world: &mut World, office: Office) -> BTreeSet<String> {
-    let events = world.get(office.operator(), "/v1/events?limit=1000&version=working");
-    let others = items(&events["events"]).iter().filter(|view| view["uid"] != office.huddle());
+    let lists = ["/v1/events?limit=1000", "/v1/events?limit=1000&version=working"]
+        .map(|path| world.get(office.operator(), path));
+    let events = lists.iter().flat_map(|list| items(&list["events"]));
+    let others = events.filter(|view| view["uid"] != office.huddle());
     let policies = world.get(office.operator(), "/v1/policies");
     let decisions = items(&policies["policies"]).iter().map(|policy| {
         json!(["uid", "state", "version", "proposed", "approved"].map(|name| &policy[name]))
@@ -39,17 +41,21 @@ pub(crate) fn check(world: &mut World, findings: &mut Findings) {
 
 fn check_drafts(world: &mut World, staff: Actor, findings: &mut Findings) {
     let report = world.get(staff.0.operator(), "/v1/report/overview");
+    let agenda = views::default_agenda();
     for draft in items(&report["drafts"]) {
         let (id, title) = (text(&draft["policy"]), text(&draft["title"]));
         let (event, policy) = (format!("events/{}", policy_uid(id)), format!("policies/{id}"));
         let paths = [
+            "events?limit=1000",
             "events?limit=1000&version=working",
+            &agenda,
             "policies",
             "changes",
             "conflicts",
             "report",
             "report/overview",
             "export/policies",
+            "search?words=Title",
             "search?words=Title&version=working",
             &event,
             &format!("{event}/history"),
