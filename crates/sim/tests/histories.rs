@@ -48,6 +48,7 @@ mod systems;
 mod transcript;
 mod views;
 mod world;
+mod writers;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -55,8 +56,8 @@ use std::ops::Range;
 use std::sync::Mutex;
 
 use self::generator::{
-    APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, NAIVE_SEEDS, OCCUPANCY_SEEDS, REVISION_SEEDS,
-    SEND_BACK_SEEDS,
+    APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, NAIVE_SEEDS, OCCUPANCY_SEEDS, RESEND_SEEDS,
+    REVISION_SEEDS, SEND_BACK_SEEDS,
 };
 use self::known::KNOWN;
 use self::oracles::{Fault, Finding};
@@ -106,6 +107,11 @@ fn the_rules_hold_when_approvers_correct_each_other() {
 #[test]
 fn a_naive_system_follows_the_schedule() {
     Sweep::run(NAIVE_SEEDS.start..NAIVE_SEEDS.start + 3, 1).assert_nothing_new();
+}
+
+#[test]
+fn the_rules_hold_with_nightly_resends() {
+    Sweep::run(RESEND_SEEDS.start..RESEND_SEEDS.start + 4, 1).assert_nothing_new();
 }
 
 #[test]

@@ -206,7 +206,11 @@ impl Life {
             let day = day(5 + self.world.rng.below(4), 0);
             payload = json!({ "policy_id": payload["policy_id"], name: day });
         }
-        let payload = payload.as_object().cloned().unwrap_or_default();
+        let mut payload = payload.as_object().cloned().unwrap_or_default();
+        // A cancellation applies at once, so a later last day would contradict it.
+        if kind == PolicyKind::Cancel {
+            payload.shift_remove("end_date");
+        }
         PolicyEvent::new(kind, payload)
             .unwrap_or_else(|error| unreachable!("a sound publication: {error}"))
     }

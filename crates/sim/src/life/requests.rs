@@ -97,6 +97,17 @@ pub(crate) enum Purpose {
     ReplaceKey { old: usize, new: usize },
 }
 
+impl Purpose {
+    /// Whether the user means every effect. These users revert, approve, rename and take over at random, to provoke conflicts.
+    /// Any other request that needs a confirmation is a failure.
+    fn confirms(&self) -> bool {
+        matches!(
+            self,
+            Self::Write { .. } | Self::Decision | Self::Resource | Self::EditMember | Self::Erase
+        )
+    }
+}
+
 /// Requests that are not answered yet.
 #[derive(Default)]
 pub(crate) struct Requests {
@@ -129,8 +140,11 @@ impl Life {
         office.core.as_ref()?;
         let Requests { latest, pending } = &mut self.requests;
         *latest += 1;
+
+        let call = Call::new(command);
+        let call = if purpose.confirms() { call.confirmed() } else { call };
         pending.insert(*latest, (at, purpose));
-        office.inbox.push(Input::Call(*latest, Call::new(command)));
+        office.inbox.push(Input::Call(*latest, call));
         Some(*latest)
     }
 

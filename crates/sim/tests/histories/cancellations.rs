@@ -27,12 +27,15 @@ fn a_canceled_draft_awaits_approval_only_after_another_edit() {
 }
 
 #[test]
-fn days_and_a_status_that_do_not_count_are_announced() {
+fn a_status_or_a_last_day_that_would_not_count_is_refused() {
     let history = [
         start(),
         publish("policy_update", &json!({ "fasti:status": "cancelled" })),
         publish("policy_cancel", &json!({ "end_date": "2090-06-30" })),
+        publish("policy_cancel", &json!({})),
         publish("policy_update", &json!({ "start_date": "2090-04-10" })),
     ];
-    assert_eq!(run(&history, None).findings.found, []);
+    let outcome = run(&history, None);
+    assert_eq!(outcome.findings.found, []);
+    assert_eq!(outcome.statuses()[1..], [422, 422, 201, 201]);
 }

@@ -208,7 +208,7 @@ fn the_oracle_of_requests_finds_a_missing_duty_and_a_missing_notice() {
 fn check_oracle_of_requests(edits: [&Value; 2]) {
     let (mut world, mut requests) = with_rivals(edits);
     // The losing value stays a request after an approval of the working copy.
-    world.expect(Actor(Core, User::Ann), "POST /v1/policies/A/approve", &json!({}));
+    world.approve(Actor(Core, User::Ann));
     world.settle();
     for (user, is_fault) in [(User::Ann, false), (User::Bob, true)] {
         let mut findings = Findings::default();

@@ -11,14 +11,17 @@ use super::oracles::evidence::{self, Audits};
 use super::oracles::invitations::{self, InviteeEdit, Responses};
 use super::oracles::network_document::Served;
 use super::oracles::outcomes::{Sent, SentTimes};
+use super::oracles::refusals::{self, Untouched};
+use super::oracles::resends::Publication;
 use super::oracles::rooms::{self, Locations};
-use super::oracles::{Fault, Findings, Rule, naive, read_back, types};
+use super::oracles::surprises::{self, Act, Write};
+use super::oracles::{Fault, Findings, Rule, naive, ordinary, read_back, types};
 use super::step::Office::{Boston, Core};
 use super::step::{
-    Actor, Connection, Edit, FIRST_DAY, Filter, Format, Invitation, Office, ROOM, User, Version,
-    ZONE,
+    Actor, Connection, Edit, FIRST_DAY, Fields, Filter, Format, Invitation, Office, ROOM, User,
+    Version, ZONE,
 };
-use super::views;
+use super::views::{self, Snapshot};
 use super::world::{Response, World, items};
 
 const BOB: Actor = Actor(Core, User::Bob);
@@ -138,11 +141,69 @@ fn a_newer_change_of_one_field_excuses_no_other() {
     let (entries, terms) = (items(&history["edits"]), world.get(BOB, "/v1/policies/A/terms"));
     assert_finds(read_back::fault("an outcome"), ["limit", "title"], |name, findings| {
         let fields = &[(name.to_owned(), json!("3"))].into_iter().collect();
-        let json = json!({ "outcomes": [{ "field": name, "outcome": "not_applied" }], "warnings": [name] });
         let response =
-            Response { status: 200, headers: Default::default(), bytes: Vec::new(), json };
+            success(json!({ "outcomes": [{ "field": name, "outcome": "not_applied" }] }));
         let sent = Sent { by: BOB, policy: "A", fields, time, has_base: false, entries };
         SentTimes::default().check(&sent, &response, &terms, findings);
+    });
+}
+
+#[test]
+fn only_a_confirmation_of_its_kind_excuses_a_rewritten_past() {
+    let mut world = start();
+    let yesterday = Snapshot::take(&mut world, Core);
+    world.skip_days(1);
+    world.settle();
+    let before = Snapshot::take(&mut world, Core);
+
+    let payload = json!({ "policy_id": "A", "fasti:offices": ["Denver"] });
+    let body = json!({ "type": "policy_update", "payload": payload });
+    world.expect(Core.operator(), "POST /v1/publish?confirm=true", &body);
+    let after = Snapshot::take(&mut world, Core);
+
+    let act = Act { policy: "A", yesterday: Some(&yesterday), before: &before, after: &after };
+    let write = Write { act, fields: payload.as_object().unwrap(), old_terms: &Fields::new() };
+    assert_finds(surprises::PAST_STANDING, ["past_changed", "duty_cleared"], |code, findings| {
+        let warned =
+            json!({ "warnings": ["this changes the past"], "warning_codes": ["past_changed"] });
+        let response = Response { confirmed: vec![code.to_owned()], ..success(warned) };
+        surprises::unless_confirmed(&response, findings, |found| write.check(found));
+    });
+}
+
+#[test]
+fn a_change_of_an_unnamed_field_is_found() {
+    let mut world = start();
+    let before = world.get(BOB, "/v1/policies/A");
+    publish(&mut world, &json!({ "limit": 2 }));
+    let after = world.get(BOB, "/v1/policies/A");
+
+    assert_finds(surprises::OTHER_FIELD, ["limit", "title"], |name, findings| {
+        let fields = &Fields::from_iter([(name.to_owned(), json!(2))]);
+        let sent =
+            Publication { by: BOB, policy: "A", kind: "policy_update", fields, has_time: false };
+        surprises::other_fields(&sent, [&before, &after], findings);
+    });
+}
+
+#[test]
+fn a_refusal_that_writes_is_found() {
+    let mut world = start();
+    let refusal = Response { status: 409, ..success(Value::Null) };
+    assert_finds(refusals::CHANGED, [None, Some(2)], |limit, findings| {
+        let before = Untouched::read(&mut world, BOB, "POST /v1/publish");
+        if let Some(limit) = limit {
+            publish(&mut world, &json!({ "limit": limit }));
+        }
+        before.check(&mut world, &refusal, findings);
+    });
+}
+
+#[test]
+fn a_warning_about_an_ordinary_act_is_found() {
+    assert_finds(ordinary::WARNED, ["collision", "pending"], |code, findings| {
+        let response = success(json!({ "warnings": ["Note"], "warning_codes": [code] }));
+        ordinary::check(&response, findings);
     });
 }
 
@@ -230,6 +291,11 @@ fn assert_finds<T>(fault: Fault, outputs: [T; 2], mut check: impl FnMut(T, &mut 
     });
     assert_eq!(real.found, [], "for the real output");
     assert!(falsified.get(fault).is_some(), "expected \"{fault}\", found {:#?}", falsified.found);
+}
+
+fn success(json: Value) -> Response {
+    let headers = Default::default();
+    Response { status: 200, headers, bytes: Vec::new(), json, confirmed: Vec::new() }
 }
 
 /// The operator has published policy A.

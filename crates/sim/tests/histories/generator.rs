@@ -1,5 +1,6 @@
 //! Turns a seed into a history. It never looks at the product, so a seed means the same in every version.
 
+mod answers;
 mod apps;
 mod audits;
 mod calendars;
@@ -11,6 +12,7 @@ mod naive;
 mod occupancy;
 mod offices;
 mod operations;
+mod resends;
 mod revisions;
 mod revocations;
 mod rivals;
@@ -98,8 +100,15 @@ pub(crate) const OCCUPANCY_SEEDS: Range<u64> = 1_100_000..1_200_000;
 pub(crate) const SEND_BACK_SEEDS: Range<u64> = 1_200_000..1_300_000;
 /// These have only policies, the naive user and many faults.
 pub(crate) const NAIVE_SEEDS: Range<u64> = 1_300_000..1_400_000;
+/// These have only policies, and a platform that resends its records between other offices' edits.
+pub(crate) const RESEND_SEEDS: Range<u64> = 1_400_000..1_500_000;
 
 pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
+    answers::add(seed, acts(seed, length))
+}
+
+/// The steps of a seed, without their writers' answers.
+fn acts(seed: u64, length: usize) -> Vec<Step> {
     let inputs = match seed {
         0..10_000 => Inputs::Basic,
         10_000..REVISION_SEEDS => Inputs::Extended,
@@ -134,6 +143,9 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     }
     if NAIVE_SEEDS.contains(&seed) {
         return generator.naive_history(length);
+    }
+    if RESEND_SEEDS.contains(&seed) {
+        return generator.resend_history(length);
     }
     generator.set_up();
     let mut enabled: Vec<Activity> = vec![Generator::start_policy];
@@ -174,6 +186,9 @@ pub(crate) fn history(seed: u64, length: usize) -> Vec<Step> {
     }
     if SEND_BACK_SEEDS.contains(&seed) {
         generator.add_send_backs(first);
+    }
+    if inputs == Inputs::All {
+        generator.maybe_add_platform(seed, first);
     }
     if seed >= OCCUPANCY_SEEDS.end {
         generator.maybe_compete_for_suite(seed);

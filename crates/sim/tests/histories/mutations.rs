@@ -4,7 +4,7 @@ use serde_json::json;
 
 use super::node::mutation::{self, Mutation};
 use super::oracles::{
-    Fault, dead_ends, filters, merges, overwrites, read_back, reasons, rejections, times,
+    Fault, dead_ends, filters, merges, read_back, reasons, rejections, resends, times,
 };
 use super::passages::{LIST, TEXT};
 use super::run::run;
@@ -16,8 +16,8 @@ use super::step::{
 };
 
 #[test]
-fn a_warning_excuses_no_other_field() {
-    let history = [start(), update(&json!({ "title": "New", "endDate": "2090-06-01" }))];
+fn reading_back_finds_a_dropped_field() {
+    let history = [start(), update(&json!({ "title": "New", "end": "Roof" }))];
     assert_finds(Mutation::DropTitleWithWarning, &[read_back::fault("a publication")], &history);
 }
 
@@ -99,10 +99,10 @@ fn a_rejection_finds_a_passage_that_stays_in_a_later_amendment() {
 }
 
 #[test]
-fn a_resend_finds_a_silent_overwrite() {
+fn a_resend_finds_a_reverted_value() {
     let fields = json!({ "limit": 2 }).as_object().unwrap().clone();
     let change = Step::Publish { by: bob(Denver), policy: "A", kind: "policy_update", fields };
-    assert_finds(Mutation::OverwriteSilently, &[overwrites::SILENT], &[start(), change, start()]);
+    assert_finds(Mutation::OverwriteSilently, &[resends::REVERTED], &[start(), change, start()]);
 }
 
 #[test]
@@ -123,7 +123,7 @@ fn the_history_shows_a_dropped_reason() {
 fn the_history_shows_a_dead_end() {
     let approvers = [Office::Core, Office::Denver].map(|office| Actor(office, User::Ann));
     let titles = ["Torus", "Tours"].map(Into::into);
-    let history = [Step::SendBack { approvers, policy: "A", titles }];
+    let history = [Step::AfterReading(Box::new(Step::SendBack { approvers, policy: "A", titles }))];
     assert_finds(Mutation::IgnoreDeadlock, &[dead_ends::DEAD_END, dead_ends::UNWARNED], &history);
 }
 

@@ -74,7 +74,11 @@ fn an_author_is_told_if_an_edit_removes_a_pending_sentence_and_leaves_a_conflict
     world.settle();
 
     update(&mut world, Denver, &json!({ TEXT: "Walk. Ask HR. Pay 3. Sign." }));
-    update(&mut world, Core, &json!({ TEXT: "Ask HR. Pay 3. Sign." }));
+    // Core's last text again is a deliberate revert.
+    let payload = json!({ "policy_id": "A", TEXT: "Ask HR. Pay 3. Sign." });
+    let revert = json!({ "type": "policy_update", "payload": payload });
+    world.expect(bob(Core), "POST /v1/publish?confirm=true", &revert);
+    world.settle();
 
     let list = world.get(Core.operator(), "/v1/conflicts");
     assert!(items(&list["conflicts"]).iter().any(|conflict| conflict["path"] == TEXT), "{list}");

@@ -19,14 +19,16 @@ pub(crate) mod naive;
 pub(crate) mod network_document;
 pub(crate) mod occupancy;
 pub(crate) mod offices;
+pub(crate) mod ordinary;
 pub(crate) mod outcomes;
-pub(crate) mod overwrites;
 pub(crate) mod quiet;
 pub(crate) mod read_back;
 pub(crate) mod reasons;
+pub(crate) mod refusals;
 pub(crate) mod rejections;
 pub(crate) mod replays;
 pub(crate) mod requests;
+pub(crate) mod resends;
 pub(crate) mod roles;
 pub(crate) mod rooms;
 pub(crate) mod screens;
@@ -62,7 +64,10 @@ pub(crate) enum Rule {
     InviteesOnlyRespond,
     OnlyPoliciesRequire,
     RoomsHaveOneHolder,
-    SurprisesAreReported,
+    NothingElseChanges,
+    RefusalsChangeNothing,
+    OrdinaryActsPass,
+    ResendsAreNoEdits,
     EffectsAreTrue,
     ErasureKeepsTerms,
     PlansAreExact,
@@ -139,7 +144,7 @@ impl fmt::Display for Fault {
             Rule::PastStays => "A renamed or closed office keeps its past, and blocks no update",
             Rule::ReportsAreTrue => "A report is true of the receivers' records at its time",
             Rule::HistoryDoesNotMatter => "An old subscriber holds the same records as a new one",
-            Rule::WritesReadBack => "A write reads back, or the writer is told why not",
+            Rule::WritesReadBack => "A write reads back, or an outcome names the field",
             Rule::FiltersSelect => "A filter selects the matching changes",
             Rule::HoldersAreCurrent => {
                 "Each holder of a copy has the current version, or the status names it as behind"
@@ -154,7 +159,10 @@ impl fmt::Display for Fault {
             }
             Rule::OnlyPoliciesRequire => "Only a policy in force creates a required meeting",
             Rule::RoomsHaveOneHolder => "A room has one holder, and users are told who it is",
-            Rule::SurprisesAreReported => "A write with a surprising effect says so",
+            Rule::NothingElseChanges => "A write changes only what its writer named or confirmed",
+            Rule::RefusalsChangeNothing => "A refusal names its cause, and changes nothing",
+            Rule::OrdinaryActsPass => "An ordinary act is neither refused nor warned of",
+            Rule::ResendsAreNoEdits => "A repeated value is no edit, and any other value is one",
             Rule::EffectsAreTrue => "A write lists its effects, and a dry run predicts them",
             Rule::ErasureKeepsTerms => "Erasure puts no terms in force",
             Rule::PlansAreExact => "A plan lists exactly what is then destroyed",

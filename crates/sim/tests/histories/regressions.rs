@@ -5,7 +5,7 @@ use serde_json::json;
 use super::oracles::{Fault, copies, meetings};
 use super::passages::{LIST, TEXT};
 use super::run::{ANSWERED, run};
-use super::sample::{approve, bob, decide, publish, replace, start, update, webhook};
+use super::sample::{approve, bob, confirmed, decide, publish, replace, start, update, webhook};
 use super::step::Office::{self, Boston, Core, Denver};
 use super::step::{
     Actor, AuditStep, BookingRoute, Channel, Connection, Crash, DayBooking, DraftStep, Edit,
@@ -93,7 +93,7 @@ fn an_amendment_that_hides_a_pending_item_is_a_conflict() {
         publish("policy_start", &first),
         approve(),
         revise(Writer::Publication(bob(Boston)), None, vec![step(1, 10), step(0, 11)]),
-        Step::Erase { uid: policy_uid("A"), only_history: true },
+        confirmed(Step::Erase { uid: policy_uid("A"), only_history: true }),
         revise(Writer::WriteBack(Core, 0), Some("2090-04-03"), vec![step(0, 16)]),
     ];
     assert_eq!(run(&history, None).findings.found, []);
@@ -575,7 +575,7 @@ fn a_copy_of_a_meeting_whose_policy_became_a_draft_is_not_required() {
         start(),
         Step::Outage(Boston),
         Step::EditCalendar { place: Place::Synced(Boston), item: Item::MeetingOf("A"), edit },
-        Step::Erase { uid: "policy-A".into(), only_history: true },
+        confirmed(Step::Erase { uid: "policy-A".into(), only_history: true }),
     ]);
 }
 
@@ -591,7 +591,7 @@ fn a_pending_cancellation_hides_no_update_from_a_type_filter() {
         publish("policy_cancel", &json!({})),
         update(&json!({})),
         // The erasure leaves a published policy, whose cancellation is still pending.
-        Step::Erase { uid: "policy-A".into(), only_history: true },
+        confirmed(Step::Erase { uid: "policy-A".into(), only_history: true }),
         update(&json!({ "fasti:implement_by": "2090-03-20" })),
     ]);
 }

@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::run::run;
-use super::sample::{approve, decide, publish, start, update};
+use super::sample::{approve, confirmed, decide, publish, start, update};
 use super::step::Office::{Boston, Core, Denver};
 use super::step::{Actor, Format, Step, User, Version};
 
@@ -43,13 +43,13 @@ fn an_effective_webhook_follows_calendars_for_a_policy_that_was_canceled_on_all_
         update(&json!({ "limit": 2, "fasti:from": "2090-03-27" })),
         publish("policy_cancel", &json!({})),
         Step::Wait { days: 14 },
-        publish("policy_start", &json!({ "start_date": "2090-03-25" })),
+        confirmed(publish("policy_start", &json!({ "start_date": "2090-03-25" }))),
     ];
     assert_eq!(run(&history, None).findings.found, []);
 }
 
 #[test]
-fn an_act_that_leaves_neither_or_both_of_a_succession_in_force_is_announced() {
+fn an_act_that_leaves_neither_or_both_of_a_succession_in_force_breaks_no_rule() {
     let by = Actor(Denver, User::Ann);
     let fields = json!({ "title": "Trips", "start_date": "2090-03-10" });
     let fields = fields.as_object().unwrap().clone();
@@ -59,10 +59,16 @@ fn an_act_that_leaves_neither_or_both_of_a_succession_in_force_is_announced() {
         Step::Publish { by: Actor(Core, User::Bob), policy: "B", kind: "policy_start", fields },
         Step::Check,
         approve(),
-        Step::Decide { by, policy: "B", action: "approve", body: json!({ "supersedes": ["A"] }) },
+        // This cancels A's deadline.
+        confirmed(Step::Decide {
+            by,
+            policy: "B",
+            action: "approve",
+            body: json!({ "supersedes": ["A"] }),
+        }),
     ];
     let revoke = Step::Decide { by, policy: "B", action: "revoke", body: json!({}) };
-    for act in [revoke, approve()] {
+    for act in [revoke, confirmed(approve())] {
         let history = [&succession[..], &[act]].concat();
         assert_eq!(run(&history, None).findings.found, []);
     }

@@ -15,6 +15,7 @@ mod roles;
 mod send_back;
 mod sides;
 mod whole_days;
+mod writing;
 
 use std::collections::BTreeMap;
 use std::mem::Discriminant;
@@ -28,7 +29,6 @@ use super::apps::Apps;
 use super::calendar_server::CalendarServer;
 use super::generator::PRIVATE_EVENTS;
 use super::node::Storage;
-use super::oracles::conflicts::{self, Open};
 use super::oracles::copies::{self, Originals};
 use super::oracles::documents::Unadopted;
 use super::oracles::erasure::{Plan, TermsInForce, Texts};
@@ -39,18 +39,19 @@ use super::oracles::merges::{Partition, Written};
 use super::oracles::naive::AdoptedValues;
 use super::oracles::network_document::Roaming;
 use super::oracles::outcomes::{self, SentTimes};
-use super::oracles::overwrites::LastValues;
 use super::oracles::rejections::Rejected;
 use super::oracles::requests::Requests;
+use super::oracles::resends::LastSent;
 use super::oracles::rooms::{self, Locations};
+use super::oracles::surprises::Act;
 use super::oracles::waiting::Waiting;
 use super::oracles::{
-    Fault, Findings, Rule, agreement, effects, quiet, read_back, replays, stages, subscribers,
-    times, types,
+    Fault, Findings, Rule, agreement, conflicts, ordinary, quiet, read_back, replays, stages,
+    subscribers, surprises, times, types,
 };
 use super::step::{
-    Actor, Connection, Edit, Fields, Filter, GUEST, Office, POLICIES, ROOM, Row, Step, User,
-    policy_uid,
+    Actor, Answer, Connection, Edit, Fields, Filter, GUEST, Office, POLICIES, ROOM, Row, Step,
+    User, policy_uid,
 };
 use super::views::Snapshot;
 use super::world::{Response, World, items};
@@ -68,6 +69,13 @@ pub(crate) struct Outcome {
     pub(crate) crashes: usize,
     /// Whether an office's log forked at the end.
     pub(crate) has_forked: bool,
+}
+
+impl Outcome {
+    /// Those of the steps that sent a request.
+    pub(crate) fn statuses(&self) -> Vec<u16> {
+        self.responses.iter().flatten().map(|(status, _)| *status).collect()
+    }
 }
 
 /// With a `target`, the run skips the checks that cannot find that fault, and ends when it has found it.
@@ -164,13 +172,21 @@ struct Run {
     starts: Vec<Timestamp>,
     /// The last publication that changed a policy: its step, its author, and the state before it.
     undoable: Option<(usize, Actor, Snapshot)>,
+    /// Each office's view before the last days passed.
+    yesterday: BTreeMap<Office, Snapshot>,
     texts: Texts,
     /// The sender's time for the current step.
     time: Option<Timestamp>,
     /// The writer's reason for the current step.
     reason: Option<String>,
+    /// The writer's answer in the current step.
+    answer: Option<Answer>,
+    /// Whether the current step's approver reads the policy first.
+    reads_first: bool,
+    /// The ETag for the next request.
+    etag: Option<String>,
     sent_times: SentTimes,
-    last_values: LastValues,
+    last_sent: LastSent,
     written: Written,
     /// Absent if an erasure has changed the working copies during it.
     partition: Option<Partition>,
@@ -205,9 +221,13 @@ impl Run {
             has_needed_approval: false,
             starts: Vec::new(),
             undoable: None,
+            yesterday: BTreeMap::new(),
             texts: Texts::default(),
             time: None,
             reason: None,
+            answer: None,
+            reads_first: false,
+            etag: None,
             written: Written::default(),
             partition: None,
             waiting: Vec::new(),
@@ -215,7 +235,7 @@ impl Run {
             requests: Requests::default(),
             matches: Matches::default(),
             sent_times: SentTimes::default(),
-            last_values: LastValues::default(),
+            last_sent: LastSent::default(),
             drafts: BTreeMap::new(),
             unadopted: Unadopted::default(),
             registers: BTreeMap::new(),
@@ -238,7 +258,9 @@ impl Run {
         self.responses.push(None);
         self.starts.push(self.world.now());
         (self.time, self.reason) = (None, None);
-        if matches!(step, Step::Occupy(_)) {
+        self.answer = None;
+        self.reads_first = false;
+        if matches!(step.act(), Step::Occupy(_)) {
             return;
         }
         self.perform(step);
@@ -275,6 +297,14 @@ impl Run {
                 self.reason = Some(reason.clone());
                 return self.perform(step);
             }
+            Step::IfAsked(answer, step) => {
+                self.answer = Some(*answer);
+                return self.perform(step);
+            }
+            Step::AfterReading(step) => {
+                self.reads_first = true;
+                return self.perform(step);
+            }
             Step::Revise { by, policy, field, from, revisions } => {
                 self.revise(*by, (policy, field), *from, revisions);
             }
@@ -287,7 +317,9 @@ impl Run {
             Step::AddRoom(owner) => self.world.add_room(*owner),
             Step::Book { by, uid } => {
                 let body = json!({ "resource": ROOM, "uid": uid });
-                let response = self.world.send(*by, "POST /v1/bookings", &body);
+                let response = self.send_and_answer(*by, "POST /v1/bookings", |run, line| {
+                    run.world.send(*by, line, &body)
+                });
                 self.record(response);
             }
             Step::Crash(crash, step) => {
@@ -307,6 +339,8 @@ impl Run {
             Step::FourEyes(is_on) => {
                 drop(self.world.expect(admin, "PUT /v1/four-eyes", &json!({ "on": is_on })));
             }
+            // Shrinking can remove the platform's account.
+            Step::Publish { by, .. } if !self.world.has_user(*by) => {}
             Step::Publish { by, policy, kind, fields } => self.publish(*by, policy, kind, fields),
             Step::WriteBack { office, policy, age, fields } => {
                 if let Some(record) = self.received(*office, policy, *age) {
@@ -337,6 +371,9 @@ impl Run {
                     .into_iter()
                     .for_each(|at| self.world.add_user(Actor(at, User::Sam), "staff"));
             }
+            Step::AddPlatform(office) => {
+                self.world.add_user(Actor(*office, User::Platform), "editor");
+            }
             Step::AsStaff(office, step) => return self.act_as_staff(*office, step),
             Step::EndWork { users, policy, title, discards } => {
                 self.end_work(*users, policy, title, *discards);
@@ -346,6 +383,9 @@ impl Run {
             }
             Step::Wait { days } => {
                 self.audits.end_day(self.findings.steps, self.world.today());
+                for office in Office::ALL {
+                    self.yesterday.insert(office, Snapshot::take(&mut self.world, office));
+                }
                 self.world.skip_days(*days);
             }
             Step::Cut(one, other) => self.cut(*one, &[*other]),
@@ -418,28 +458,6 @@ impl Run {
         );
     }
 
-    /// Sends the step's request, and keeps the response for a failure's description.
-    fn write(&mut self, by: Actor, line: &str, body: &Value) -> Response {
-        let predicted = effects::dry_run(&mut self.world, by, line, body, &mut self.findings);
-        let open = Open::before(&mut self.world, by.0, line);
-        let response = self.world.send(by, line, body);
-        open.check(&mut self.world, by.0, &response, &mut self.findings);
-        if let Some(predicted) = predicted {
-            effects::prediction(&predicted, &response, &mut self.findings);
-        }
-        self.record(response)
-    }
-
-    fn record(&mut self, response: Response) -> Response {
-        self.has_needed_approval |= response.is_pending();
-        let mut notes = Vec::from_iter(response.is_pending().then(|| "pending".to_owned()));
-        notes.extend(response.json["detail"].as_str().map(String::from));
-        let lists = ["warnings", "problems"].map(|name| items(&response.json[name]));
-        notes.extend(lists.into_iter().flatten().map(Value::to_string));
-        *self.responses.last_mut().unwrap() = Some((response.status, notes.join("; ")));
-        response
-    }
-
     fn create_event(&mut self, by: Actor, uid: &'static str, event: &Value) {
         let response = self.save_event(by, "PUT", uid, event, event.as_object().unwrap());
         if response.is_success() {
@@ -479,9 +497,13 @@ impl Run {
         if PRIVATE_EVENTS.iter().any(|(private, ..)| *private == uid) {
             self.texts.send_privately(by.0, &body.to_string());
         }
+        let is_ordinary = ordinary::is_save(&mut self.world, by, uid, body);
         let response = self.write(by, &format!("{method} /v1/events/{uid}"), body);
+        if is_ordinary {
+            ordinary::check(&response, &mut self.findings);
+        }
         if response.is_success() {
-            let changes = read_back::unexcused(changes, &response);
+            let changes = read_back::applied(changes, &response);
             read_back::event(&mut self.world, by, uid, &changes, &mut self.findings);
         }
         response
@@ -542,14 +564,27 @@ impl Run {
         }
         let body = json!({ "events": [uid], "keep_present": only_history });
         let plan = Plan::read(&mut self.world, "/v1/erasures", &body);
+        let snapshot = Snapshot::take(&mut self.world, admin.0);
         let response = self.write(admin, "POST /v1/erasures", &body);
+        if response.is_question() {
+            return;
+        }
         plan.check(&mut self.world, &mut self.findings);
         if !response.is_success() {
             return;
         }
-        self.partition = None;
-        self.matches.note_erasure();
-        self.audits.note_erasure();
+
+        if only_history {
+            let after = Snapshot::take(&mut self.world, admin.0);
+            let yesterday = self.yesterday.get(&admin.0);
+            surprises::unless_confirmed(&response, &mut self.findings, |found| {
+                for policy in POLICIES {
+                    Act { policy, yesterday, before: &snapshot, after: &after }
+                        .check_in_force(found);
+                }
+            });
+        }
+        self.note_erasure();
         if !only_history {
             Office::ALL.into_iter().for_each(|office| self.sent_times.forget(office));
         }
@@ -570,10 +605,11 @@ impl Run {
         let body = json!({ "person": GUEST, "void_approvals": voided });
         let plan = Plan::read(&mut self.world, "/v1/erasures/people", &body);
         let response = self.write(Office::Core.operator(), "POST /v1/erasures/people", &body);
+        if response.is_question() {
+            return;
+        }
         plan.check(&mut self.world, &mut self.findings);
-        self.partition = None;
-        self.matches.note_erasure();
-        self.audits.note_erasure();
+        self.note_erasure();
         let is_complete = response.json["plan"]["kept"].as_object().is_some_and(Fields::is_empty);
         // Other offices report their private events separately.
         let has_private = self.texts.has_private();
@@ -582,6 +618,15 @@ impl Run {
         }
         self.settle();
         before.check(&TermsInForce::read(&mut self.world), "erasing a person", &mut self.findings);
+    }
+
+    /// Tells the oracles that the earlier versions which they remember may be gone.
+    fn note_erasure(&mut self) {
+        self.last_sent.doubt(|_| true);
+        self.yesterday.clear();
+        self.partition = None;
+        self.matches.note_erasure();
+        self.audits.note_erasure();
     }
 
     /// Whether every office has all edits so far, and no system has one that it has yet to send.
@@ -593,6 +638,7 @@ impl Run {
     fn restore_node(&mut self, office: Office) {
         let Some(backup) = self.node_backups.remove(&office) else { return };
         self.sent_times.forget(office);
+        self.last_sent.forget(office);
         self.reconnect();
         self.world.restart(office, Arc::new(backup));
         self.resubscribe_after_restore(office);

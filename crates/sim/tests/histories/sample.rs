@@ -5,7 +5,9 @@ use serde_json::{Value, json};
 
 use super::passages::{LIST, TEXT};
 use super::step::Office::{Core, Denver};
-use super::step::{Actor, FIRST_DAY, Format, Office, Revision, Step, User, Version, Writer, ZONE};
+use super::step::{
+    Actor, Answer, FIRST_DAY, Format, Office, Revision, Step, User, Version, Writer, ZONE,
+};
 
 pub(crate) fn start() -> Step {
     publish(
@@ -25,8 +27,14 @@ pub(crate) fn publish(kind: &'static str, fields: &Value) -> Step {
     Step::Publish { by: bob(Core), policy: "A", kind, fields: fields.as_object().unwrap().clone() }
 }
 
+/// Ann at Denver reads the policy, and approves all of it.
 pub(crate) fn approve() -> Step {
-    decide(Actor(Denver, User::Ann), "approve")
+    Step::AfterReading(Box::new(decide(Actor(Denver, User::Ann), "approve")))
+}
+
+/// The writer means the step's surprising effects.
+pub(crate) fn confirmed(step: Step) -> Step {
+    Step::IfAsked(Answer::Confirm, Box::new(step))
 }
 
 pub(crate) fn decide(by: Actor, action: &'static str) -> Step {

@@ -20,7 +20,7 @@ fn a_new_a_published_and_an_approved_policy_can_be_sent_back() {
         titles: ["Torus", "Tours"].map(Into::into),
     };
     for before in [vec![], vec![start()], vec![start(), approve()]] {
-        let history = [before, vec![send_back.clone()]].concat();
+        let history = [before, vec![Step::AfterReading(Box::new(send_back.clone()))]].concat();
         let outcome = run(&history, None);
         assert_eq!(outcome.findings.found, []);
         let approval = &outcome.responses[history.len() - 1];
@@ -53,7 +53,7 @@ fn another_office_honors_a_take_over_but_no_other_proposal() {
     );
     world.settle();
     assert!(is_barred(&mut world, ANA, "A"));
-    world.expect(BEN, "POST /v1/policies/A/approve", &json!({}));
+    world.approve(BEN);
 }
 
 #[test]

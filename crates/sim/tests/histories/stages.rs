@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::oracles::Findings;
 use super::oracles::stages::{self, EDIT};
 use super::run::run;
-use super::sample::{bob, decide, publish, start, update, webhook};
+use super::sample::{bob, confirmed, decide, publish, start, update, webhook};
 use super::step::Office::Core;
 use super::step::{Actor, Step, User};
 use super::world::{World, text};
@@ -106,7 +106,9 @@ fn a_refused_first_proposal_that_is_proposed_again_is_a_proposal_in_every_output
 #[test]
 fn a_rejected_change_leaves_a_policy_published_or_revoked_in_every_output() {
     let change = || update(&json!({ "limit": 2, "fasti:review": "proposal" }));
-    assert_passes(&[start(), change(), reject(), decide(APPROVER, "revoke"), change(), reject()]);
+    let revoke = decide(APPROVER, "revoke");
+    // The second change repeats its sender's last value.
+    assert_passes(&[start(), change(), reject(), revoke, confirmed(change()), reject()]);
 }
 
 #[test]
@@ -168,7 +170,8 @@ fn create(world: &mut World, id: &str, review: Option<&str>) -> Model {
 
 /// Returns whether the node accepted the act. An edit proposes a new limit.
 fn perform(world: &mut World, id: &str, act: &str, limit: usize) -> bool {
-    let decision = format!("POST /v1/policies/{id}/{act}");
+    // The acts are random, so an approval may cover several edits or a retracted one.
+    let decision = format!("POST /v1/policies/{id}/{act}?confirm=true");
     let response = match act {
         EDIT => {
             let payload = json!({ "policy_id": id, "limit": limit, "fasti:review": "proposal" });

@@ -38,6 +38,7 @@ pub(crate) enum Office {
 }
 
 /// Every office has these users. Ann may approve, Bob edits, and Rita reads. Extended histories add Sam, who is staff.
+/// One office may have a platform, which is a program that publishes whole records.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum User {
     Operator,
@@ -45,6 +46,14 @@ pub(crate) enum User {
     Bob,
     Rita,
     Sam,
+    Platform,
+}
+
+/// What a writer does if the node asks for a confirmation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Answer {
+    Confirm,
+    GiveUp,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -86,6 +95,7 @@ pub(crate) enum Step {
     RequireApproval(bool),
     FourEyes(bool),
     AddStaff,
+    AddPlatform(Office),
     /// JavaScript clients of the network's document connect, and stay open.
     OpenApps,
 
@@ -109,6 +119,10 @@ pub(crate) enum Step {
     Timed(i64, Box<Step>),
     /// A publication or a decision with a reason.
     WithReason(String, Box<Step>),
+    /// A write that may need a confirmation. For any other step, such a question is a fault.
+    IfAsked(Answer, Box<Step>),
+    /// A step whose approver reads the policy first, and sends its ETag.
+    AfterReading(Box<Step>),
     /// A user or system reads a text or a list, changes parts of it, and sends it whole. With `from`, it is an amendment.
     Revise {
         by: Writer,
@@ -395,8 +409,24 @@ impl Step {
     /// The variant's name, or for a decision its action.
     pub(crate) fn kind(&self) -> String {
         match self {
+            Self::IfAsked(_, step) | Self::AfterReading(step) => step.kind(),
             Self::Decide { action, .. } => (*action).into(),
             _ => format!("{self:?}").chars().take_while(char::is_ascii_alphabetic).collect(),
+        }
+    }
+
+    /// The step without its writer's answer.
+    pub(crate) fn act(&self) -> &Self {
+        match self {
+            Self::IfAsked(_, step) => step,
+            _ => self,
+        }
+    }
+
+    pub(crate) fn answer(&self) -> Option<Answer> {
+        match self {
+            Self::IfAsked(answer, _) => Some(*answer),
+            _ => None,
         }
     }
 
@@ -404,9 +434,10 @@ impl Step {
     pub(crate) fn fields_mut(&mut self) -> Option<&mut Fields> {
         match self {
             Self::Publish { fields, .. } | Self::WriteBack { fields, .. } => Some(fields),
-            Self::Timed(_, step) | Self::WithReason(_, step) | Self::Crash(_, step) => {
-                step.fields_mut()
-            }
+            Self::Timed(_, step)
+            | Self::WithReason(_, step)
+            | Self::IfAsked(_, step)
+            | Self::Crash(_, step) => step.fields_mut(),
             _ => None,
         }
     }
@@ -481,6 +512,10 @@ impl fmt::Display for Step {
             Self::GuestMail(office) => write!(f, "{office} mails the guests of meetings"),
             Self::MailingList(office, filter) => write!(f, "{office} mails a list: {filter:?}"),
             Self::WithReason(reason, step) => write!(f, "With the reason {reason:?}, {step}"),
+            Self::IfAsked(Answer::Confirm, step) => write!(f, "{step} (confirms if asked)"),
+            Self::IfAsked(Answer::GiveUp, step) => write!(f, "{step} (gives up if asked)"),
+            Self::AfterReading(step) => write!(f, "After reading the policy, {step}"),
+            Self::AddPlatform(office) => write!(f, "{office} adds an account for its platform"),
             Self::Revise { by, policy, field, from, revisions } => {
                 let from = from.map(|day| format!(" from {day}")).unwrap_or_default();
                 write!(f, "{by} of {field} for {policy}{from}: {revisions:?}")

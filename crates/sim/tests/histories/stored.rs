@@ -10,6 +10,7 @@ use super::step::{Fields, Office};
 use super::world::{day, items, text};
 
 pub(crate) const DAYS: [&str; 2] = ["start_date", "end_date"];
+pub(crate) const FROM: &str = "fasti:from";
 pub(crate) const REVIEW: &str = "fasti:review";
 pub(crate) const STATUS: &str = "fasti:status";
 pub(crate) const AMENDMENTS: &str = "fasti:amendments";
@@ -87,6 +88,10 @@ impl Terms {
     pub(crate) fn has_stay(&self, office: Office, day: Date) -> bool {
         let stay = self.on(day, STAY);
         stay == true || lists(&stay, office)
+    }
+
+    pub(crate) fn has_amendments(&self) -> bool {
+        self.0.len() > 1
     }
 
     pub(crate) fn first_day(&self) -> Option<Date> {

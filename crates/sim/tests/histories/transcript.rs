@@ -99,7 +99,7 @@ fn the_caches_change_no_output_after_any_disruption() {
     let disruptions: [fn(&Step) -> bool; 5] = [
         |step| matches!(step, Step::Isolate(_)),
         |step| matches!(step, Step::CloseOffice(_)),
-        |step| matches!(step, Step::Erase { .. }),
+        |step| matches!(step.act(), Step::Erase { .. }),
         |step| matches!(step, Step::RestoreNode(_)),
         |step| matches!(step, Step::Wait { days: 1.. }),
     ];

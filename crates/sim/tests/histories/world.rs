@@ -54,6 +54,8 @@ pub(crate) struct Response {
     pub(crate) bytes: Vec<u8>,
     /// Null unless the body is JSON.
     pub(crate) json: Value,
+    /// The codes of the effects that the writer confirmed to get this response.
+    pub(crate) confirmed: Vec<String>,
 }
 
 impl World {
@@ -311,6 +313,15 @@ impl World {
         if response.is_success() { response.json } else { Value::Null }
     }
 
+    /// The user reads policy A, and approves all of it.
+    #[track_caller]
+    pub(crate) fn approve(&mut self, by: Actor) {
+        let shown = self.get(by, "/v1/policies/A");
+        let etag = shown["etag"].as_str();
+        let response = self.send_if_match(by, "POST /v1/policies/A/approve", &json!({}), etag);
+        assert!(response.is_success(), "an approval by {by}: {}", response.text());
+    }
+
     #[track_caller]
     pub(crate) fn expect(&mut self, by: Actor, line: &str, body: &Value) -> Value {
         let response = self.send(by, line, body);
@@ -319,8 +330,21 @@ impl World {
     }
 
     pub(crate) fn send(&mut self, by: Actor, line: &str, body: &Value) -> Response {
+        self.send_if_match(by, line, body, None)
+    }
+
+    pub(crate) fn send_if_match(
+        &mut self,
+        by: Actor,
+        line: &str,
+        body: &Value,
+        etag: Option<&str>,
+    ) -> Response {
         let text = if body.is_null() { String::new() } else { body.to_string() };
-        self.request(by, line, &[("content-type", "application/json")], text)
+        let quoted = etag.map(|etag| format!("\"{etag}\""));
+        let mut headers = vec![("content-type", "application/json")];
+        headers.extend(quoted.as_deref().map(|etag| ("if-match", etag)));
+        self.request(by, line, &headers, text)
     }
 
     /// `line` is the method and the path.
@@ -345,8 +369,9 @@ impl World {
             (parts, to_bytes(body, usize::MAX).await.unwrap().to_vec())
         });
         let json = serde_json::from_slice(&bytes).unwrap_or_default();
+        let status = parts.status.as_u16();
         let response =
-            Response { status: parts.status.as_u16(), headers: parts.headers, bytes, json };
+            Response { status, headers: parts.headers, bytes, json, confirmed: Vec::new() };
         transcript::add_response(by, line, &response);
         assert_ne!(response.status, 500, "{line} by {by}: {}", response.text());
         response
@@ -395,37 +420,53 @@ impl Response {
         String::from_utf8_lossy(&self.bytes).into()
     }
 
-    /// Whether the writer got a plain success: no error, no warning and no list of problems.
-    pub(crate) fn is_silent(&self) -> bool {
-        self.is_success() && self.warnings().is_empty()
+    /// Whether the node refused the write until its writer confirms it.
+    pub(crate) fn is_question(&self) -> bool {
+        self.status == 409 && text(&self.json["type"]).ends_with(":needs-confirmation")
     }
 
-    /// The text of all warnings and problems, except for [`Self::overwrites`], which excuse nothing else.
+    pub(crate) fn is_confirmed(&self) -> bool {
+        !self.confirmed.is_empty()
+    }
+
+    /// Whether the write succeeded, and its outcomes name no field that it left out.
+    pub(crate) fn is_complete(&self) -> bool {
+        let is_left_out = |outcome: &Value| outcome["outcome"] == "not_applied";
+        self.is_success() && !items(&self.json["outcomes"]).iter().any(is_left_out)
+    }
+
+    /// The text of all warnings. An oracle may require one, but none excuses a result.
     pub(crate) fn warnings(&self) -> String {
-        self.selected_warnings(false)
-    }
-
-    /// The warnings that another user's change was overwritten.
-    pub(crate) fn overwrites(&self) -> String {
-        self.selected_warnings(true)
-    }
-
-    fn selected_warnings(&self, overwrites: bool) -> String {
         let headers = self.headers.get_all("fasti-warning").iter();
-        let headers = headers.map(|value| String::from_utf8_lossy(value.as_bytes()).into());
-        let is_selected = |text: &String| text.contains("overwrites another user's") == overwrites;
-        Vec::from_iter(headers.chain(warnings(&self.json)).filter(is_selected)).join("\n")
+        let mut all: Vec<String> =
+            headers.map(|value| String::from_utf8_lossy(value.as_bytes()).into()).collect();
+        for warning in items(&self.json["warnings"]) {
+            all.push(warning.as_str().map_or_else(|| warning.to_string(), String::from));
+        }
+        all.join("\n")
+    }
+
+    pub(crate) fn warning_codes(&self) -> Vec<&str> {
+        items(&self.json["warning_codes"]).iter().map(text).collect()
     }
 
     /// The stated outcome of a field, or the empty string.
     pub(crate) fn outcome(&self, field: &str) -> &str {
-        let outcome =
-            items(&self.json["outcomes"]).iter().find(|outcome| outcome["field"] == field);
-        outcome.map_or("", |outcome| text(&outcome["outcome"]))
+        text(&self.outcome_item(field)["outcome"])
+    }
+
+    /// The reason in a field's outcome, or the empty string.
+    pub(crate) fn reason(&self, field: &str) -> &str {
+        text(&self.outcome_item(field)["reason"])
     }
 
     pub(crate) fn is_pending(&self) -> bool {
         self.json["pending"] == true || self.headers.contains_key("fasti-pending")
+    }
+
+    fn outcome_item(&self, field: &str) -> &Value {
+        let mut outcomes = items(&self.json["outcomes"]).iter();
+        outcomes.find(|outcome| outcome["field"] == field).unwrap_or(&Value::Null)
     }
 }
 
@@ -434,13 +475,10 @@ fn founding_time() -> i64 {
     zone().to_timestamp(FIRST_DAY.at(20, 0, 0, 0)).unwrap().as_millisecond()
 }
 
-fn warnings(value: &Value) -> Vec<String> {
-    let mut all = Vec::from_iter(items(&value["events"]).iter().flat_map(warnings));
-    for member in ["warnings", "problems", "problem", "kept"].map(|name| &value[name]) {
-        let listed = items(member).iter().chain(member.is_string().then_some(member));
-        all.extend(listed.map(|item| item.as_str().map_or_else(|| item.to_string(), String::from)));
-    }
-    all
+/// A request line with one more parameter in its query.
+pub(crate) fn with_parameter(line: &str, parameter: &str) -> String {
+    let separator = if line.contains('?') { '&' } else { '?' };
+    format!("{line}{separator}{parameter}")
 }
 
 /// An array's items, or none.

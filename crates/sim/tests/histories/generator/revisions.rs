@@ -213,7 +213,7 @@ impl Generator {
         self.steps.push(Step::EditCalendar { place, item, edit });
     }
 
-    /// The misspelled field gets a warning, which excuses no other field.
+    /// The misspelled field makes the whole publication malformed.
     fn misspell(&mut self) {
         let (policy, mut fields) =
             (self.policy(), self.changes(&["title", "limit", "description"]));

@@ -1,14 +1,17 @@
-//! A conflict never ends unnoticed, a choice gives what its card showed, and an approval adopts no undecided passage.
+//! Only an edit of its field ends a conflict, and never unnoticed. A choice gives what its card showed, and an approval adopts no
+//! undecided passage.
 
 use serde_json::{Value, json};
 
 use super::{Fault, Findings, Rule, read_back};
 use crate::histories::passages::{self, LIST, ORIGINAL, TEXT, WorkingCopies};
 use crate::histories::step::{Actor, Office};
+use crate::histories::stored::{AMENDMENTS, FROM, STATUS, conflict_fields};
 use crate::histories::views;
 use crate::histories::world::{Response, World, day, items, text};
 
-const UNNOTICED: Fault = Fault(Rule::SurprisesAreReported, "a conflict ends");
+const UNNAMED: Fault = Fault(Rule::NothingElseChanges, "another field's conflict ends");
+const UNNOTICED: Fault = Fault(Rule::NothingElseChanges, "a conflict ends unnoticed");
 const UNDECIDED: Fault = Fault(Rule::RejectedTextStaysOut, "it is adopted before its decision");
 
 /// The conflicts between edits that an office listed before a request.
@@ -21,14 +24,16 @@ impl Open {
         Self(if is_edit { between_edits(world, office) } else { Vec::new() })
     }
 
+    /// `request` is a publication, an event or a patch, or null for a deletion.
     pub(crate) fn check(
         self,
         world: &mut World,
         office: Office,
+        request: &Value,
         response: &Response,
         findings: &mut Findings,
     ) {
-        if self.0.is_empty() || response.warnings().contains("conflict") {
+        if self.0.is_empty() || response.is_confirmed() {
             return;
         }
         let after = between_edits(world, office);
@@ -39,10 +44,32 @@ impl Open {
                     new["id"] == old["id"] || new["uid"] == old["uid"] && new["kind"] != "field"
                 })
         };
-        if let Some(ended) = self.0.iter().find(|old| !is_settled(old)) {
-            findings.add(UNNOTICED, ended.to_string());
+        for ended in self.0.iter().filter(|old| !is_settled(old)) {
+            if !names_field(request, ended) {
+                findings.add(UNNAMED, ended.to_string());
+            }
+            if !response.warnings().contains("conflict") {
+                findings.add(UNNOTICED, ended.to_string());
+            }
         }
     }
+}
+
+/// Whether a request writes the field of a conflict. Any edit decides whether a canceled event goes on.
+fn names_field(request: &Value, conflict: &Value) -> bool {
+    let path = text(&conflict["path"]);
+    let Some(payload) = request["payload"].as_object() else {
+        let first_segment = path.split('/').next().unwrap_or_default();
+        return conflict["kind"] != "field" || request.get(first_segment).is_some();
+    };
+
+    let removes_amendment = payload.contains_key(AMENDMENTS) && path.contains("/amendments/");
+    let is_named = |name: &str| match name {
+        STATUS => true,
+        AMENDMENTS => payload.contains_key(FROM),
+        _ => payload.contains_key(name),
+    };
+    removes_amendment || conflict_fields(conflict).into_iter().any(is_named)
 }
 
 /// Needs the state right after a resolution.

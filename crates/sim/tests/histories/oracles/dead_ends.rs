@@ -53,9 +53,10 @@ pub(crate) fn is_barred(world: &mut World, by: Actor, policy: &str) -> bool {
 
 /// A conflict can block an approval. If none of its sides is a request, its authors are asked to resolve it.
 fn has_assigned_conflict(world: &mut World, policy: &str) -> bool {
-    let users = [User::Operator, User::Ann, User::Bob];
-    let mut editors = Office::ALL.into_iter().flat_map(|at| users.map(|user| Actor(at, user)));
-    editors.any(|by| {
+    let users = [User::Operator, User::Ann, User::Bob, User::Platform];
+    let all = Office::ALL.into_iter().flat_map(|at| users.map(|user| Actor(at, user)));
+    let editors: Vec<Actor> = all.filter(|by| world.has_user(*by)).collect();
+    editors.into_iter().any(|by| {
         let list = world.get(by, "/v1/duties");
         items(&list["duties"]).iter().any(|duty| {
             is_about(duty, policy) && duty["conflict"]["card"]["blocks_approval"] == true
@@ -85,6 +86,7 @@ fn can_be_done(world: &mut World, by: Actor, duty: &Value, policy: &str, view: &
     approvals.any(|body| dry_run(world, by, policy, "approve", &body).is_success())
 }
 
+/// An act that needs a confirmation is possible.
 fn dry_run(world: &mut World, by: Actor, policy: &str, action: &str, body: &Value) -> Response {
-    world.send(by, &format!("POST /v1/policies/{policy}/{action}?dry_run=true"), body)
+    world.send(by, &format!("POST /v1/policies/{policy}/{action}?dry_run=true&confirm=true"), body)
 }

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::{Fault, Findings, Rule};
 use crate::histories::step::{Actor, Office, POLICIES};
 use crate::histories::views::{Snapshot, compared_days};
-use crate::histories::world::{Response, World, day, items, text};
+use crate::histories::world::{Response, World, day, items, text, with_parameter};
 
 pub(crate) const WARNINGS: Fault = fault("a dry run's warnings");
 
@@ -23,19 +23,20 @@ pub(crate) fn dry_run(
     by: Actor,
     line: &str,
     body: &Value,
+    etag: Option<&str>,
     findings: &mut Findings,
 ) -> Option<Response> {
     let (mut line, mut body) = (line.to_owned(), body.clone());
     if line.starts_with("DELETE") || line.contains("sign-off/retract") || line.contains("/erasures")
     {
         return None;
-    } else if line.ends_with("/undo") {
+    } else if line.contains("/undo") {
         body["preview"] = json!(true);
     } else {
-        line += if line.contains('?') { "&dry_run=true" } else { "?dry_run=true" };
+        line = with_parameter(&line, "dry_run=true");
     }
     let before = world.writes();
-    let response = world.send(by, &line, &body);
+    let response = world.send_if_match(by, &line, &body, etag);
     findings.compare(fault("a dry run writes"), &line, before, world.writes());
     Some(response)
 }
@@ -44,8 +45,8 @@ pub(crate) fn prediction(predicted: &Response, actual: &Response, findings: &mut
     findings.compare(
         WARNINGS,
         "Compared with the real write's, they are",
-        actual.warnings() + &actual.overwrites(),
-        predicted.warnings() + &predicted.overwrites(),
+        actual.warnings(),
+        predicted.warnings(),
     );
     let [predicted, actual] = [predicted, actual].map(|response| {
         (response.is_success(), response.is_pending(), response.json["effects"].to_string())

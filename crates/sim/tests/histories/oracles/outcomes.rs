@@ -73,13 +73,10 @@ impl SentTimes {
             let outcome = response.outcome(name);
             let is_superseded = is_plain && times.fields.get(name).copied() > time;
             let is_right = match outcome {
-                "not_applied" => {
-                    !response.is_silent() && (has_base || is_late && overtaken.contains(&name))
-                }
+                "not_applied" => has_base || is_late && overtaken.contains(&name),
                 _ if is_superseded => false,
-                "pending" => ["is pending;", "awaits approval"]
-                    .iter()
-                    .any(|words| response.warnings().contains(words)),
+                // An applied write can repeat the value of a pending change.
+                "pending" => response.is_pending() || !response.reason(name).is_empty(),
                 // Beside a pending change, a publication can repeat a term that is in force.
                 "applied" => !(has_base && response.is_pending()),
                 "conflict" => has_base && !is_ancient,
@@ -129,26 +126,21 @@ fn millisecond(value: &Value) -> Option<Timestamp> {
     Timestamp::from_millisecond(value.as_i64()?).ok()
 }
 
-/// Each text that a user changed in an existing event has an outcome, which reading the event confirms. A warning about
-/// something else excuses nothing. Generated texts are unique, so each one is a change.
+/// Each text that a user changed in an existing event has an outcome, which reading the event confirms. Generated
+/// texts are unique, so each one is a change.
 pub(crate) fn save(patch: &Fields, response: &Response, event: &Value, findings: &mut Findings) {
     if !response.is_success() {
         return;
     }
-    let outcomes = items(&response.json["outcomes"]);
     for name in ["title", "description"] {
         let Some(value) = patch.get(name) else { continue };
-        let stated = outcomes.iter().find(|outcome| outcome["field"] == name);
-        let stated = stated.unwrap_or(&Value::Null);
         let is_stored = event[name] == *value;
-        let is_explained = items(&response.json["warnings"]).iter().any(|warning| {
-            stated["reason"].as_str().is_some_and(|reason| text(warning).contains(reason))
-        });
-        let is_right = match stated["outcome"].as_str() {
-            Some("applied") => is_stored && !response.is_pending(),
-            Some("pending") => is_stored && response.is_pending(),
-            Some("conflict") => is_stored && is_explained,
-            Some("not_applied") => !is_stored && is_explained,
+        let is_explained = !response.reason(name).is_empty();
+        let is_right = match response.outcome(name) {
+            "applied" => is_stored && !response.is_pending(),
+            "pending" => is_stored && response.is_pending(),
+            "conflict" => is_stored && is_explained,
+            "not_applied" => !is_stored && is_explained,
             _ => false,
         };
         if !is_right {

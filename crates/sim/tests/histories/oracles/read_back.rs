@@ -1,4 +1,4 @@
-//! After a write, reading back gives what was sent, or the writer was told why not.
+//! After a write, reading back gives what was sent, unless an outcome names the field. No warning excuses a field.
 
 use std::collections::BTreeSet;
 
@@ -22,43 +22,68 @@ pub(crate) const fn fault(input: &'static str) -> Fault {
 /// The fields of a publication that are no terms of a day.
 const OPTIONS: [&str; 4] = ["fasti:from", "fasti:review", "fasti:amendments", "fasti:replaces"];
 
-/// The words other than its quoted name by which a warning can name a field.
-const LABELS: [(&str, &str); 11] = [
-    ("title", "\"Title\""),
-    ("description", "\"Text\""),
-    ("start_date", "\"First day\""),
-    ("end_date", "\"Last day\""),
-    ("fasti:offices", "\"Offices\""),
-    ("fasti:meeting", "\"Meeting\""),
-    ("fasti:implement_by", "\"Sign-off due\""),
-    ("fasti:implement_by", "repeated due date"),
-    ("fasti:suspended", "\"Suspended for\""),
-    ("fasti:suspended", "fasti:suspended repeats"),
-    ("fasti:moved_meetings", "so moving it has no effect"),
-];
-
-/// The fields that must read back. A warning excuses only those that it names.
-pub(crate) fn unexcused(fields: &Fields, response: &Response) -> Fields {
-    let (warnings, mut fields) = (response.warnings(), fields.clone());
-    // An import lists the fields whose later edits it keeps.
-    let reasons = items(&response.json["warnings"]).iter().map(|warning| text(&warning["reason"]));
-    let kept = reasons.filter_map(|reason| reason.strip_prefix("kept later edits of "));
-    let kept = Vec::from_iter(kept.flat_map(|names| names.split(", ")));
-    fields.retain(|name, _| !kept.contains(&name.as_str()));
-    fields.retain(|name, _| {
-        let is_label = |(field, label): &(&str, &str)| field == name && warnings.contains(label);
-        !warnings.contains(&format!("\"{name}\""))
-            && !warnings.contains(&format!("\"{name}/"))
-            && !LABELS.iter().any(is_label)
-    });
+/// The fields that must read back.
+pub(crate) fn applied(fields: &Fields, response: &Response) -> Fields {
+    let mut fields = fields.clone();
+    fields.retain(|name, _| !is_held_back(name, response));
     fields
 }
 
-/// Whether an import says that it left out a policy's whole row.
-pub(crate) fn is_row_skipped(policy: &str, response: &Response) -> bool {
-    let warnings = items(&response.json["warnings"]).iter();
-    let skips = warnings.filter(|warning| text(&warning["reason"]).starts_with("skipped"));
-    skips.chain(items(&response.json["problems"])).any(|message| message["item"] == policy)
+/// Whether an outcome says that a field or one of its members was not written, or awaits approval although the write does not.
+pub(crate) fn is_held_back(name: &str, response: &Response) -> bool {
+    items(&response.json["outcomes"]).iter().any(|outcome| {
+        let is_about_field = text(&outcome["field"]).split('/').next() == Some(name);
+        let is_held = match text(&outcome["outcome"]) {
+            "not_applied" => true,
+            "pending" => !response.is_pending(),
+            _ => false,
+        };
+        is_about_field && is_held
+    })
+}
+
+/// Whether an undo succeeded, and names no field that it kept and no event at which it failed.
+pub(crate) fn is_undo_complete(response: &Response) -> bool {
+    let is_undone = |event: &Value| items(&event["kept"]).is_empty() && event["problem"].is_null();
+    response.is_success() && items(&response.json["events"]).iter().all(is_undone)
+}
+
+/// The changed cells of an imported row that must read back. An import has counts and `problems` in place of outcomes.
+pub(crate) fn imported(
+    world: &mut World,
+    by: Actor,
+    policy: &str,
+    cells: &Fields,
+    report: &Response,
+) -> Fields {
+    let path = format!("/v1/events/{}/history?limit=1000", policy_uid(policy));
+    let history = world.find(by.0.operator(), &path);
+
+    // An import does not undo an erasure.
+    let is_erased = history.is_null() && counts(report, "skipped");
+    let is_refused = items(&report.json["problems"]).iter().any(|row| row["item"] == policy);
+    if is_erased || is_refused {
+        return Fields::new();
+    }
+
+    // A value that the policy had earlier comes from an outdated file. Only a day can recur, because texts are unique.
+    let history = history.to_string();
+    let mut cells = cells.clone();
+    cells.retain(|name, value| {
+        let is_outdated = name == "start_date" && history.contains(text(value));
+        !(is_outdated && counts(report, "kept"))
+    });
+    cells
+}
+
+/// Whether an import counts a row as pending, and this policy awaits an approval. `policy` is its resource.
+pub(crate) fn is_row_pending(policy: &Value, report: &Response) -> bool {
+    let is_unadopted = ["draft", "proposed", "rejected"].contains(&text(&policy["stage"]));
+    counts(report, "pending") && (is_unadopted || policy["changed"] == true)
+}
+
+fn counts(report: &Response, name: &str) -> bool {
+    report.json[name].as_u64().is_some_and(|count| count > 0)
 }
 
 /// The fields that were sent are terms on their day.
@@ -130,7 +155,10 @@ pub(crate) fn edition(
             .map_or("draft", |report| text(&report["compliance"]["standing"]))
     });
     let stated = response.json["standings"].as_object().and_then(|counts| counts.keys().next());
-    let is_kept_in_force = status == "Repealed" && after == "in_force" && response.is_silent();
+    let is_held = ["pending", "skipped", "kept"].into_iter().any(|name| counts(response, name));
+    let is_applied =
+        response.is_success() && !is_held && items(&response.json["problems"]).is_empty();
+    let is_kept_in_force = status == "Repealed" && after == "in_force" && is_applied;
     if stated.is_some_and(|stated| stated != after)
         || status != "Active" && before == "draft" && after == "in_force"
         || is_kept_in_force

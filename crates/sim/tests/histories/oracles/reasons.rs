@@ -28,7 +28,8 @@ impl<'a> Reasoned<'a> {
         reason: &'a str,
     ) -> Self {
         let history_path = format!("/v1/events/{}/history", policy_uid(policy));
-        let effects = world.send(by, &format!("{line}?dry_run=true"), body).json["effects"].take();
+        let dry_run = format!("{line}?dry_run=true&confirm=true");
+        let effects = world.send(by, &dry_run, body).json["effects"].take();
         Self { by, reason, history: world.find(by, &history_path), history_path, effects }
     }
 

@@ -16,6 +16,8 @@ use crate::histories::world::{World, items, text};
 
 pub(crate) const UNLISTED: Fault = Fault(Rule::RolesHold, "a pending value is on nobody's list");
 pub(crate) const UNTOLD: Fault = Fault(Rule::RolesHold, "a pending value ends without a notice");
+pub(crate) const UNSEEN: Fault =
+    Fault(Rule::NothingElseChanges, "an approval signs several unseen changes");
 
 const FOLLOWED: [&str; 4] = ["/title", "/limit", "policy/start", "policy/end"];
 const CORE_APPROVERS: [Actor; 2] =
@@ -103,6 +105,25 @@ impl Requests {
                 false
             }
         });
+    }
+
+    /// Whether a policy's working copy has the values of several edits, and no proposal has asked to approve them together.
+    pub(crate) fn has_several_unproposed(
+        &self,
+        world: &mut World,
+        office: Office,
+        policy: &str,
+    ) -> bool {
+        let history = history(world, office.operator(), policy, 1000);
+        let mut positions = BTreeSet::new();
+        for request in self.0.iter().filter(|request| request.policy == policy) {
+            if matches!(request.place(world, office), Place::WorkingCopy) {
+                positions.extend(history.iter().position(|edit| edit["entry"] == request.entry));
+            }
+        }
+
+        let Some(last) = positions.last() else { return false };
+        positions.len() > 1 && history[*last..].iter().all(|edit| edit["decision"].is_null())
     }
 
     /// Needs connected offices. `approver` is a user who may approve.

@@ -1,159 +1,286 @@
-//! A write that has a surprising effect says so. The effect is the difference between two snapshots.
+//! A write ends or rewrites nothing that it does not name, unless its writer has confirmed that kind of effect. The effect is the
+//! difference between two snapshots. No warning excuses it.
+//!
+//! A value that was adopted today has no past to protect. So the past, a mark and a running policy count only if they are as they
+//! were at the end of an earlier day.
 
 use std::collections::BTreeSet;
 
 use jiff::ToSpan as _;
-use jiff::civil::Date;
+use jiff::civil::{Date, DateTime};
 use serde_json::Value;
 
+use super::resends::Publication;
 use super::{Fault, Findings, Rule};
 use crate::histories::icalendar::Occurrence;
 use crate::histories::step::{Fields, Office};
-use crate::histories::views::{Snapshot, plain};
+use crate::histories::stored::{AMENDMENTS, DAYS, STATUS, STAY, Terms};
+use crate::histories::views::{Agenda, Snapshot, plain};
 use crate::histories::world::{Response, day, items, text};
 
+pub(crate) const PAST_STANDING: Fault = fault("a past standing changes");
+const PAST_MEETING: Fault = fault("a past meeting changes");
+const OUT_OF_FORCE: Fault = fault("a running policy goes out of force");
+const MARK: Fault = fault("a mark is cleared");
+pub(crate) const OTHER_FIELD: Fault = fault("a field that the request lacks changes");
+const PAST_DEADLINE: Fault = fault("a past deadline changes");
+const EARLIER_DEADLINE: Fault = fault("a dated write changes earlier deadlines");
+const STAY_LIFTED: Fault = fault("a stay is lifted");
+const SIGN_OFF: Fault = fault("a sign-off stops counting");
+const BOTH_IN_FORCE: Fault = fault("both a policy and its successor are in force");
+const OTHER_DEADLINE: Fault = fault("another policy's deadline is canceled");
+const EARLY_CANCELLATION: Fault = fault("a cancellation does not wait for its last day");
+const IGNORED_STATUS: Fault = Fault(Rule::WritesReadBack, "a status is ignored");
+
 const fn fault(effect: &'static str) -> Fault {
-    Fault(Rule::SurprisesAreReported, effect)
+    Fault(Rule::NothingElseChanges, effect)
 }
 
-/// The words by which a warning announces another standing. Meetings and deadlines follow the standing.
-const STANDING: [&str; 3] = ["changes the standing", "out of force", "lifts a stay"];
-
-/// Reports the surprises that `check` finds, except for those that a warning announces (effects.md, "Surprising effects").
-pub(crate) fn unless_announced(
+/// Reports the surprises that `check` finds, except for those that the writer was asked about and confirmed.
+pub(crate) fn unless_confirmed(
     response: &Response,
     findings: &mut Findings,
     check: impl FnOnce(&mut Findings),
 ) {
-    let (warnings, mut surprises) = (response.warnings(), Findings::default());
+    let mut surprises = Findings::default();
     check(&mut surprises);
-    let says = |words: &str| warnings.contains(words);
-    let changes_standing = STANDING.into_iter().any(says);
+
     for surprise in surprises.found {
-        let is_announced = match surprise.fault.1 {
-            "a past standing changes" => changes_standing,
-            "a running policy goes out of force" => says("out of force"),
-            "a stay is lifted" => says("lifts a stay"),
-            "a past meeting changes" => changes_standing || says("changes past meetings"),
-            "a past deadline changes" => changes_standing || says("the deadline"),
-            "a mark is cleared" => says("clears a late") || says("stops a sign-off"),
-            "a sign-off stops counting" => says("stops a sign-off"),
-            "a dated write changes earlier deadlines" => says("deadlines are never dated"),
-            "an amendment is overwritten" => says("in the existing amendment"),
-            "a cancellation does not wait for its last day" => says("not after its last day"),
-            "a policy with new days stays canceled" => says("stays canceled"),
-            "a status is ignored" => says("\"fasti:status\": ignored"),
-            "neither a policy nor its predecessor is in force" => says("leaves neither"),
-            "both a policy and its successor are in force" => says("puts both"),
-            "another policy's deadline is canceled" => says("cancels the deadline"),
-            _ => false,
-        };
-        if !is_announced {
-            findings.add(surprise.fault, surprise.evidence);
+        let codes = codes_of(surprise.fault);
+        if !response.confirmed.iter().any(|code| codes.contains(&code.as_str())) {
+            let evidence = format!("{}\n  confirmed {:?}", surprise.evidence, response.confirmed);
+            findings.add(surprise.fault, evidence);
         }
     }
 }
 
-/// A write that took effect.
-pub(crate) struct Write<'a> {
+/// The codes by which a question can ask about a surprise.
+fn codes_of(surprise: Fault) -> &'static [&'static str] {
+    match surprise {
+        // Meetings and deadlines follow the standing.
+        PAST_STANDING | PAST_MEETING | PAST_DEADLINE => {
+            &["past_changed", "out_of_force", "stay_lifted"]
+        }
+        OUT_OF_FORCE | EARLY_CANCELLATION => &["out_of_force"],
+        STAY_LIFTED => &["stay_lifted"],
+        MARK | SIGN_OFF => &["duty_cleared"],
+        BOTH_IN_FORCE => &["both_in_force"],
+        EARLIER_DEADLINE | OTHER_DEADLINE => &["deadline_canceled"],
+        _ => &[],
+    }
+}
+
+/// An office's view of one policy around an act.
+#[derive(Clone, Copy)]
+pub(crate) struct Act<'a> {
     pub(crate) policy: &'a str,
-    /// The request's fields, named as in a publication.
-    pub(crate) fields: &'a Fields,
+    /// At the end of the last earlier day on which anything happened. `None` on the first day.
+    pub(crate) yesterday: Option<&'a Snapshot>,
     pub(crate) before: &'a Snapshot,
     pub(crate) after: &'a Snapshot,
+}
+
+/// An edit that took effect.
+pub(crate) struct Write<'a> {
+    pub(crate) act: Act<'a>,
+    /// The request's fields, named as in a publication.
+    pub(crate) fields: &'a Fields,
     /// The terms before the write, today or on the day of `fasti:from`.
     pub(crate) old_terms: &'a Fields,
+}
+
+impl Act<'_> {
+    /// A running policy stays in force.
+    pub(crate) fn check_in_force(&self, findings: &mut Findings) {
+        let Self { policy, before, after, .. } = *self;
+        let Some(yesterday) = self.settled() else { return };
+
+        for office in Office::ALL {
+            let binds = |snapshot: &Snapshot| {
+                snapshot.periods(policy, office).standing(snapshot.today) == "in_force"
+            };
+            let standing = text(&after.row(policy, office)["standing"]);
+            let is_unadopted = !after.is_adopted(policy) || standing == "upcoming";
+            if binds(yesterday) && binds(before) && is_unadopted {
+                findings.add(OUT_OF_FORCE, format!("{policy} at {office} is {standing:?}"));
+            }
+        }
+    }
+
+    /// A late, overdue or missed mark stays, and a sign-off keeps counting.
+    pub(crate) fn check_marks(&self, findings: &mut Findings) {
+        let Self { policy, before, after, .. } = *self;
+        let Some(yesterday) = self.settled() else { return };
+        if self.moves_days() {
+            return;
+        }
+        let is_marked =
+            |duty: &Value| ["late", "overdue", "missed"].contains(&text(&duty["state"]));
+
+        for office in Office::ALL {
+            for old in items(&before.row(policy, office)["duties"]) {
+                let [earlier, new] = [yesterday, after].map(|snapshot| {
+                    let mut duties = items(&snapshot.row(policy, office)["duties"]).iter();
+                    duties.find(|duty| duty["request"] == old["request"]).unwrap_or(&Value::Null)
+                });
+                let is_from_today = ["due", "signed"].iter().any(|name| earlier[name] != old[name]);
+                if is_from_today {
+                    continue;
+                }
+
+                let evidence = format!("{policy} at {office}: {old} -> {new}");
+                let is_unanswered = ["open", "overdue", "missed"].contains(&text(&new["state"]));
+                if is_marked(old) && !is_marked(new) {
+                    findings.add(MARK, evidence);
+                } else if old["signed"].is_string() && is_unanswered {
+                    findings.add(SIGN_OFF, evidence);
+                }
+            }
+        }
+    }
+
+    /// A superseded policy does not return beside its successor.
+    pub(crate) fn check_succession(&self, findings: &mut Findings) {
+        let Self { policy, before, after, .. } = *self;
+        let Some(report) = before.policies.get(policy) else { return };
+        let Some(successor) = report["superseded_by"].as_str() else { return };
+
+        for office in Office::ALL {
+            let is_in_force = |id: &str| after.row(id, office)["standing"] == "in_force";
+            let was_superseded = before.row(policy, office)["standing"] == "superseded";
+            if was_superseded && is_in_force(policy) && is_in_force(successor) {
+                findings.add(BOTH_IN_FORCE, format!("{policy} at {office}"));
+            }
+        }
+    }
+
+    /// A decision leaves other policies' upcoming deadlines in the calendar, or its policy has one on that day.
+    pub(crate) fn check_other_deadlines(&self, findings: &mut Findings) {
+        let Self { policy, before, after, .. } = *self;
+        let days = |snapshot: &Snapshot, id: &str| -> BTreeSet<Date> {
+            let all = snapshot.agenda.deadlines(id).map(|deadline| deadline.start.date());
+            all.filter(|day| *day >= snapshot.today).collect()
+        };
+
+        for other in before.policies.keys().filter(|id| *id != policy) {
+            let kept = &days(after, other) | &days(after, policy);
+            for day in days(before, other).difference(&kept) {
+                findings.add(OTHER_DEADLINE, format!("{other}, {day}"));
+            }
+        }
+    }
+
+    /// A new first or last day names all that follows from it, also when it is approved or undone.
+    fn moves_days(&self) -> bool {
+        let [old, new] = [self.before, self.after].map(|snapshot| {
+            let report = snapshot.policies.get(self.policy).unwrap_or(&Value::Null);
+            &report["compliance"]["content"]["fasti:policy"]
+        });
+        old["start"] != new["start"] || old["end"] != new["end"]
+    }
+
+    /// Yesterday's snapshot, if the policy bound the same offices on the same days then as before the act.
+    fn settled(&self) -> Option<&Snapshot> {
+        let Self { policy, before, .. } = *self;
+        let yesterday = self.yesterday?;
+        let is_same = |office| {
+            yesterday.periods(policy, office).in_force()
+                == before.periods(policy, office).in_force()
+        };
+        let is_adopted = yesterday.is_adopted(policy) && before.is_adopted(policy);
+        (is_adopted && Office::ALL.into_iter().all(is_same)).then_some(yesterday)
+    }
 }
 
 impl Write<'_> {
     pub(crate) fn check(&self, findings: &mut Findings) {
         // Creating a policy is never surprising.
-        if !self.before.is_adopted(self.policy) {
+        if !self.act.before.is_adopted(self.act.policy) {
             return;
         }
-        for office in Office::ALL {
-            self.check_standings(office, findings);
-        }
-        self.check_calendar(findings);
+        self.check_stays(findings);
         self.check_cancellation(findings);
-        succession(self.policy, self.before, self.after, findings);
-        marks(self.policy, self.before, self.after, findings);
-    }
+        self.act.check_succession(findings);
 
-    fn check_standings(&self, office: Office, findings: &mut Findings) {
-        let (policy, today) = (self.policy, self.before.today);
-        let [before, after] =
-            [self.before, self.after].map(|snapshot| snapshot.periods(policy, office));
-        let (old, new) = (before.in_force(), after.in_force());
-        if let Some(day) = old.symmetric_difference(&new).find(|day| self.is_unnamed_past(**day)) {
-            let (old, new) = (before.standing(*day), after.standing(*day));
-            findings.add(
-                fault("a past standing changes"),
-                format!("{policy} at {office} on {day}: {old:?} -> {new:?}"),
-            );
-        }
-        let standing = text(&self.after.row(policy, office)["standing"]);
-        if old.contains(&today) && ["upcoming", "draft"].contains(&standing) {
-            findings.add(
-                fault("a running policy goes out of force"),
-                format!("{policy} at {office} is {standing}"),
-            );
-        }
-        // `false` names every office, but a list names only those that it suspends.
-        if self.fields.get("fasti:suspended").is_some_and(Value::is_array)
-            && let Some(day) = before.days("suspended").intersection(&new).next()
-        {
-            findings.add(
-                fault("a stay is lifted"),
-                format!("{policy} is in force at {office} again from {day}"),
-            );
+        let Some(yesterday) = self.act.settled() else { return };
+        self.check_past_standings(findings);
+        let names_days = DAYS.into_iter().any(|name| self.changes(name));
+        if !names_days || !self.act.moves_days() {
+            self.check_past_calendar(&yesterday.agenda, findings);
+            self.act.check_in_force(findings);
+            self.act.check_marks(findings);
         }
     }
 
-    /// A request that names days or a status expects them to count.
-    fn check_cancellation(&self, findings: &mut Findings) {
-        let today = self.before.today;
-        let is_canceled = |snapshot: &Snapshot| {
-            let mut offices = Office::ALL.into_iter();
-            offices.any(|office| snapshot.row(self.policy, office)["standing"] == "cancelled")
-        };
-        let new_day = |name: &str| {
-            let sent = self.fields.get(name).filter(|sent| self.old_terms.get(name) != Some(*sent));
-            // A newer change can win over it.
-            let adopted = &self.after.policies.get(self.policy)?["compliance"]["content"];
-            let stored = &adopted["fasti:policy"][name.trim_end_matches("_date")];
-            day(sent.filter(|sent| *sent == stored)?)
-        };
-        let mut add = |effect| findings.add(fault(effect), format!("{:?}", self.fields));
+    fn changes(&self, name: &str) -> bool {
+        self.fields.get(name).is_some_and(|new| day(new) != self.old_terms.get(name).and_then(day))
+    }
 
-        if !is_canceled(self.after) {
-            if self.fields.get("fasti:status").is_some_and(|status| status == "cancelled") {
-                add("a status is ignored");
+    fn check_past_standings(&self, findings: &mut Findings) {
+        let Act { policy, before, after, .. } = self.act;
+        for office in Office::ALL {
+            let [old, new] = [before, after].map(|snapshot| snapshot.periods(policy, office));
+            let changed = &old.in_force() ^ &new.in_force();
+            if let Some(day) = changed.into_iter().find(|day| self.is_unnamed_past(*day)) {
+                let [old, new] = [old.standing(day), new.standing(day)];
+                let evidence = format!("{policy} at {office} on {day}: {old:?} -> {new:?}");
+                findings.add(PAST_STANDING, evidence);
             }
+        }
+    }
+
+    /// `false` names every office, but a list names only those that it suspends.
+    fn check_stays(&self, findings: &mut Findings) {
+        let Act { policy, before, after, .. } = self.act;
+        if !self.fields.get(STAY).is_some_and(Value::is_array) {
             return;
         }
-        let has_future_last_day = new_day("end_date") >= Some(today);
-        let has_future_first_day = new_day("start_date") >= Some(today);
-        match is_canceled(self.before) {
-            false if has_future_last_day => add("a cancellation does not wait for its last day"),
-            true if has_future_first_day || has_future_last_day => {
-                add("a policy with new days stays canceled");
+
+        for office in Office::ALL {
+            let suspended = before.periods(policy, office).days("suspended");
+            let in_force = after.periods(policy, office).in_force();
+            if let Some(day) = suspended.intersection(&in_force).next() {
+                let evidence = format!("{policy} is in force at {office} again from {day}");
+                findings.add(STAY_LIFTED, evidence);
             }
-            _ => {}
         }
     }
 
-    fn check_calendar(&self, findings: &mut Findings) {
-        let starts = |all: &mut dyn Iterator<Item = &Occurrence>| {
-            BTreeSet::from_iter(
-                all.map(|item| item.start).filter(|start| self.is_unnamed_past(start.date())),
-            )
-        };
-        let [before, after] = [self.before, self.after].map(|snapshot| &snapshot.agenda);
-        let [old, new] = [before, after].map(|agenda| starts(&mut agenda.meetings(self.policy)));
-        findings.compare_sets(fault("a past meeting changes"), self.policy, &old, &new);
-        let [old, new] = [before, after].map(|agenda| starts(&mut agenda.deadlines(self.policy)));
-        findings.compare_sets(fault("a past deadline changes"), self.policy, &old, &new);
+    /// A request that names a last day or a status expects it to count.
+    fn check_cancellation(&self, findings: &mut Findings) {
+        let Act { policy, before, after, .. } = self.act;
+        let [was_canceled, is_canceled] = [before, after].map(|snapshot| {
+            let mut offices = Office::ALL.into_iter();
+            offices.any(|office| snapshot.row(policy, office)["standing"] == "cancelled")
+        });
+
+        let asks_to_cancel = self.fields.get(STATUS).is_some_and(|status| status == "cancelled");
+        if asks_to_cancel && !is_canceled {
+            findings.add(IGNORED_STATUS, format!("{:?}", self.fields));
+        }
+
+        let last_day = self.fields.get("end_date").and_then(day);
+        let has_later_last_day = self.changes("end_date") && last_day > Some(before.today);
+        if has_later_last_day && is_canceled && !was_canceled {
+            findings.add(EARLY_CANCELLATION, format!("{:?}", self.fields));
+        }
+    }
+
+    fn check_past_calendar(&self, yesterday: &Agenda, findings: &mut Findings) {
+        let Act { policy, before, after, .. } = self.act;
+        let agendas = [yesterday, &before.agenda, &after.agenda];
+        let meetings = agendas.map(|agenda| self.unnamed_starts(agenda.meetings(policy)));
+        let deadlines = agendas.map(|agenda| self.unnamed_starts(agenda.deadlines(policy)));
+
+        for (fault, [earlier, old, new]) in [(PAST_MEETING, meetings), (PAST_DEADLINE, deadlines)] {
+            if earlier == old {
+                findings.compare_sets(fault, policy, &old, &new);
+            }
+        }
+    }
+
+    fn unnamed_starts<'a>(&self, all: impl Iterator<Item = &'a Occurrence>) -> BTreeSet<DateTime> {
+        all.map(|item| item.start).filter(|start| self.is_unnamed_past(start.date())).collect()
     }
 
     /// A request names the days between an old and a new date, and the days from that of an amendment on.
@@ -180,128 +307,54 @@ impl Write<'_> {
             }
             _ => false,
         };
-        subject < self.before.today && !self.fields.iter().any(names)
+        subject < self.act.before.today && !self.fields.iter().any(names)
     }
 }
 
-/// An act on a policy leaves exactly one of it and its predecessor or successor in force.
-pub(crate) fn succession(
-    policy: &str,
-    before: &Snapshot,
-    after: &Snapshot,
+/// A publication changes no other field of the working copy, in any period. The values are the policy's resource.
+pub(crate) fn other_fields(
+    publication: &Publication<'_>,
+    [before, after]: [&Value; 2],
     findings: &mut Findings,
 ) {
-    let successor_of = |id: &str| before.policies.get(id)?["superseded_by"].as_str();
-    for office in Office::ALL {
-        let was = |id: &str, standing: &str| before.row(id, office)["standing"] == standing;
-        let is = |id: &str, standing: &str| after.row(id, office)["standing"] == standing;
+    // Removing an amendment names all of its fields.
+    if before.is_null() || publication.fields.contains_key(AMENDMENTS) {
+        return;
+    }
 
-        let is_canceled = was(policy, "in_force") && is(policy, "cancelled");
-        let stays_superseded =
-            |id: &String| successor_of(id) == Some(policy) && is(id, "superseded");
-        let is_any_in_force = after.policies.keys().any(|id| is(id, "in_force"));
-        if is_canceled && !is_any_in_force && after.policies.keys().any(stays_superseded) {
-            let effect = "neither a policy nor its predecessor is in force";
-            findings.add(fault(effect), format!("{policy} at {office}"));
-        }
-
-        let returns = was(policy, "superseded") && is(policy, "in_force");
-        if returns && successor_of(policy).is_some_and(|successor| is(successor, "in_force")) {
-            let effect = "both a policy and its successor are in force";
-            findings.add(fault(effect), format!("{policy} at {office}"));
+    let [old, new] = [before, after].map(|policy| Terms::of(&policy["content"]));
+    for name in old.differences(&new) {
+        let is_named = match name.as_str() {
+            STATUS => publication.sets_status(),
+            _ => publication.fields.contains_key(&name),
+        };
+        if !is_named {
+            let [old, new] = [old.values(&name), new.values(&name)];
+            findings.add(OTHER_FIELD, format!("{name}: {old:?} -> {new:?}"));
         }
     }
 }
 
-/// A decision on one policy leaves the others' upcoming deadlines in the calendar, or has one of its own on that day.
-pub(crate) fn other_deadlines(
-    policy: &str,
-    before: &Snapshot,
-    after: &Snapshot,
-    findings: &mut Findings,
-) {
-    let days = |snapshot: &Snapshot, id: &str| -> BTreeSet<Date> {
-        let all = snapshot.agenda.deadlines(id).map(|deadline| deadline.start.date());
-        all.filter(|day| *day >= snapshot.today).collect()
-    };
-    for other in before.policies.keys().filter(|id| *id != policy) {
-        let kept = &days(after, other) | &days(after, policy);
-        for day in days(before, other).difference(&kept) {
-            findings.add(fault("another policy's deadline is canceled"), format!("{other}, {day}"));
-        }
-    }
-}
-
-/// A late, overdue or missed mark stays, and a sign-off keeps counting.
-pub(crate) fn marks(policy: &str, before: &Snapshot, after: &Snapshot, findings: &mut Findings) {
-    for office in Office::ALL {
-        for old in items(&before.row(policy, office)["duties"]) {
-            let mut duties = items(&after.row(policy, office)["duties"]).iter();
-            let new = duties.find(|duty| duty["request"] == old["request"]).unwrap_or(&Value::Null);
-            let is_marked =
-                |duty: &Value| ["late", "overdue", "missed"].contains(&text(&duty["state"]));
-            let is_unanswered = ["open", "overdue", "missed"].contains(&text(&new["state"]));
-            if is_marked(old) && !is_marked(new) {
-                findings.add(
-                    fault("a mark is cleared"),
-                    format!("{policy} at {office}: {old} -> {new}"),
-                );
-            } else if old["signed"].is_string() && is_unanswered {
-                findings.add(
-                    fault("a sign-off stops counting"),
-                    format!("{policy} at {office}: {old} -> {new}"),
-                );
-            }
-        }
-    }
-}
-
-/// An amendment changes no earlier day, and overwrites no value of another amendment of its day.
-/// It `may_overwrite` if it has a base, or its response names the other user's change.
-/// `terms` has the payloads of [`days_around`], before and after the write.
-pub(crate) fn amendment(
-    fields: &Fields,
-    may_overwrite: bool,
-    terms: [[Value; 3]; 2],
-    findings: &mut Findings,
-) {
+/// An amendment keeps the deadlines before its day. The values are the terms of [`days_around`], before and after it.
+pub(crate) fn amendment([old, new]: [&[Value; 2]; 2], findings: &mut Findings) {
+    let [_, amended] = new;
+    let from = day(&amended["on"]);
     // An amendment that precedes the first day leaves no earlier days.
-    let from = day(&terms[1][2]["on"]);
-    let has_earlier_days = day(&terms[1][2]["payload"]["start_date"]) < from;
-    let [[old_past, old_eve, old], [new_past, _, new]] =
-        terms.map(|all| all.map(|terms| plain(&terms["payload"])));
-    let deadlines = |terms: &Fields| {
-        let earlier = terms
-            .get("fasti:deadlines")
-            .into_iter()
-            .flat_map(members)
-            .filter(|(_, due)| day(due) < from);
-        Vec::from_iter(earlier.map(|(name, due)| format!("{name}: {due}")))
-    };
-    if has_earlier_days && old_past.contains_key("fasti:deadlines") {
-        findings.compare(
-            fault("a dated write changes earlier deadlines"),
-            "deadlines",
-            deadlines(&old_past),
-            deadlines(&new_past),
-        );
-    }
-    for name in
-        ["title", "description", "limit"].into_iter().filter(|name| fields.contains_key(*name))
-    {
-        let was_amended = old.contains_key(name) && old.get(name) != old_eve.get(name);
-        if was_amended && !may_overwrite && old.get(name) != new.get(name) {
-            findings.add(
-                fault("an amendment is overwritten"),
-                format!("{name}: {} -> {:?}", old[name], new.get(name)),
-            );
+    let has_earlier_days = day(&amended["payload"]["start_date"]) < from;
+
+    let [old_past, new_past] = [old, new].map(|[past, _]| plain(&past["payload"]));
+    let deadlines = |terms: &Fields| terms.get("fasti:deadlines").cloned().unwrap_or_default();
+    let [old_days, new_days] = [deadlines(&old_past), deadlines(&new_past)];
+    for (name, due) in members(&old_days) {
+        if has_earlier_days && day(due) < from && new_days[name] != *due {
+            findings.add(EARLIER_DEADLINE, format!("{name}: {due} -> {}", new_days[name]));
         }
     }
 }
 
-/// A past day before an amendment, its eve, and its day.
-pub(crate) fn days_around(from: Date, today: Date) -> [Date; 3] {
-    [from.min(today) - 1.day(), from - 1.day(), from]
+/// A past day before an amendment, and its day.
+pub(crate) fn days_around(from: Date, today: Date) -> [Date; 2] {
+    [from.min(today) - 1.day(), from]
 }
 
 /// Restoring a calendar server is no request, so it cancels nothing.

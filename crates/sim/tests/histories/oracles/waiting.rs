@@ -50,9 +50,9 @@ impl Waiting {
             return true;
         }
         self.field.clone_from(after);
-        // Keeping a removed amendment keeps its values. Choosing a value is an edit, which can end a conflict with a warning.
+        // Keeping a removed amendment keeps its values. Choosing a value is an edit, which can end a conflict if its writer confirms that.
         let is_decided = text(&resolved["path"]).ends_with("removed")
-            || !is_about_amendment(resolved) && response.warnings().contains("closes a conflict");
+            || !is_about_amendment(resolved) && response.is_confirmed();
         let is_offered = after.on(self.day).contains(&self.passage)
             || after.rivals().any(|rival| rival.contains(&self.passage));
         if is_decided || is_offered || !self.is_in_earlier_period() {

@@ -1,6 +1,7 @@
 //! Histories for any range of feature levels, in which offices change the same things while they are cut off from each other.
 //!
-//! No oracle runs, and a request that the active level refuses has no effect.
+//! No oracle runs, and a request that the active level refuses has no effect. The writers confirm every surprising
+//! effect, because a recording needs the entries that have them.
 
 use std::ops::RangeInclusive;
 
@@ -132,7 +133,7 @@ impl History {
             0 => {
                 let body =
                     json!({ "events": [policy_uid("B")], "keep_present": self.rng.chance(0.5) });
-                self.world.send(admin, "POST /v1/erasures", &body);
+                self.world.send(admin, "POST /v1/erasures?confirm=true", &body);
             }
             1 => {
                 self.world.network.cut(Office::Core, Office::Boston);
@@ -234,7 +235,7 @@ impl History {
         let list = self.world.get(by, "/v1/conflicts");
         let Some(conflict) = self.rng.pick(items(&list["conflicts"])) else { return };
         let Some(choice) = self.rng.pick(items(&conflict["choices"])) else { return };
-        let line = format!("POST /v1/conflicts/{}/resolve", text(&conflict["id"]));
+        let line = format!("POST /v1/conflicts/{}/resolve?confirm=true", text(&conflict["id"]));
         self.world.send(by, &line, &json!({ "keep": choice["keep"] }));
     }
 
@@ -242,7 +243,11 @@ impl History {
         for action in actions {
             let body =
                 if *action == "reject" { json!({ "reason": "No funds" }) } else { json!({}) };
-            self.world.send(by, &format!("POST /v1/policies/{policy}/{action}"), &body);
+            self.world.send(
+                by,
+                &format!("POST /v1/policies/{policy}/{action}?confirm=true"),
+                &body,
+            );
         }
     }
 
@@ -258,7 +263,7 @@ impl History {
             let seconds = self.rng.below(120) as i64;
             body["time"] = json!((self.world.now() + seconds.seconds()).to_string());
         }
-        self.world.send(by, "POST /v1/publish", &body);
+        self.world.send(by, "POST /v1/publish?confirm=true", &body);
     }
 
     /// A term of an office's working copy.

@@ -312,12 +312,10 @@ impl Run {
             }
         };
         let line = format!("{} {path}", if text.is_some() { "PUT" } else { "DELETE" });
-        let response = self.world.request(
-            by,
-            &line,
-            &[("content-type", "text/calendar")],
-            text.unwrap_or_default(),
-        );
+        let text = text.unwrap_or_default();
+        let response = self.send_and_answer(by, &line, |run, line| {
+            run.world.request(by, line, &[("content-type", "text/calendar")], text.clone())
+        });
         self.record(response).is_success()
     }
 

@@ -14,7 +14,7 @@ use crate::histories::oracles::{Fault, Rule};
 use crate::histories::passages::WorkingCopies;
 use crate::histories::step::{Actor, DraftStep, Operation, POLICIES, User, policy_uid};
 use crate::histories::stored::at;
-use crate::histories::world::{Response, items, text};
+use crate::histories::world::{items, text};
 
 const STATUS: Fault = Fault(Rule::WritesReadBack, "a draft's status");
 const RETRY: Fault = Fault(Rule::TrafficStops, "a draft's retry");
@@ -140,7 +140,13 @@ impl Run {
         let before = WorkingCopies::read(&mut self.world, by.0);
         let entries = self.world.network.entries();
 
-        let response = self.post(by, draft);
+        let line = self.submit_line(by, draft);
+        let changes = draft.copy.save_after(&draft.base);
+        let post = |run: &mut Self, line: &str| run.world.request(by, line, &[], changes.clone());
+        let response = self.send_and_answer(by, &line, post);
+        if response.is_question() {
+            return drop(self.record(response));
+        }
         self.findings.compare(STATUS, &response.text(), expected_status, response.status);
         if !response.is_success() {
             self.findings.compare(STATUS, "The entries", entries, self.world.network.entries());
@@ -171,7 +177,7 @@ impl Run {
         }
 
         let entries = self.world.network.entries();
-        let retry = self.post(by, draft);
+        let retry = post(self, &line);
         self.findings.compare(RETRY, &retry.text(), entries, self.world.network.entries());
 
         self.has_needed_approval |= outcomes.iter().any(|outcome| outcome["pending"] == true);
@@ -182,12 +188,11 @@ impl Run {
         }
     }
 
-    fn post(&mut self, by: Actor, draft: &mut Draft) -> Response {
+    fn submit_line(&mut self, by: Actor, draft: &Draft) -> String {
         let url =
             self.world.expect(by, "POST /v1/automerge/urls?network=true&edit=true", &Value::Null);
         let path = text(&url["submit"]).trim_start_matches("http://localhost");
-        let line = format!("POST {path}&document={}&draft={}", draft.document, draft.name);
-        self.world.request(by, &line, &[], draft.copy.save_after(&draft.base))
+        format!("POST {path}&document={}&draft={}", draft.document, draft.name)
     }
 
     fn part(&mut self, by: Actor, draft: &Draft, policy: &'static str) -> Part {

@@ -76,11 +76,12 @@ impl Run {
         self.has_forked = items(&conflicts["conflicts"]).iter().any(|one| one["kind"] == "fork");
     }
 
+    /// The fork needs an entry, whatever that does to the policy.
     fn publish_limit(&mut self, limit: u32) {
         let payload =
             json!({ "policy_id": POLICIES[0], "start_date": "2090-01-01", "limit": limit });
         let body = json!({ "type": "policy_start", "payload": payload });
-        self.world.send(Office::Boston.operator(), "POST /v1/publish", &body);
+        self.world.send(Office::Boston.operator(), "POST /v1/publish?confirm=true", &body);
         self.settle();
     }
 }

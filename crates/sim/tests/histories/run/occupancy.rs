@@ -13,7 +13,8 @@ impl Run {
     pub(super) fn compete_for_suite(&mut self, history: &[Step]) {
         let mut owner = None;
         for (index, step) in history.iter().enumerate() {
-            let Step::Occupy(step) = step else { continue };
+            self.answer = step.answer();
+            let Step::Occupy(step) = step.act() else { continue };
             if let OccupancyStep::AddSuite { owner: office, .. } = step {
                 owner = Some(*office);
             }
@@ -55,7 +56,8 @@ impl Run {
                 );
             }
             OccupancyStep::Request { by, line, body } => {
-                return Some(self.world.send(*by, line, body));
+                let send = |run: &mut Self, line: &str| run.world.send(*by, line, body);
+                return Some(self.send_and_answer(*by, line, send));
             }
             OccupancyStep::Isolate(office) => {
                 Office::ALL.into_iter().for_each(|peer| self.world.network.cut(*office, peer));

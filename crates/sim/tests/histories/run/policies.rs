@@ -13,16 +13,19 @@ use crate::histories::oracles::filters::{self, Publication};
 use crate::histories::oracles::merges::Save;
 use crate::histories::oracles::outcomes::Sent;
 use crate::histories::oracles::reasons::Reasoned;
+use crate::histories::oracles::surprises::Act;
 use crate::histories::oracles::times::LEAD_MAX;
 use crate::histories::oracles::{
-    effects, overwrites, quiet, read_back, requests, stages, surprises,
+    effects, ordinary, quiet, read_back, refusals, requests, resends, stages, surprises,
 };
 use crate::histories::passages::{self, FIELDS, ORIGINAL, WorkingCopies};
 use crate::histories::step::{Actor, Fields, Format, Office, POLICIES, Row, policy_uid};
-use crate::histories::stored::Terms;
+use crate::histories::stored::{STATUS, Terms};
 use crate::histories::systems::{Record, Webhook};
 use crate::histories::views::{self, Snapshot, plain};
 use crate::histories::world::{Response, day, items, text};
+
+const IMPORT: &str = "an import";
 
 /// A request to change one policy.
 pub(super) struct Change<'a> {
@@ -66,18 +69,7 @@ impl Run {
         let sets_status = ["policy_start", "policy_cancel"].contains(&kind);
         let change = Change { by, policy, input: "a publication", fields, base: None, sets_status };
         let held = filters::newest_terms(&self.world, &uid);
-        let send = |run: &mut Self| {
-            let before = overwrites::read(&mut run.world, by, policy);
-            let response = run.write_policy(by, policy, "POST /v1/publish", &body);
-            run.last_values.check(
-                &mut run.world,
-                (by, policy),
-                &before,
-                &response,
-                &mut run.findings,
-            );
-            response
-        };
+        let send = |run: &mut Self| run.send_publication(by, policy, kind, fields, &body);
         let removed =
             fields.get("fasti:amendments").and_then(|days| days.as_object()?.keys().next());
         let applied = self.change(&change, |run| match removed {
@@ -85,19 +77,53 @@ impl Run {
             None => send(run),
         });
         let Some(Applied { before, after, response }) = applied else { return };
-        if kind == "policy_cancel" && !response.warnings().contains("\"fasti:status\"") {
+        if kind == "policy_cancel" && !read_back::is_held_back(STATUS, &response) {
             read_back::cancellation("a cancellation", policy, &after, &mut self.findings);
         }
-        if before.is_adopted(policy) && response.is_silent() {
+        if before.is_adopted(policy) && response.is_complete() {
             self.undoable = Some((self.starts.len(), by, before));
         }
         let has_filter = self.world.systems.borrow().webhooks.iter().any(Webhook::is_filtered);
-        // A late publication can lose its type.
-        if has_filter && self.is_undisturbed() && (self.time.is_none() || response.is_silent()) {
+        // A late or repeated publication can lose its type.
+        if has_filter && self.is_undisturbed() && response.is_complete() {
             self.settle();
             let sent = Publication { office: by.0, kind, uid: &uid, before: &held };
             self.matches.add(&self.world, &sent, &mut self.findings);
         }
+    }
+
+    /// Sends a publication without a base, and compares it with its sender's earlier ones.
+    fn send_publication(
+        &mut self,
+        by: Actor,
+        policy: &str,
+        kind: &str,
+        fields: &Fields,
+        body: &Value,
+    ) -> Response {
+        let has_time = self.time.is_some();
+        let publication = resends::Publication { by, policy, kind, fields, has_time };
+        let before = stages::read(&mut self.world, by.0, policy);
+        let novelties = self.last_sent.novelties(&mut self.world, &publication);
+        let is_ordinary =
+            ordinary::is_publication(&mut self.world, &publication, &before, &novelties);
+
+        let response = self.write_policy(by, policy, "POST /v1/publish", body);
+        refusals::check_malformed(&publication, &before, &response, &mut self.findings);
+        if is_ordinary {
+            ordinary::check(&response, &mut self.findings);
+        }
+        if !response.is_success() {
+            return response;
+        }
+
+        let after = stages::read(&mut self.world, by.0, policy);
+        resends::check(&novelties, [&before, &after], &response, &mut self.findings);
+        surprises::unless_confirmed(&response, &mut self.findings, |found| {
+            surprises::other_fields(&publication, [&before, &after], found);
+        });
+        self.last_sent.add(&publication, &before);
+        response
     }
 
     /// The record that one of the office's systems received `age` deliveries ago.
@@ -122,6 +148,7 @@ impl Run {
         body["payload"].as_object_mut().unwrap().extend(fields.clone());
         body["time"] = json!(self.time.map(|time| time.to_string()));
         self.note_sent(policy, fields);
+        self.last_sent.doubt(|sender| sender == by);
         // The fields of an earlier write-back return to their delivered values.
         earlier
             .keys()
@@ -156,7 +183,6 @@ impl Run {
             if !response.is_success() {
                 return response;
             }
-            overwrites::with_base(&response, &mut run.findings);
             let mut systems = run.world.systems.borrow_mut();
             let records = systems.webhooks[number].records.get_mut(&policy_uid(policy)).unwrap();
             let sent_before =
@@ -194,7 +220,7 @@ impl Run {
                     // A system knows its own pending value.
                     knows_rival: has_pending
                         && sent_before.iter().any(|sent| sent.contains_key(name))
-                        && response.warnings().contains("the same system had sent"),
+                        && response.reason(name).contains("the same system had sent"),
                 };
                 save.check(
                     [before, &after].map(|side| side.field(policy, name)),
@@ -224,13 +250,19 @@ impl Run {
             changed.extend((!fields.is_empty()).then_some((row.policy, fields)));
         }
         let send = |run: &mut Self| {
-            let response = run.world.request(by, line, &headers, file.clone());
+            let response = run.send_and_answer(by, line, |run, line| {
+                run.world.request(by, line, &headers, file.clone())
+            });
+            // The clerk's next edition still has the changes of one that she gave up.
+            if response.is_question() {
+                run.registers.insert(by.0, earlier.clone());
+            }
             run.record(response)
         };
         // The generator changes one row at a time, but shrinking can merge editions.
         match &changed[..] {
             [(policy, fields)] => drop(self.change(
-                &Change { by, policy, input: "an import", fields, base: None, sets_status: false },
+                &Change { by, policy, input: IMPORT, fields, base: None, sets_status: false },
                 send,
             )),
             _ => drop(send(self)),
@@ -255,7 +287,9 @@ impl Run {
             &json!({ "title": title, "note": row.note }).to_string(),
         );
         let before = Snapshot::take(&mut self.world, by.0);
-        let response = self.world.request(by, &line, &headers, file.clone());
+        let response = self.send_and_answer(by, &line, |run, line| {
+            run.world.request(by, line, &headers, file.clone())
+        });
         let (response, after) = (self.record(response), Snapshot::take(&mut self.world, by.0));
         read_back::edition(row.policy, status, &response, [&before, &after], &mut self.findings);
         quiet::echo(&mut self.world, "an unchanged reimport", &file, &mut self.findings, |world| {
@@ -295,14 +329,14 @@ impl Run {
             base: None,
             sets_status: false,
         };
-        let mut unexcused = Fields::new();
+        let mut applied = Fields::new();
         self.change(&change, |run| {
             let response = run.write(by, &format!("{method} /v1/events/{uid}"), body);
             run.check_save(by, &uid, patch, &response);
             if response.is_success() {
-                unexcused = read_back::unexcused(patch, &response);
+                applied = read_back::applied(patch, &response);
                 // The start reads back as the first day.
-                unexcused.shift_remove("start");
+                applied.shift_remove("start");
             }
             response
         });
@@ -311,7 +345,7 @@ impl Run {
             by,
             policy,
             change.input,
-            &unexcused,
+            &applied,
             &mut self.findings,
         );
     }
@@ -321,9 +355,15 @@ impl Run {
         let outputs = Outputs::read(&mut self.world, by.0, policy, &before);
         let compared =
             self.world.send(by, &format!("GET /v1/policies/{policy}/compare"), &Value::Null);
+        let is_unseen = action == "approve"
+            && !self.reads_first
+            && self.requests.has_several_unproposed(&mut self.world, by.0, policy);
         let response = self.send_decision(by, (policy, action), body, None);
         if !response.is_success() {
             return read_back::refusal(body, &response, &mut self.findings);
+        }
+        if is_unseen && !response.is_confirmed() {
+            self.findings.add(requests::UNSEEN, response.text());
         }
         let after = Snapshot::take(&mut self.world, by.0);
         effects::check(&mut self.world, &response.json, [&before, &after], &mut self.findings);
@@ -331,14 +371,20 @@ impl Run {
             effects::comparison(policy, &compared.json, &response.json, &mut self.findings);
         }
         read_back::decision(&mut self.world, by, policy, action, &after, &mut self.findings);
-        surprises::unless_announced(&response, &mut self.findings, |found| {
-            surprises::succession(policy, &before, &after, found);
-            surprises::other_deadlines(policy, &before, &after, found);
+
+        let act =
+            Act { policy, yesterday: self.yesterday.get(&by.0), before: &before, after: &after };
+        surprises::unless_confirmed(&response, &mut self.findings, |found| {
+            act.check_succession(found);
+            act.check_other_deadlines(found);
+            match action {
+                "approve" => act.check_marks(found),
+                "propose" => act.check_in_force(found),
+                _ => {}
+            }
         });
+
         match action {
-            "approve" => surprises::unless_announced(&response, &mut self.findings, |found| {
-                surprises::marks(policy, &before, &after, found);
-            }),
             "propose" => {
                 let sides = [outputs, Outputs::read(&mut self.world, by.0, policy, &after)];
                 Outputs::compare(sides, policy, &mut self.findings);
@@ -389,11 +435,13 @@ impl Run {
         let after = Snapshot::take(&mut self.world, by.0);
         effects::check(&mut self.world, &response.json, [&before, &after], &mut self.findings);
         for policy in POLICIES {
-            surprises::unless_announced(&response, &mut self.findings, |found| {
-                surprises::marks(policy, &before, &after, found);
+            let yesterday = self.yesterday.get(&by.0);
+            let act = Act { policy, yesterday, before: &before, after: &after };
+            surprises::unless_confirmed(&response, &mut self.findings, |found| {
+                act.check_marks(found)
             });
         }
-        if response.is_silent()
+        if read_back::is_undo_complete(&response)
             && let Some((step, author, original)) = self.undoable.take()
             && (step, author, steps) == (first + 1, by, 1)
         {
@@ -409,6 +457,11 @@ impl Run {
         body: &Value,
         period: Option<Date>,
     ) -> Response {
+        if self.reads_first && action == "approve" {
+            let shown = self.world.find(by, &format!("/v1/policies/{policy}"));
+            self.etag = shown["etag"].as_str().map(String::from);
+        }
+
         let line = format!("POST /v1/policies/{policy}/{action}");
         let send = |run: &mut Self| {
             run.with_stage_check(by.0, policy, action, |run| {
@@ -484,7 +537,9 @@ impl Run {
         let is_dated = fields.contains_key("fasti:from");
         let read = |run: &mut Self| {
             let mut days = surprises::days_around(day, before.today).map(Some);
-            days[..2].iter_mut().for_each(|earlier| *earlier = earlier.filter(|_| is_dated));
+            if !is_dated {
+                days[0] = None;
+            }
             days.map(|day| {
                 day.map(|day| views::terms(&mut run.world, office, policy, day)).unwrap_or_default()
             })
@@ -515,25 +570,18 @@ impl Run {
         }
         let after = Snapshot::take(&mut self.world, office);
         effects::check(&mut self.world, &response.json, [&before, &after], &mut self.findings);
-        let is_skipped = read_back::is_row_skipped(policy, &response);
-        let unexcused =
-            if is_skipped { Fields::new() } else { read_back::unexcused(fields, &response) };
-        // An import says so in its list of changes, or in a warning if it also keeps later edits.
-        let mut changes = items(&response.json["changes"]).iter();
-        let mut warnings = items(&response.json["warnings"]).iter();
-        if response.is_pending()
-            || changes.any(|item| text(&item["reason"]).contains("approv"))
-            || warnings.any(|item| {
-                item["item"] == policy
-                    && text(&item["reason"]).starts_with("this change is pending")
-            })
-        {
+        let resource = stages::read(&mut self.world, office, policy);
+        let applied = match input {
+            IMPORT => read_back::imported(&mut self.world, change.by, policy, fields, &response),
+            _ => read_back::applied(fields, &response),
+        };
+        if response.is_pending() || read_back::is_row_pending(&resource, &response) {
             read_back::working_copy(
                 &mut self.world,
                 change.by,
                 policy,
                 input,
-                &unexcused,
+                &applied,
                 &mut self.findings,
             );
             read_back::nothing_in_force(&before, &after, &mut self.findings);
@@ -544,8 +592,8 @@ impl Run {
             return None;
         }
         let new = read(self);
-        read_back::terms(input, &unexcused, &new[2], &mut self.findings);
-        let old_terms = &plain(&old[2]["payload"]);
+        read_back::terms(input, &applied, &new[1], &mut self.findings);
+        let old_terms = &plain(&old[1]["payload"]);
         // A second write-back of a delivery also names the fields that return to their delivered values.
         let mut named = fields.clone();
         if let Some(Base { payload, earlier, .. }) = base {
@@ -553,13 +601,13 @@ impl Run {
                 named.entry(name).or_insert(payload[name].clone());
             }
         }
-        surprises::unless_announced(&response, &mut self.findings, |found| {
-            surprises::Write { policy, fields: &named, before: &before, after: &after, old_terms }
-                .check(found);
+        let named = read_back::applied(&named, &response);
+        let act =
+            Act { policy, yesterday: self.yesterday.get(&office), before: &before, after: &after };
+        surprises::unless_confirmed(&response, &mut self.findings, |found| {
+            surprises::Write { act, fields: &named, old_terms }.check(found);
             if is_dated && before.is_adopted(policy) {
-                let may_overwrite =
-                    base.is_some() || response.overwrites().contains(&format!("from {day}"));
-                surprises::amendment(fields, may_overwrite, [old, new], found);
+                surprises::amendment([&old, &new], found);
             }
         });
         Some(Applied { before, after, response })

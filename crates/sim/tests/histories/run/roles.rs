@@ -78,6 +78,9 @@ impl Run {
         self.rejected.release_all();
         let in_force = Snapshot::take(&mut self.world, author.0);
         let response = self.write(author, &format!("POST {path}/reinstate"), &json!({}));
+        if response.is_question() {
+            return;
+        }
         let fault = read_back::fault("reinstated work");
         self.findings.compare(fault, &response.text(), work(&before), work(&response.json));
         if discards && before["changed"] == true {

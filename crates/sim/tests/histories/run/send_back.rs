@@ -47,11 +47,12 @@ impl Run {
             if !dead_ends::is_barred(&mut self.world, corrector, policy) {
                 self.findings.add(ALONE, format!("{corrector} needs no take-over of {shown}"));
             }
-            let etag = format!("\"{}\"", text(&shown["etag"]));
-            let line = format!("POST {path}/propose");
-            let response = self.world.request(author, &line, &[("if-match", &etag)], "");
-            self.record(response);
+            self.etag = Some(text(&shown["etag"]).to_owned());
+            let response = self.write(author, &format!("POST {path}/propose"), &json!({}));
             self.settle();
+            if response.is_question() {
+                return;
+            }
         }
 
         if !dead_ends::is_barred(&mut self.world, author, policy) {
