@@ -39,6 +39,7 @@ mod reasons;
 mod refusals;
 mod removed_guests;
 mod report;
+mod resends;
 mod retries;
 mod roles;
 mod schedule;

@@ -41,7 +41,7 @@ pub enum Mutation {
     RankByArrival,
     /// A publication replaces a newer value from another source.
     IgnoreNewer,
-    /// Overwriting another user's change gets no warning.
+    /// A resend is applied as an edit, and so overwrites another user's change.
     OverwriteSilently,
     /// A rejected passage stays in later amendments.
     KeepRejected,

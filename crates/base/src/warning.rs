@@ -173,6 +173,8 @@ kinds! {
 
     // Senders and other users' changes.
 
+    /// A publication only repeats values that were changed since. A resend must not revert those changes, but its author may mean to.
+    Resend = "resend", Confirm;
     /// The write replaces a value that its author has not seen.
     Overwritten = "overwritten", Warn;
     /// A field was not written. An outcome or a new delivery tells a program so.

@@ -5,18 +5,20 @@
 //!
 //! A write-back may not take effect as the sender expects. For example, the sender moves a policy's start to March 5, but Boston's
 //! later edit to March 9 wins. Nothing changes here, so no delivery would follow, and the sender would keep March 5. An extra
-//! delivery therefore corrects the sender's record.
+//! delivery therefore corrects the sender's record. An outdated resend names no subscription, so all of this office's systems get one.
 
 use fasti_base::error::{CommandError, Object, Written};
 use fasti_base::ids::EntryHash;
 use fasti_base::time::Now;
-use fasti_base::warning::{Warning, WarningKind};
+use fasti_base::warning::{Warning, WarningKind, WarningList as _};
 use fasti_model::systems::SubscriptionId;
 use fasti_outbox::bases::{DeliveryToken, StoredBases};
-use fasti_outbox::{Outbox, write_backs};
+use fasti_outbox::{Outbox, StepContext, write_backs};
 use fasti_policy::PolicyEvent;
+use fasti_replication::gossip::Gossip;
 use fasti_state::rules::{history, meetings};
 use fasti_write::handlers::publications;
+use fasti_write::handlers::publications::resends::Resend;
 use fasti_write::handlers::publications::write_back::{self, EditedDelivery, WriteBackResult};
 use fasti_write::transaction::Transaction;
 
@@ -30,6 +32,7 @@ const NOT_REINSTATED: &str = "this policy_start did not reinstate the policy for
 pub(crate) struct Publisher<'a> {
     pub(crate) outbox: &'a mut Outbox,
     pub(crate) loops: &'a mut Loops,
+    pub(crate) gossip: &'a Gossip,
 }
 
 /// A write-back that was not refused.
@@ -49,6 +52,9 @@ impl Publisher<'_> {
         if let Some(base) = request.base() {
             return self.write_back(tx, now, request, DeliveryToken::parse(base, &request.uid())?);
         }
+        if let Some(resend) = Resend::find(tx, request) {
+            return self.resend(tx, now, request, resend);
+        }
 
         let first_new = tx.log().graph().len();
         let mut written = publications::publish(tx, request)?;
@@ -61,6 +67,30 @@ impl Publisher<'_> {
             written.warnings.push(Warning::new(WarningKind::SenderFault, LOOP));
         }
         Ok(written)
+    }
+
+    /// Applies a publication that has outdated fields, and corrects its sender's record, even if nothing of it applies.
+    fn resend(
+        &mut self,
+        tx: &mut Transaction<'_>,
+        now: Now,
+        request: &PolicyEvent,
+        resend: Resend<'_>,
+    ) -> Result<Written, CommandError> {
+        let result = resend.apply(tx);
+        let needs_correction = match &result {
+            Ok(_) => true,
+            Err(CommandError::NeedsConfirmation(effects)) => effects.has_kind(WarningKind::Resend),
+            Err(_) => false,
+        };
+
+        // A system may answer each delivery with the same outdated record, so a loop gets no more of them.
+        if needs_correction && !self.loops.note(request, now.monotonic) {
+            tx.refresh_bookings();
+            let step = StepContext { state: tx.state(), gossip: self.gossip, now };
+            self.outbox.redeliver_to_systems(step, &request.uid())?;
+        }
+        result
     }
 
     fn write_back(

@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::time::Now;
-use fasti_model::systems::{DeliveryState, Owed, Subscription, SubscriptionId};
+use fasti_model::systems::{DeliveryState, Owed, Subscription, SubscriptionId, Target};
 use fasti_model::{Replay, Replayed};
 use fasti_policy::{PolicyKind, parts};
 use fasti_state::rules::history;
@@ -124,6 +124,21 @@ impl Outbox {
 
         let is_wanted = must_drop || self.select(queue, &current, None).is_some();
         Ok(is_wanted && self.replay_event(cx, id, uid)?)
+    }
+
+    /// Queues a policy again for each webhook and broker that wants it, because one of their systems has published an outdated copy.
+    /// Calendars and mail are read by people, who need no repetition.
+    pub fn redeliver_to_systems(
+        &mut self,
+        cx: StepContext<'_>,
+        uid: &str,
+    ) -> Result<(), CommandError> {
+        let is_system = |target: &Target| !target.is_calendar() && !target.is_import_only();
+        let is_forgotten = false;
+        for id in self.ids(|queue| is_system(&queue.subscription.target)) {
+            self.redeliver(cx, id, uid, is_forgotten)?;
+        }
+        Ok(())
     }
 
     /// Queues an event that is not queued. Returns false if the subscription may not have it.

@@ -32,6 +32,7 @@
 //! | [`selection`] | The parts of a change that approvers can decide separately |
 //! | [`write_back`], [`term_edits`] | The three-way merge of an edited record |
 //! | [`sender_time`], [`outcomes`] | Order publications by their senders' times, and report each field's result |
+//! | [`last_sent`] | Each sender's last values, which tell a resend from an edit |
 //! | [`effects`], [`advice`] | List the effects of a change, and warn of unexpected ones |
 //! | [`parts`], [`meeting_edit`], [`pasted`], [`readable`] | Show a policy in calendar apps, and interpret their edits |
 //! | [`display`], [`paragraphs`], [`cells`] | Terms as text, as changed paragraphs and as spreadsheet cells |
@@ -83,6 +84,7 @@ pub mod duties;
 pub mod effects;
 pub mod fields;
 mod id;
+pub mod last_sent;
 pub mod marks;
 pub mod meeting;
 pub mod meeting_edit;
@@ -128,6 +130,7 @@ pub use self::effects::{EffectKind, Effects, PolicyEffect, differences};
 pub use self::fields::{TERMS, Term};
 use self::id::ID_BYTES_MAX;
 pub use self::id::{candidate_id, id_in, id_of, is_policy, uid};
+use self::last_sent::SentBy;
 pub use self::outcomes::{FieldOutcome, OutcomeKind};
 pub use self::paragraphs::ChangedParagraph;
 #[doc(hidden)]
@@ -190,6 +193,8 @@ pub struct PolicyEvent {
     pub warnings: Vec<Warning>,
     /// The precondition on the policy's event.
     pub condition: Condition,
+    /// The kind of its sender.
+    pub sent_by: SentBy,
 }
 
 impl PolicyEvent {
@@ -339,6 +344,7 @@ impl PolicyEvent {
             status: None,
             warnings,
             condition: Condition::Always,
+            sent_by: SentBy::Program,
         })
     }
 

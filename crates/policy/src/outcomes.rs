@@ -1,4 +1,4 @@
-//! The result of each change in a save, a write-back, or a publication with a time or an ETag.
+//! The result of each change in a save, a write-back, a resend, or a publication with a time or an ETag.
 
 use std::collections::BTreeMap;
 

@@ -226,7 +226,7 @@ pub fn drop_overtaken(
 }
 
 /// Removes and returns the late paths, and a day that would then cross a newer one. `event` is the working copy.
-pub(super) fn drop_late(
+pub fn drop_late(
     kind: &mut PolicyKind,
     fields: &mut Flat,
     event: &Object,

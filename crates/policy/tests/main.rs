@@ -3,6 +3,7 @@
 
 mod amendments;
 mod duties;
+mod last_sent;
 mod meetings;
 mod merge_shapes;
 mod publications;

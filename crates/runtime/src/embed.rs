@@ -49,6 +49,7 @@ pub use fasti_base::warning::{Warning, WarningKind};
 pub use fasti_model::command::{self, EventView};
 pub use fasti_net::Multiaddr;
 pub use fasti_policy::PolicyEvent;
+pub use fasti_policy::last_sent::SentBy;
 pub use fasti_proxy::{Bypass, Proxy};
 pub use fasti_replication::membership::ticket::Ticket;
 pub use fasti_replication::statement::Role;

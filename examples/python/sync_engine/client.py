@@ -175,6 +175,9 @@ class SyncEngine:
         that is older than another one to the same field gets a warning instead of
         overwriting it. The result's `outcomes` say what happened to each field.
 
+        Without a time or a base, a value that repeats this token's last one does not undo
+        a later change. Its outcome is "not_applied".
+
         Retries within the call are applied once. To retry across calls or processes,
         pass your own `idempotency_key`. With `if_match`, the call fails with status 412
         unless the policy still has that ETag.

@@ -114,6 +114,19 @@ class ClientTest(NodeTest):
         terms = engine.policy("LATE").content["fasti:policy"]
         self.assertEqual(terms["payload"], {"budget": 2, "note": "a"})
 
+    def test_a_resend_keeps_a_later_change(self):
+        engine = SyncEngine()
+        record = start("NIGHTLY") | {"budget": 1, "cap": 1}
+        engine.publish_event("policy_start", record)
+        edit = b'{"fasti:policy": {"payload": {"budget": 2}}}'
+        call("PATCH", "/v1/events/policy-NIGHTLY", edit)
+        with self.assertWarnsRegex(PublishWarning, "changed since"):
+            result = engine.publish_event("policy_start", record | {"cap": 2})
+        outcomes = {item.field: item.outcome for item in result.outcomes}
+        self.assertEqual(outcomes["budget"], "not_applied")
+        terms = engine.policy("NIGHTLY").content["fasti:policy"]
+        self.assertEqual(terms["payload"], {"budget": 2, "cap": 2})
+
     def test_a_late_system_holds_up_the_wait_until_it_has_the_policy(self):
         app, is_up, policies = Flask("office"), threading.Event(), set()
 

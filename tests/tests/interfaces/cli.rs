@@ -95,6 +95,29 @@ fn the_four_kinds_of_policy_events_are_published() {
 }
 
 #[test]
+fn the_command_line_always_edits_and_a_program_with_its_token_does_not() {
+    let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let (core, denver) = (cluster.nodes[0].dir(), cluster.nodes[1].dir());
+    let resend = || cluster.nodes[0].api().publish("A", "2090-01-01", "Meals").unwrap();
+    let move_to = |dir: &Path, day: &str| {
+        cluster.wait_until_equal().unwrap();
+        says(dir, &["policy", "publish", "policy_start", "--policy", "A", "--start", day]);
+        cluster.wait_until_equal().unwrap();
+    };
+    let first_day =
+        || says_json(core, &["event", "show", "policy-A"])["event"]["fasti:policy"]["start"].take();
+
+    resend();
+    move_to(core, "2090-02-01");
+    move_to(denver, "2090-03-01");
+    move_to(core, "2090-02-01");
+    assert_eq!(first_day(), "2090-02-01");
+
+    assert_eq!(resend()["outcomes"][0]["outcome"], "not_applied");
+    assert_eq!(first_day(), "2090-02-01");
+}
+
+#[test]
 fn events_are_added_shown_listed_edited_and_cancelled() {
     let cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
     let (core, denver) = (cluster.nodes[0].dir(), cluster.nodes[1].dir());

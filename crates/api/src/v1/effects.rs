@@ -52,7 +52,7 @@ pub(crate) struct WriteOutcome {
     written: Written,
     #[serde(flatten)]
     effects: Effects,
-    /// The result for each field of a saved event, a write-back, or a publication with a time or an ETag. Absent for other writes.
+    /// The result for each field of a saved event, a write-back, an outdated resend, or a publication with a time or an ETag. Absent for other writes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     outcomes: Vec<FieldOutcome>,
     /// Whether nothing was changed. Then `entry` is all zeros, and `etag` is the current one or empty.

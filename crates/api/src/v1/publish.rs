@@ -18,6 +18,7 @@ use fasti_base::error::Condition;
 use fasti_model::command::{IdempotencyKey, WriteOptions};
 use fasti_policy::PolicyEvent;
 use fasti_policy::documents::Document;
+use fasti_policy::last_sent::SentBy;
 use serde_json::Value;
 
 pub(crate) use self::handshake::{HANDSHAKE, handshake};
@@ -43,6 +44,7 @@ pub(crate) struct Publications {
     media_type: String,
     /// The header `ce-time`. SDKs stamp each attempt, so an idempotency key must not cover it.
     time: Option<Value>,
+    sent_by: SentBy,
 }
 
 impl<S: Sync> FromRequest<S> for Publications {
@@ -55,7 +57,12 @@ impl<S: Sync> FromRequest<S> for Publications {
             Value::Object(event) if is_binary_mode(&parts.headers) => event.shift_remove("time"),
             _ => None,
         };
-        Ok(Self { value, time, media_type: body::media_type(&parts.headers) })
+        Ok(Self {
+            value,
+            time,
+            media_type: body::media_type(&parts.headers),
+            sent_by: sent_by(&parts.headers),
+        })
     }
 }
 
@@ -87,7 +94,7 @@ pub(crate) async fn publish(
     mode: Mode,
     Precondition(condition): Precondition,
     header: KeyHeader,
-    Publications { mut value, media_type, time }: Publications,
+    Publications { mut value, media_type, time, sent_by }: Publications,
 ) -> Result<(Option<Extension<Did>>, Result<PublishResponse, Problem>), Problem> {
     let key = header.key(&value);
     if let Some(time) = time {
@@ -101,7 +108,7 @@ pub(crate) async fn publish(
                     "If-Match and If-None-Match apply to one policy; send the publication by itself, not in a batch",
                 ));
             }
-            let (uids, answers) = publish_batch(&app, mode, key, items).await?;
+            let (uids, answers) = publish_batch(&app, mode, key, items, sent_by).await?;
             // A queue takes any 2xx status as the delivery of all events (CloudEvents Web Hooks, section 2.2).
             let failure = if media_type == BATCH { batch::failure(&answers) } else { None };
             match failure {
@@ -110,7 +117,7 @@ pub(crate) async fn publish(
             }
         }
         value => {
-            let (uids, response) = publish_one(&app, mode, key, value, condition).await?;
+            let (uids, response) = publish_one(&app, mode, key, value, condition, sent_by).await?;
             (uids, Ok(response))
         }
     };
@@ -128,8 +135,10 @@ async fn publish_one(
     key: Option<IdempotencyKey>,
     value: Value,
     condition: Condition,
+    sent_by: SentBy,
 ) -> Result<(Vec<String>, PublishResponse), Problem> {
-    let Write { request, options } = publication(value, condition, &mut ParseBudget::new())?;
+    let Write { request, options } =
+        publication(value, condition, sent_by, &mut ParseBudget::new())?;
     let documents = Document::in_publication(&request);
 
     named_documents::check(&app.handle, documents.clone()).await?;
@@ -146,11 +155,12 @@ async fn publish_batch(
     mode: Mode,
     key: Option<IdempotencyKey>,
     values: Vec<Value>,
+    sent_by: SentBy,
 ) -> Result<(Vec<String>, Answers), Problem> {
     let mut budget = ParseBudget::new();
     let mut items: Vec<_> = values
         .into_iter()
-        .map(|value| publication(value, Condition::Always, &mut budget))
+        .map(|value| publication(value, Condition::Always, sent_by, &mut budget))
         .collect();
 
     let mut documents = Vec::new();
@@ -169,6 +179,17 @@ async fn publish_batch(
     let answers = batch::write(app, mode, key, items, Problem::from).await?;
     named_documents::finish(&app.handle, documents).await;
     Ok((uids, answers))
+}
+
+fn sent_by(headers: &HeaderMap) -> SentBy {
+    // The command line and the web UI send this header.
+    if headers.get("x-requested-with").is_some_and(|client| client == "fasti") {
+        SentBy::User
+    } else if body::media_type(headers) == BATCH {
+        SentBy::Queue
+    } else {
+        SentBy::Program
+    }
 }
 
 fn is_binary_mode(headers: &HeaderMap) -> bool {
@@ -201,6 +222,7 @@ async fn read(headers: &HeaderMap, body: Body) -> Result<Value, Problem> {
 fn publication(
     mut value: Value,
     condition: Condition,
+    sent_by: SentBy,
     budget: &mut ParseBudget,
 ) -> Result<Write<PolicyEvent>, Problem> {
     cloud_event::normalize(&mut value, budget)?;
@@ -214,6 +236,6 @@ fn publication(
     let text = value.get_mut("reason").filter(|text| text.is_string()).map(Value::take);
     let reason = effects::reason(text.as_ref().and_then(Value::as_str))?;
 
-    let request = PolicyEvent { condition, ..PolicyEvent::from_json(value)? };
+    let request = PolicyEvent { condition, sent_by, ..PolicyEvent::from_json(value)? };
     Ok(Write { request, options: WriteOptions { event_key, reason, ..WriteOptions::default() } })
 }

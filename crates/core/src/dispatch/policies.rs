@@ -23,10 +23,10 @@ use crate::publishing::Publisher;
 impl Handler<PolicyEvent> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: PolicyEvent) -> Handled<PolicyEvent> {
         let is_catching_up = self.recovery.is_catching_up();
-        let Self { log, calendars, notes, outbox, loops, now, .. } = self;
+        let Self { log, calendars, notes, outbox, loops, gossip, now, .. } = self;
         let mut tx =
             Transaction::new(log, calendars, notes, actor.clone(), now.wall, is_catching_up);
-        let mut written = Publisher { outbox, loops }.receive(&mut tx, *now, &request)?;
+        let mut written = Publisher { outbox, loops, gossip }.receive(&mut tx, *now, &request)?;
 
         written.warnings.extend(skipped::warning(self.step_context(), self.outbox, &written.uid));
         Ok(written)

@@ -13,6 +13,7 @@ mod missing;
 mod parts;
 mod proposals;
 mod replays;
+mod resends;
 mod restores;
 mod rooms;
 mod states;

@@ -402,6 +402,8 @@ impl Client {
                 None => format!("{}{path}", self.node.http),
             })
             .header("authorization", format!("Bearer {}", self.node.token))
+            // A program may use the same token. This tells the node that a user means each value, even a repeated one.
+            .header("x-requested-with", "fasti")
     }
 
     fn failure(&self, response: Response<Body>) -> anyhow::Error {

@@ -153,7 +153,8 @@ impl Office {
     fn update(&self, mut payload: Value) -> anyhow::Result<()> {
         payload["policy_id"] = json!(POLICY);
         let body = json!({ "type": "policy_update", "payload": payload });
-        self.api.send("POST", "/v1/publish", &body).map(drop)
+        // Another office may have changed a value since this button last set it, so it would look like a resend.
+        self.api.send("POST", "/v1/publish?confirm=true", &body).map(drop)
     }
 
     /// The fields that [`edit`] changes, as this office has them.

@@ -18,7 +18,7 @@ pub(super) type Digest = [u8; 8];
 pub struct Salt(pub [u8; 16]);
 
 impl Salt {
-    pub(super) fn digest(self, bytes: impl AsRef<[u8]>) -> Digest {
+    pub(crate) fn digest(self, bytes: impl AsRef<[u8]>) -> Digest {
         let hash = Sha256::new().chain_update(self.0).chain_update(bytes).finalize();
         std::array::from_fn(|at| hash[at])
     }

@@ -1,20 +1,22 @@
-//! The times that senders gave their publications. None of it leaves this node, except in backups.
+//! The times and the last values of senders' publications. None of it leaves this node, except in backups.
 //!
 //! The sender of a publication can state when it was made. With these times, a request that arrives late, as after a retry, does
-//! not undo a newer one. The key has a 12-byte hash of the policy's UID.
+//! not undo a newer one. The values tell a resend from an edit. The key has a 12-byte hash of the policy's UID.
 //!
 //! ```text
-//! Table::Meta   "sent/" policy (12) -> SentTimes
+//! Table::Meta   "sent/" policy (12)           -> SentTimes
+//!               "sent/" policy (12) "/values" -> LastSent
 //! ```
 
 use fasti_base::disk::{Pages, Table};
 use fasti_base::person::Tag;
+use fasti_policy::last_sent::LastSent;
 use fasti_policy::sender_time::SentTimes;
 
 /// The limit on the field timestamps that are kept for one policy, over all sources. The oldest are dropped.
 const FIELDS_MAX: usize = 4096;
 
-/// The senders' times, in one row for each policy.
+/// The senders' times and values, in one row each for a policy.
 #[derive(Clone)]
 pub struct SentIndex {
     pub(super) pages: Pages,
@@ -36,11 +38,31 @@ impl SentIndex {
         self.pages.put_as(Table::Meta, &key(uid), &times);
     }
 
+    /// The values that each sender last published for a policy.
+    pub fn values(&self, uid: &str) -> LastSent {
+        self.pages.read_as(Table::Meta, &values_key(uid)).unwrap_or_default()
+    }
+
+    /// Stores the result of changing [`Self::values`].
+    pub fn set_values(&mut self, uid: &str, values: &LastSent) {
+        self.pages.put_as(Table::Meta, &values_key(uid), values);
+    }
+
     pub(crate) fn purge(&mut self, uid: &str) {
         self.pages.remove(Table::Meta, &key(uid));
+        self.purge_values(uid);
+    }
+
+    /// For a policy that goes on after its history was erased. The digests' salt is erased with that history.
+    pub(crate) fn purge_values(&mut self, uid: &str) {
+        self.pages.remove(Table::Meta, &values_key(uid));
     }
 }
 
 fn key(uid: &str) -> Vec<u8> {
     [b"sent/", &Tag::of(uid).0[..]].concat()
+}
+
+fn values_key(uid: &str) -> Vec<u8> {
+    [&key(uid)[..], b"/values"].concat()
 }

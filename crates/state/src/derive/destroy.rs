@@ -50,6 +50,7 @@ pub fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, erasure:
             if !can_wait && state.event(&uid).is_none() {
                 has_destroyed |= purge_local_data(calendars, &uid);
             }
+            calendars.sent_mut().purge_values(&uid);
             erased_uids.push(uid);
         }
 

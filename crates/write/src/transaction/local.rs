@@ -29,7 +29,7 @@ impl Transaction<'_> {
     }
 
     /// Applies the pending changes to bookings, which are folded on demand.
-    pub(crate) fn refresh_bookings(&mut self) {
+    pub fn refresh_bookings(&mut self) {
         self.calendars.bookings_mut().refresh(self.log.graph());
     }
 

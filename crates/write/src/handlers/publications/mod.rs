@@ -7,6 +7,7 @@
 //! | A timed publication | Its time or ETag | [`timed`] |
 //! | A write-back | Naming the delivery that it edits | [`write_back`] |
 //! | An edit in an app | Stating the earlier values | [`term_edits`] |
+//! | A resend | Repeating its last values | [`resends`] |
 //!
 //! Each of them selects the fields to write, and [`applying`] writes those. Any other publication goes there directly.
 
@@ -14,6 +15,8 @@ pub(super) mod applying;
 pub mod drafts;
 mod earlier_values;
 mod own_pending;
+mod partial;
+pub mod resends;
 mod seen_values;
 mod sender;
 pub(crate) mod term_edits;
@@ -21,17 +24,36 @@ mod timed;
 pub mod write_back;
 
 use fasti_base::error::{CommandError, Condition, Written};
-use fasti_policy::PolicyEvent;
 use fasti_policy::sender_time::Sender;
+use fasti_policy::{OutcomeKind, PolicyEvent, paths};
 
 use crate::transaction::Transaction;
 
-/// Writes a publication that is not a write-back.
+/// Writes a publication that is neither a write-back nor a [`resends::Resend`].
 pub fn publish(tx: &mut Transaction<'_>, request: &PolicyEvent) -> Result<Written, CommandError> {
     let has_etag = matches!(request.condition, Condition::Matches(_));
     match sender::load(tx, request, None) {
         Some(sender) => timed::apply_newer(tx, request, sender),
         None if has_etag => timed::apply_newer(tx, request, Sender::default()),
-        None => applying::apply(tx, request),
+        None => apply_all(tx, request),
+    }
+}
+
+/// Writes every field. Only one that repeats a pending change gets an outcome, because the response does not show that it still waits.
+fn apply_all(tx: &mut Transaction<'_>, request: &PolicyEvent) -> Result<Written, CommandError> {
+    let mut written = applying::apply(tx, request)?;
+    remember(tx, request, request);
+
+    let beside_pending = applying::still_pending(tx, request, &written).unwrap_or_default();
+    let waiting = beside_pending.iter().filter(|field| field.outcome == OutcomeKind::Pending);
+    let outcomes = waiting.map(|field| OutcomeKind::Pending.of(&field.field, None)).collect();
+    tx.report(outcomes, false, &mut written.warnings);
+    Ok(written)
+}
+
+/// Records the values that a request has set, so that a later resend of them is recognized.
+fn remember(tx: &mut Transaction<'_>, request: &PolicyEvent, values: &PolicyEvent) {
+    if let Ok(fields) = paths::flatten(values.fields()) {
+        resends::record::store(tx, request, values.kind, &fields);
     }
 }

@@ -92,7 +92,7 @@ fn repeats_delivery_time(time: i64, is_delivery: bool, version: Option<u64>) -> 
 }
 
 /// The salt of the edit that created an event. Repeated values are hashed with it, so that an erasure makes them unguessable.
-fn first_salt(tx: &Transaction<'_>, uid: &str) -> Option<[u8; 16]> {
+pub(super) fn first_salt(tx: &Transaction<'_>, uid: &str) -> Option<[u8; 16]> {
     let graph = tx.log().graph();
     let hash_prefix = tx.calendars().documents().created(graph, uid)?;
     Some(graph.body(graph.index_by_prefix(&hash_prefix)?)?.salt)

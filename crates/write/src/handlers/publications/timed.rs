@@ -17,31 +17,16 @@
 
 use std::collections::BTreeSet;
 
-use fasti_base::error::{CommandError, Condition, Object, Written};
-use fasti_events::event::{Flat, unflatten};
-use fasti_events::status::Status;
+use fasti_base::error::{CommandError, Condition, Written};
 use fasti_policy::fields::SUSPENDED;
-use fasti_policy::outcomes::OutcomeKind::{Applied, Pending};
 use fasti_policy::sender_time::{self, Sender};
-use fasti_policy::write_back::record_of;
-use fasti_policy::{PolicyEvent, PolicyKind, STATUS, amendments, paths};
+use fasti_policy::{PolicyEvent, amendments, paths};
 use fasti_state::rules::meetings;
-use jiff::civil::Date;
-use serde_json::Value;
 
-use super::{applying, sender};
+use super::{applying, partial, resends, sender};
 use crate::authorship::AuthorTime;
 use crate::handlers::adoption::repeats::Adopted;
-use crate::handlers::events;
-use crate::interpret::Change;
 use crate::transaction::Transaction;
-
-/// A policy's terms on one day, as in a payload.
-struct Terms {
-    adopted: Value,
-    /// With the changes that await approval.
-    working: Value,
-}
 
 /// Writes the fields that have no newer value. `sender` has the publication's time, and the times of the values that it may replace.
 pub(super) fn apply_newer(
@@ -75,6 +60,8 @@ pub(super) fn apply_newer(
     if exists && !has_seen_all {
         outcomes = sender_time::drop_superseded(&mut kind, &mut fields, &event, &sender, &aliases);
     }
+    let latest_kind = kind;
+    let latest_fields = fields.clone();
 
     // Drop the fields that would replace any author's newer value.
     let mut repeats = Vec::new();
@@ -96,24 +83,14 @@ pub(super) fn apply_newer(
     tx.set_author_time(sender.time.map_or(AuthorTime::Now, author_time));
     let has_dropped_fields = !outcomes.is_empty();
     let mut written = if has_dropped_fields {
-        apply_rest(tx, request, kind, &fields)?
+        partial::apply(tx, request, kind, &fields)?
     } else {
         applying::apply(tx, request)?
     };
+    outcomes.extend(partial::outcomes(tx, &written, kind, &fields));
 
-    // Give each remaining field its outcome. One that only repeats the adopted value does not wait with the others.
-    let terms = adopted_and_working_terms(tx, &uid, from.unwrap_or(today));
     for path in sender_time::set_by(kind, &fields) {
         sender.record(&aliases(path));
-        let pointer = format!("/{path}");
-        let is_pending = match &terms {
-            Some(Terms { adopted, working }) => {
-                adopted.pointer(&pointer) != working.pointer(&pointer)
-            }
-            None => written.pending,
-        };
-        let outcome = if is_pending { Pending } else { Applied };
-        outcomes.push(outcome.of(path, None));
     }
     for repeat in &repeats {
         sender.record_repeat(&repeat.target, repeat.value.as_ref());
@@ -121,38 +98,7 @@ pub(super) fn apply_newer(
 
     written.warnings.extend(sender::warning(tx, request));
     sender::store(tx, &uid, sender);
+    resends::record::store(tx, request, latest_kind, &latest_fields);
     tx.report(outcomes, false, &mut written.warnings);
     Ok(written)
-}
-
-/// Writes what is left of a publication after some fields were dropped. If nothing is, its condition is still checked.
-fn apply_rest(
-    tx: &mut Transaction<'_>,
-    request: &PolicyEvent,
-    kind: PolicyKind,
-    fields: &Flat,
-) -> Result<Written, CommandError> {
-    let warnings = request.warnings.clone();
-    if sender_time::is_empty(kind, fields) {
-        let no_change = Change::Fields([].into());
-        let unchanged = events::write(tx, &request.uid(), no_change, &request.condition)?;
-        return Ok(Written { pending: false, warnings, ..unchanged });
-    }
-
-    let rest = request.with_fields(kind, fields)?;
-    applying::apply(tx, &PolicyEvent { warnings, ..rest })
-}
-
-/// `None` if the policy has no adopted version that is kept apart from its working copy.
-fn adopted_and_working_terms(tx: &Transaction<'_>, uid: &str, day: Date) -> Option<Terms> {
-    let record = tx.policy(uid);
-    let adopted = terms_on(record.version_to_restore()?, day);
-    let working = terms_on(record.working().event.object(), day);
-    Some(Terms { adopted, working })
-}
-
-fn terms_on(event: &Object, day: Date) -> Value {
-    let mut terms = unflatten(&record_of(&amendments::on(event, day), event));
-    terms.insert(STATUS.into(), Status::has_cancellation(event).into());
-    Value::Object(terms)
 }

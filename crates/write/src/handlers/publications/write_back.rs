@@ -25,7 +25,7 @@ use serde_json::Value;
 
 use super::earlier_values::Earlier;
 use super::own_pending::OwnPending;
-use super::{applying, sender};
+use super::{applying, remember, sender};
 use crate::authorship::AuthorTime;
 use crate::handlers::adoption::publisher;
 use crate::handlers::events;
@@ -53,6 +53,8 @@ pub(super) struct Applied {
     pub(super) outcomes: Vec<FieldOutcome>,
     /// The values that were merged with another change.
     pub(super) merges: Vec<MergedValue>,
+    /// The fields that the system changed. `None` if there are none.
+    changes: Option<PolicyEvent>,
     /// The system's new record, unless the request is an echo.
     latest: Option<Base>,
 }
@@ -107,7 +109,11 @@ pub fn write_back(
         values: &Flat::new(),
         sender,
     };
-    let Applied { mut written, outcomes, latest: new_record, .. } = apply(tx, request, origin)?;
+    let Applied { mut written, outcomes, changes, latest: new_record, .. } =
+        apply(tx, request, origin)?;
+    if let Some(changes) = &changes {
+        remember(tx, request, changes);
+    }
     if own.is_changed(tx, &request.uid()) {
         written.warnings.push(Warning::new(WarningKind::Merged, CORRECTED));
     }
@@ -172,8 +178,11 @@ pub(super) fn apply(
     sender::store(tx, &uid, sender);
     written.warnings.extend_from_slice(&request.warnings);
     written.warnings.extend(sender::warning(tx, request));
-    let merges = write.map(|write| write.merges).unwrap_or_default();
-    Ok(Applied { written, outcomes, merges, latest: (!is_echo).then_some(after) })
+    let (changes, merges) = match write {
+        Some(write) => (Some(write.publication), write.merges),
+        None => (None, Vec::new()),
+    };
+    Ok(Applied { written, outcomes, merges, changes, latest: (!is_echo).then_some(after) })
 }
 
 /// The response to a request that wrote nothing. A retry learns again which fields of its `first_attempt` were outdated, and whether
