@@ -275,6 +275,24 @@ fn a_publication_of_only_outdated_fields_needs_a_confirmation() {
 }
 
 #[test]
+fn a_refusal_for_another_effect_names_the_fields_that_a_confirmation_would_revert() {
+    let node = TestNode::start_yesterday();
+    let operator = User::office(&node);
+    let ann = operator.add("ann", "editor");
+    let meeting = |time: &str| json!({ "time": time, "timeZone": "Etc/UTC", "duration": "PT1H", "rule": "FREQ=DAILY" });
+    let record =
+        |time| json!({ "start_date": "2020-01-01", "limit": 50, "fasti:meeting": meeting(time) });
+    operator.publish("A", record("09:00"));
+    edit(&ann, json!({ "limit": 60 }));
+    node.begin_today();
+
+    // The new time has no day, so it would move past meetings.
+    let refusal = send(&operator, "policy_start", record("10:00"));
+    assert_asks(&refusal, "limit");
+    assert_eq!(refusal.json()["warning_codes"], json!(["resend", "past_changed"]));
+}
+
+#[test]
 fn a_bare_start_does_not_reinstate_another_users_cancellation() {
     let node = TestNode::start();
     let office = Office::new(&node, "integration");

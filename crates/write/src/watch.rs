@@ -44,6 +44,8 @@ pub struct Watch {
     pub outcomes: Vec<FieldOutcome>,
     /// The handler's own warnings, if its response has no field for them.
     pub warnings: Vec<Warning>,
+    /// The changes that the handler has left out, but would make if the command were confirmed.
+    pub(crate) if_confirmed: Vec<Warning>,
     /// Whether the command's reason was stored, if it had one.
     pub reason: Option<ReasonOutcome>,
 }
@@ -158,7 +160,7 @@ impl Watch {
         bounded(warnings)
     }
 
-    /// The command's surprises that need a confirmation.
+    /// The command's surprises that need a confirmation. If it has any, the list also has all else that a confirmation changes.
     pub fn into_effects_to_confirm(
         mut self,
         log: &mut Replica,
@@ -166,7 +168,10 @@ impl Watch {
     ) -> Vec<Warning> {
         let mut surprises = self.find_surprises(log, calendars);
         surprises.retain(|surprise| surprise.kind.needs_confirmation());
-        bounded(surprises)
+        if surprises.is_empty() {
+            return surprises;
+        }
+        bounded([self.if_confirmed, surprises].concat())
     }
 
     /// Adds the effects since the last call, and returns the surprises among them.

@@ -48,6 +48,13 @@ impl Transaction<'_> {
         }
     }
 
+    /// Lists changes that a confirmation would add, in case the command is refused for another effect.
+    pub(crate) fn note_if_confirmed(&mut self, effects: Vec<Warning>) {
+        if let Some(watch) = &mut self.notes.watch {
+            watch.if_confirmed.extend(effects);
+        }
+    }
+
     /// Has the command report, when it ends, which other events this one collides with.
     pub(crate) fn check_collisions(&mut self, uid: &str, change: Written) {
         let Some(written) = &mut self.notes.written else { return };

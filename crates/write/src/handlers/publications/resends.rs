@@ -118,6 +118,7 @@ impl<'a> Resend<'a> {
         }
 
         let mut written = self.write_rest(tx, kind, rest.clone())?;
+        tx.note_if_confirmed(self.reverts());
         record::store(tx, request, request.kind, &self.fields);
 
         let reason = |path: &str| if is_outdated(path) { OUTDATED } else { CROSSING };
