@@ -136,11 +136,11 @@ pub fn on_publication(publication: &PolicyEvent, before: &Object) -> Vec<Warning
     let existing = amendments::all(before);
     let warning = |(day, fields): (Date, Option<Object>)| match fields {
         None if !existing.contains_key(&day) => Some(Warning::new(
-            WarningKind::Ignored,
+            WarningKind::NoEffect,
             format!("there is no amendment from {day} to remove"),
         )),
         Some(fields) if fields.is_empty() => Some(Warning::new(
-            WarningKind::Ignored,
+            WarningKind::NoEffect,
             format!(
                 "nothing was amended from {day}: the first day, last day and deadlines are never dated, and a repeated due date is ignored"
             ),

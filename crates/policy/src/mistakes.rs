@@ -3,13 +3,14 @@
 //! Any name can be a custom field. So `endDate` would be stored and end nothing, and `fasti:reveiw` would put a draft in
 //! force. Callers check only the values that a write changes, because earlier releases stored such fields.
 
-use fasti_base::error::{CommandError, invalid};
+use fasti_base::error::{CommandError, Object, invalid};
 use fasti_events::event::Leaf;
 use fasti_events::property::typos;
 use jiff::civil::Date;
 use serde_json::Value;
 
-use super::fields::{END, PREFIX, START, Scope, TITLE, Term, optional};
+use super::fields::{END, MOVES, PREFIX, START, Scope, TITLE, Term, optional};
+use super::parts;
 use super::{BASE, amendments, paths, text};
 
 /// The terms without a prefix that a custom field can be mistaken for. Every request has the ID.
@@ -51,6 +52,26 @@ pub fn find(path: &str, leaf: &Leaf, stated: &[&str]) -> Option<String> {
         return Some("the number is outside of the 64-bit range; send it as a string".into());
     }
     None
+}
+
+/// Refuses a new move from a day on which the policy has no meeting, neither `after` the edit nor in its `adopted` version.
+pub fn check_moves(
+    before: &Object,
+    after: &Object,
+    adopted: Option<&Object>,
+) -> Result<(), CommandError> {
+    let old_moves = parts::moves(before);
+    let new_moves = parts::moves(after);
+
+    for day in parts::stray_moves(after) {
+        let is_new = old_moves.get(&day) != new_moves.get(&day);
+        // Calendars show the adopted meetings, even while another rule awaits approval.
+        let is_adopted_day = adopted.is_some_and(|adopted| parts::meeting_days(adopted)(day));
+        if is_new && !is_adopted_day {
+            return Err(invalid(MOVES.name, format!("there is no meeting on {day} to move")));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses a cancellation that sets a last day after today.

@@ -395,11 +395,11 @@ fn meetings_follow_the_terms_and_standing_of_their_own_day() {
         Network::new(json!({"fasti:meeting": meeting("FREQ=WEEKLY;BYDAY=MO", "09:00")}));
     network.update(json!({"fasti:from": "2023-11-22", "fasti:meeting": meeting("FREQ=WEEKLY;BYDAY=TH", "09:00")}));
     network.update(json!({"fasti:amendments": {"2023-11-28": {"fasti:suspended": true}, "2023-12-02": {"fasti:suspended": false}}}));
-    let written = network.update(json!({"fasti:moved_meetings": {"2023-11-20": "2023-11-21T10:00", "2023-11-27": "2023-11-28T10:00"}}));
-    assert_eq!(
-        written.warnings.texts(),
-        ["there is no meeting on 2023-11-27, so moving it has no effect"]
-    );
+    // From November 22, the meetings are on Thursdays.
+    let monday = json!({"fasti:moved_meetings": {"2023-11-27": "2023-11-28T10:00"}});
+    let refused = network.publish(network.core, "policy_update", monday).unwrap_err();
+    assert!(refused.to_string().contains("no meeting on 2023-11-27"), "{refused}");
+    network.update(json!({"fasti:moved_meetings": {"2023-11-20": "2023-11-21T10:00"}}));
     network.go_to("2023-12-10T12:00:00Z");
     network.publish(network.core, "policy_cancel", json!({})).unwrap();
     network.go_to("2023-12-18T12:00:00Z");

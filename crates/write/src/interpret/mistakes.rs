@@ -6,7 +6,7 @@ use fasti_base::error::{CommandError, Object, invalid};
 use fasti_events::event::{self, FieldEdits, Flat, Leaf, LeafExt as _};
 use fasti_events::policy_terms::Policy;
 use fasti_events::status::Status;
-use fasti_policy::fields::{CUSTOM, END, Kind, START, TERMS, Term};
+use fasti_policy::fields::{CUSTOM, END, Kind, MOVES, START, TERMS, Term};
 use fasti_policy::mistakes::{self, BASIC_TERMS};
 use fasti_policy::{
     NO_END, PolicyEvent, PolicyKind, STATUS, Standing, amendments, carry, marks, parse_day, paths,
@@ -66,6 +66,7 @@ impl<'a> Checks<'a> {
                 self.check_value(target.fields(), path, leaf)?;
             }
         }
+        check_moves(state, target, edits)?;
         check_cancellation(state, target, edits)
     }
 
@@ -145,6 +146,23 @@ fn delivered_statuses(state: State<'_>, uid: &str) -> Vec<&'static str> {
         });
     }
     statuses
+}
+
+/// Refuses edits that move a meeting which does not exist.
+fn check_moves(
+    state: State<'_>,
+    target: &EditTarget<'_>,
+    edits: &FieldEdits,
+) -> Result<(), CommandError> {
+    let is_move = |path: &String| Term::at(path).is_some_and(|term| term.name == MOVES.name);
+    if !edits.keys().any(is_move) {
+        return Ok(());
+    }
+
+    let before = event::unflatten(target.fields());
+    let after = event::unflatten(&event::edited(target.fields().clone(), edits));
+    let record = PolicyRecord::now(state, target.uid());
+    mistakes::check_moves(&before, &after, record.version_to_restore())
 }
 
 /// Refuses edits that cancel an existing policy from today, and also give it a later last day.
