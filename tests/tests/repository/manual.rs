@@ -4,6 +4,7 @@
 mod links;
 mod reference;
 mod tutorial;
+mod warnings;
 
 fn repository() -> std::path::PathBuf {
     fasti_tests::tests_dir().join("..").canonicalize().unwrap()
