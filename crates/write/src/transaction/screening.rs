@@ -42,9 +42,8 @@ impl Transaction<'_> {
 
     pub(super) fn screen_statement(&mut self, statement: &Statement) -> Result<(), CommandError> {
         self.stop_if(|tx| match statement {
-            // It may be a first proposal, which takes a published policy out of force.
             Statement::Approval(Approval::Propose(proposal)) => {
-                tx.policy(&proposal.uid).lifecycle.was_only_published()
+                tx.proposal_may_surprise(&proposal.uid)
             }
             Statement::Approval(Approval::Approve(approval)) => {
                 !approval.supersedes.is_empty()
@@ -52,6 +51,13 @@ impl Transaction<'_> {
             }
             _ => false,
         })
+    }
+
+    /// A first proposal takes a published policy out of force. That surprises only if the policy is older than today.
+    fn proposal_may_surprise(&self, uid: &str) -> bool {
+        let record = self.policy(uid);
+        let is_earlier = |edit| record.scope.day_of(edit) < record.today;
+        record.lifecycle.was_only_published() && record.scope.edits(uid).into_iter().any(is_earlier)
     }
 
     fn approval_may_surprise(&self, uid: &str, content: &Object) -> bool {
