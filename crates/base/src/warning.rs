@@ -195,6 +195,18 @@ kinds! {
 
     // Approvals and imports.
 
+    /// An approval without an ETag would sign several requests, and the approver may have read only the first.
+    UnseenChanges = "unseen_changes", Confirm;
+    /// An approval would put a change in force that its author no longer asks for.
+    RetractedRequest = "retracted_request", Confirm;
+    /// A policy, calendar or office would get another one's name, in any letter case, so that users confuse the two.
+    DuplicateName = "duplicate_name", Confirm;
+    /// A room's owner would lose it without a handover, and with it the bookings that this node has not received.
+    Takeover = "takeover", Confirm;
+    /// An import would bring back a record that an admin or a retention period destroyed.
+    RestoresErased = "restores_erased", Confirm;
+    /// An import would cancel so much of a list that its file may be incomplete.
+    CancelsMany = "cancels_many", Confirm;
     /// The change is stored and awaits an approval that its author did not ask for. `pending` tells a program so.
     Pending = "pending", Warn;
     /// The change is stored, but the four-eyes rule limits who can approve it.
@@ -222,7 +234,7 @@ kinds! {
     // Erasures, holds and access.
 
     /// An erasure of history would discard a pending change, or the other values of a conflict.
-    ChangeDiscarded = "change_discarded", Warn;
+    ChangeDiscarded = "change_discarded", Confirm;
     /// The erasure or search covers what it names. More may remain under another name, or out of Fasti's reach.
     Coverage = "coverage", Warn;
     /// A hold or a retention period would not reach what its name suggests, so events could be erased or kept by mistake.

@@ -4,7 +4,7 @@
 //! | Subject | Start with | Also |
 //! |---|---|---|
 //! | A policy's state | `record` | `lifecycle`, `adoption`, `effective`, `succession`, `periods`, `policies` |
-//! | Who may act | `permissions` | `staff`, `four_eyes`, `side_approval` |
+//! | Who may act | `permissions` | `staff`, `four_eyes`, `side_approval`, `requests` |
 //! | Meetings and private events | `meetings` | `privacy` |
 //! | Booking rooms | `bookings` | `wanted`, `invitations`, `meeting_rooms`, `room_status`, `room_zones`, `collisions` |
 //! | Concurrent edits | `conflicts` | `history` |
@@ -33,6 +33,7 @@ pub mod policies;
 pub mod privacy;
 pub mod record;
 pub mod removed_guests;
+pub mod requests;
 pub mod room_status;
 pub mod room_zones;
 pub mod side_approval;

@@ -216,8 +216,8 @@ impl Expected for ApprovePolicyBody {
 }
 
 pub(crate) const APPROVE: Doc = Doc::new("approvePolicy", "Approve a policy's current version")
-    .details("Both the office and the user need the approver role. The entry signs the content for the office and names the user.")
-    .path(POLICY).errors(&[404]);
+    .details("Both the office and the user need the approver role. The entry signs the content for the office and names the user. Without `If-Match`, it signs one request: a proposal with no later edit, or a single write. Anything more needs a confirmation.")
+    .path(POLICY).errors(&[404, 409]);
 
 pub(crate) async fn approve(
     app: AppState,

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
 use fasti_base::disk::{Disk as _, DiskError, Memory, Table, Write};
-use fasti_base::error::{CommandError, Written};
+use fasti_base::error::{CommandError, Condition, Written};
 use fasti_base::ids::{NetworkId, OfficeId, TicketId};
 use fasti_base::level::Level;
 use fasti_base::time::{Instant, Now};
@@ -554,6 +554,23 @@ impl World {
 
     pub fn ask<R: Request>(&mut self, id: OfficeId, request: R) -> Result<R::Answer, CommandError> {
         R::from_reply(self.call(id, Call::new(request)))
+    }
+
+    /// Like [`Self::ask`], for a surprising act that the test means.
+    pub fn confirm<R: Request>(
+        &mut self,
+        id: OfficeId,
+        request: R,
+    ) -> Result<R::Answer, CommandError> {
+        R::from_reply(self.call(id, Call::new(request).confirmed()))
+    }
+
+    /// The condition of an approver who reads a policy now. There is none if the office lacks the policy.
+    pub fn reviewed(&mut self, id: OfficeId, policy: &str) -> Condition {
+        match self.ask(id, fasti_model::command::Policy { policy: policy.into() }) {
+            Ok(view) => Condition::Matches(vec![view.etag]),
+            Err(_) => Condition::Always,
+        }
     }
 
     /// A write that reports its effects.

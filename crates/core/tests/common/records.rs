@@ -81,12 +81,8 @@ pub fn set_unmatched(world: &mut World, at: OfficeId, edit: KeepEdit) {
 }
 
 pub fn approve(world: &mut World, at: OfficeId, policy: &str) {
-    world
-        .ask(
-            at,
-            Approve { policy: policy.into(), supersedes: vec![], condition: Default::default() },
-        )
-        .unwrap();
+    let condition = world.reviewed(at, policy);
+    world.ask(at, Approve { policy: policy.into(), supersedes: vec![], condition }).unwrap();
 }
 
 pub fn erase_person(

@@ -280,7 +280,7 @@ fn a_task_is_cancelled_by_its_progress() {
 
 fn approve(world: &mut World, at: OfficeId) {
     let (policy, supersedes) = ("A".into(), Vec::new());
-    let condition = Condition::Always;
+    let condition = world.reviewed(at, "A");
     world.ask(at, Approve { policy, supersedes, condition }).unwrap();
 }
 

@@ -604,8 +604,11 @@ fn merged_policy_text_needs_its_own_approval() {
     offices.publish(offices.denver, "policy_update", update("First", "Last"));
     let mut offices = offices.apart(|offices| {
         offices.publish(offices.denver, "policy_update", update("Denver", "Last"));
-        let approve =
-            Approve { policy: "YSP".into(), supersedes: Vec::new(), condition: Condition::Always };
+        let approve = Approve {
+            policy: "YSP".into(),
+            supersedes: Vec::new(),
+            condition: offices.world.reviewed(offices.denver, "YSP"),
+        };
         offices.world.ask(offices.denver, approve).unwrap();
         offices.publish(offices.boston, "policy_update", update("First", "Boston"));
     });

@@ -141,8 +141,11 @@ impl Network {
     }
 
     fn approve(&mut self, only: &[&str]) -> Result<(), CommandError> {
-        let approve =
-            Approve { policy: "A".into(), supersedes: vec![], condition: Condition::Always };
+        let approve = Approve {
+            policy: "A".into(),
+            supersedes: vec![],
+            condition: self.world.reviewed(self.core, "A"),
+        };
         let only = Vec::from_iter(only.iter().map(ToString::to_string));
         match only.is_empty() {
             true => self.ask_as(self.core, "pat", approve).map(drop),

@@ -115,7 +115,8 @@ impl Policy {
         .unwrap();
         costs.insert("a page of history", take(world));
 
-        world.write(approver, approval()).unwrap();
+        let approval = approval(world, approver);
+        world.write(approver, approval).unwrap();
         world.settle();
         costs.insert("an approval and its arrival", take(world));
 
@@ -146,7 +147,10 @@ impl Policy {
                 let end = [json!("2040-01-01"), Value::Null][rng.roll(2)].clone();
                 return respond(world, editor, publication(json!({"end_date": end})));
             }
-            12..=14 => return respond(world, approver, approval()),
+            12..=14 => {
+                let approval = approval(world, approver);
+                return respond(world, approver, approval);
+            }
             15 => {
                 let rejection = Reject {
                     policy: "A".into(),
@@ -216,8 +220,8 @@ fn publication(mut payload: Value) -> PolicyEvent {
     PolicyEvent::from_json(json!({"type": kind, "payload": payload})).unwrap()
 }
 
-fn approval() -> Approve {
-    Approve { policy: "A".into(), supersedes: Vec::new(), condition: Condition::Always }
+fn approval(world: &mut World, at: OfficeId) -> Approve {
+    Approve { policy: "A".into(), supersedes: Vec::new(), condition: world.reviewed(at, "A") }
 }
 
 fn sign_off() -> SignOff {

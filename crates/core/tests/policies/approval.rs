@@ -60,7 +60,7 @@ fn approve(
     supersedes: &[&str],
 ) -> Result<PolicyView, CommandError> {
     let supersedes = supersedes.iter().map(|it| (*it).to_owned()).collect();
-    let condition = Condition::Always;
+    let condition = world.reviewed(at, "A");
     world.ask(at, command::Approve { policy: "A".into(), supersedes, condition })
 }
 

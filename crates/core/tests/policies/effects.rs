@@ -127,7 +127,11 @@ impl Network {
 
     fn approve(&mut self, id: &str, supersedes: &[&str]) -> Told {
         let supersedes = supersedes.iter().map(|id| (*id).to_owned()).collect();
-        let request = Approve { policy: id.into(), supersedes, condition: Condition::Always };
+        let request = Approve {
+            policy: id.into(),
+            supersedes,
+            condition: self.world.reviewed(self.core, id),
+        };
         let outcome = self.ask(self.core, request);
         (outcome.effects.lines(), outcome.warnings.texts())
     }

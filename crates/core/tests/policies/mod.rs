@@ -11,5 +11,6 @@ mod policy_parts;
 mod policy_text;
 mod publishing;
 mod reasons;
+mod requests;
 mod timeline;
 mod undo_approvals;

@@ -5,7 +5,7 @@ use common::history::History;
 use common::mallory::Mallory;
 use common::{World, signer};
 use fasti_base::disk::DiskError;
-use fasti_base::error::{Condition, Written};
+use fasti_base::error::Written;
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
 use fasti_core::Input;
@@ -67,7 +67,7 @@ fn report(world: &mut World, at: OfficeId, query: ReportQuery) -> Option<ReportV
 }
 
 fn approve(world: &mut World, at: OfficeId, policy: &str) {
-    let (policy, condition) = (policy.into(), Condition::Always);
+    let (policy, condition) = (policy.into(), world.reviewed(at, policy));
     world.ask(at, Approve { policy, supersedes: Vec::new(), condition }).unwrap();
 }
 

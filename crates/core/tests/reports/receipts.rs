@@ -8,7 +8,7 @@ mod sign_offs;
 use std::collections::BTreeMap;
 
 use fasti_base::disk::{Disk as _, DiskError, Table};
-use fasti_base::error::{CommandError, Condition};
+use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
 use fasti_base::person::{Person, PersonRole};
@@ -48,7 +48,7 @@ fn network() -> (World, [OfficeId; 3]) {
 
 fn approve(world: &mut World, at: OfficeId) -> String {
     let request =
-        Approve { policy: "A".into(), supersedes: Vec::new(), condition: Condition::Always };
+        Approve { policy: "A".into(), supersedes: Vec::new(), condition: world.reviewed(at, "A") };
     world.ask(at, request).unwrap().version
 }
 

@@ -2,7 +2,7 @@
 #![allow(missing_docs, clippy::unwrap_used)]
 
 use common::World;
-use fasti_base::error::{CommandError, Condition};
+use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_core::Input;
 use fasti_model::command::{
@@ -31,7 +31,7 @@ fn holders(report: &ReportView) -> Vec<(&str, bool, bool)> {
 }
 
 fn approve(world: &mut World, at: OfficeId) {
-    let (policy, condition) = ("A".into(), Condition::Always);
+    let (policy, condition) = ("A".into(), world.reviewed(at, "A"));
     world.ask(at, Approve { policy, supersedes: Vec::new(), condition }).unwrap();
 }
 

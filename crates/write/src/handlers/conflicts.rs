@@ -321,11 +321,9 @@ fn resolve_policy(tx: &mut Transaction<'_>, uid: &str, choice: &str) -> Result<(
     match choice {
         "withdraw" => approvals::withdraw(tx, uid),
         "approve" => {
-            let request = Approve {
-                policy: uid.to_owned(),
-                supersedes: Vec::new(),
-                condition: Condition::Always,
-            };
+            // Each version has a conflict of its own, so the conflict's ID shows what the approver saw, as an ETag does.
+            let condition = Condition::Matches(vec![record.working().etag.clone()]);
+            let request = Approve { policy: uid.to_owned(), supersedes: Vec::new(), condition };
             approvals::approve(tx, &request, None)
         }
         "restore" => {

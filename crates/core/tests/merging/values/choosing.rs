@@ -54,8 +54,11 @@ impl Network {
     }
 
     fn is_barred(&mut self, user: &str) -> bool {
-        let approve =
-            Approve { policy: "A".into(), supersedes: vec![], condition: Condition::Always };
+        let approve = Approve {
+            policy: "A".into(),
+            supersedes: vec![],
+            condition: self.world.reviewed(self.core, "A"),
+        };
         let error = self.ask_as(self.core, user, approve).err();
         error
             .inspect(|error| assert!(error.to_string().contains("wrote or proposed"), "{error}"))

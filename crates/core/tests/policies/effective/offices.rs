@@ -86,7 +86,11 @@ impl Offices {
 
     pub(crate) fn approve(&mut self, policy: &str, supersedes: &[&str]) {
         let supersedes = supersedes.iter().map(ToString::to_string).collect();
-        let approve = Approve { policy: policy.into(), supersedes, condition: Condition::Always };
+        let approve = Approve {
+            policy: policy.into(),
+            supersedes,
+            condition: self.world.reviewed(self.all[0], policy),
+        };
         self.by(self.all[0], "ann", PersonRole::Approver, approve.into()).unwrap();
     }
 

@@ -49,8 +49,11 @@ impl Network {
     }
 
     fn approve_only(&mut self, user: &str, only: &[&str]) -> Result<PolicyView, CommandError> {
-        let approve =
-            Approve { policy: "A".into(), supersedes: vec![], condition: Condition::Always };
+        let approve = Approve {
+            policy: "A".into(),
+            supersedes: vec![],
+            condition: self.world.reviewed(self.core, "A"),
+        };
         let only = only.iter().map(|name| (*name).to_owned()).collect();
         self.send_as(self.core, user, ApproveChanges { approve, only })
     }

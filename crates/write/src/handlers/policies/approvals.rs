@@ -24,10 +24,11 @@ use fasti_state::rules::four_eyes::{self, take_over};
 use fasti_state::rules::permissions::{
     check_admin, check_approver, check_public, check_withdrawal, withdraws_as_proposer,
 };
-use fasti_state::rules::record::{PolicyRecord, approval, pending};
-use fasti_state::rules::{effective, policies};
+use fasti_state::rules::record::{PolicyRecord, pending};
+use fasti_state::rules::{effective, policies, requests};
 
 use super::selection::{self, check_order, keys};
+use super::unasked;
 use crate::handlers::adoption::carry;
 use crate::handlers::adoption::submission::{ENTRY_OVERHEAD, predecessor, sign};
 use crate::handlers::events::write;
@@ -51,6 +52,8 @@ pub fn propose(
 }
 
 /// Approves the working copy, or the adopted version with only some of the pending changes.
+///
+/// An ETag shows that the approver has seen the terms. Without one, more than a [single request](requests) needs a confirmation.
 pub fn approve(
     tx: &mut Transaction<'_>,
     Approve { policy: id, supersedes, condition }: &Approve,
@@ -67,15 +70,16 @@ pub fn approve(
     check_order(&record, selected.unwrap_or_default())?;
 
     let version = version_with(&record, selected)?;
-    if selected.is_none()
-        && let Some(by) = approval::retraction(&record)
-    {
-        let user = by.person.unwrap_or(by.name);
-        tx.warn(Warning::new(
-            WarningKind::Other,
-            format!("this approves a change to {id:?} whose request {user} had retracted"),
-        ));
+    let has_etag = matches!(condition, Condition::Matches(_));
+    let mut effects = Vec::new();
+    if !has_etag && !requests::is_single(&record, only) {
+        effects.extend(unasked::changes(&record, &version));
     }
+    if only.is_none() {
+        effects.extend(unasked::retraction(&record));
+    }
+    tx.require_confirmation(effects)?;
+
     sign_version(tx, &uid, version, supersedes)
 }
 

@@ -5,3 +5,4 @@ pub mod reinstate;
 pub(crate) mod selection;
 pub mod settings;
 pub mod sign_off;
+mod unasked;
