@@ -86,23 +86,6 @@ fn new_days_of_a_canceled_policy_say_that_it_stays_canceled() {
 }
 
 #[test]
-fn a_new_id_in_another_letter_case_names_the_existing_policy() {
-    let node = TestNode::start();
-    let operator = User::office(&node);
-    let token = operator.ok("POST /v1/tokens", json!({ "name": "core", "scope": "publisher" }));
-    let authorization = format!("Bearer {}", token["token"].as_str().unwrap());
-    let publisher = User { node: &node, authorization };
-
-    for (user, first, second) in [(&operator, "OB1", "ob1"), (&publisher, "HR-1", "Hr-1")] {
-        start(user, first, "2020-01-01");
-        let created = publish(user, "policy_start", second, json!({ "start_date": "2020-01-01" }));
-        assert_says(&created, &format!("{second:?} and {first:?} differ only in letter case"));
-        start(user, second, "2020-02-01");
-    }
-    start(&operator, "ob10", "2020-01-01");
-}
-
-#[test]
 fn revoking_a_running_successor_says_that_its_predecessor_does_not_return() {
     let node = TestNode::start();
     let operator = User::office(&node);

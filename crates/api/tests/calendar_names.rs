@@ -106,7 +106,7 @@ fn an_exact_id_wins_with_a_warning_and_an_unclear_name_is_refused() {
         ("health", "Doctors", "private"),
     ] {
         office.ok(
-            &format!("PATCH /v1/calendars/{id}"),
+            &format!("PATCH /v1/calendars/{id}?confirm=true"),
             json!({ "title": title, "privacy": privacy }),
         );
     }

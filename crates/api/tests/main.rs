@@ -28,6 +28,7 @@ mod import;
 mod long_lists;
 mod merge;
 mod mistakes;
+mod namesakes;
 mod offboarding;
 mod outcomes;
 mod overview;

@@ -244,7 +244,11 @@ fn a_second_user_gets_each_item_of_every_list_once_and_no_secrets() {
         );
         write(&node, "PATCH /v1/events/event-0", &json!({ "priority": number + 1 }));
         write(&node, &format!("POST /v1/policies/P00{number}/approve"), &json!({}));
-        write(&node, &format!("PATCH /v1/calendars/team-{number}"), &json!({ "title": "Team" }));
+        write(
+            &node,
+            &format!("PATCH /v1/calendars/team-{number}"),
+            &json!({ "title": format!("Team {number}") }),
+        );
         write(&node, "POST /v1/users", &json!({ "name": format!("user{number}") }));
         write(
             &node,

@@ -118,8 +118,6 @@ pub(crate) struct PolicyRowReader {
     reported: BTreeSet<String>,
     /// The rows so far, by their policy's ID and their amendment's day.
     rows_by_id: BTreeMap<(String, Option<String>), ReadRow>,
-    /// The first spelling of each ID, by its lowercase form.
-    spellings: BTreeMap<String, String>,
 }
 
 struct ReadRow {
@@ -160,7 +158,6 @@ impl PolicyRowReader {
             ids: BTreeMap::new(),
             reported: BTreeSet::new(),
             rows_by_id: BTreeMap::new(),
-            spellings: BTreeMap::new(),
         };
 
         for row in rows.filter(|row| !row.is_hidden()) {
@@ -277,7 +274,6 @@ impl PolicyRowReader {
         let day = payload.get(FROM).map(Value::to_string);
         add_fields(row, &mut payload)?;
         check_period(row)?;
-        findings.extend(self.check_spelling(row, &id));
 
         let columns = &row.table.columns;
         let hash = fingerprint(&[&json!(payload).to_string()]);
@@ -310,18 +306,6 @@ impl PolicyRowReader {
             update_only: columns.is_export,
             ..Item::default()
         }))
-    }
-
-    /// A warning if an earlier row's ID differs from this one only in letter case.
-    fn check_spelling(&mut self, row: &Row<'_>, id: &str) -> Option<Finding> {
-        let first = self.spellings.entry(id.to_lowercase()).or_insert_with(|| id.to_owned());
-        if first == id {
-            return None;
-        }
-        let reason =
-            format!("{id:?} and {first:?} differ only in letter case, and are two policies");
-        let title = Some(id.chars().take(80).collect());
-        Some(Finding { title, ..Finding::warning(row.number(), reason) })
     }
 }
 

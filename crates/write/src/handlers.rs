@@ -10,6 +10,7 @@ pub mod erasure;
 pub mod events;
 pub mod external;
 pub mod meetings;
+mod namesakes;
 pub mod network;
 pub mod policies;
 pub mod publications;

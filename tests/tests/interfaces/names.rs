@@ -18,7 +18,7 @@ fn exports_and_feeds_accept_titles() {
         ("west", "Team", "public"),
     ] {
         let calendar = json!({ "title": title, "privacy": privacy });
-        api.send("PATCH", &format!("/v1/calendars/{id}"), &calendar).unwrap();
+        api.send("PATCH", &format!("/v1/calendars/{id}?confirm=true"), &calendar).unwrap();
         let event = json!({ "start": "2030-04-01T09:00:00", "fasti:calendar": id });
         api.send("PUT", &format!("/v1/events/{id}"), &event).unwrap();
     }
@@ -106,7 +106,9 @@ fn a_title_at_another_office_creates_no_twin_and_diverts_no_hold() {
 
     // Offices that are apart, and earlier releases, can still create a namesake.
     core.api().send("PATCH", "/v1/calendars/Board", &json!({})).unwrap();
-    core.api().send("PATCH", "/v1/calendars/council", &json!({ "title": "Board" })).unwrap();
+    core.api()
+        .send("PATCH", "/v1/calendars/council?confirm=true", &json!({ "title": "Board" }))
+        .unwrap();
     for command in [
         "event add --title Vote --start 2030-04-02 --calendar Board",
         "agenda --calendar Board",

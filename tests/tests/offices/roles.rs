@@ -51,7 +51,7 @@ fn assert_handed_over(node: &Node) {
 }
 
 #[test]
-fn an_admin_hands_over_and_duplicate_names_get_a_warning() {
+fn an_admin_hands_over_and_duplicate_names_need_a_confirmation() {
     let cluster = hand_over();
     cluster.nodes.iter().for_each(assert_handed_over);
     let [core, aurora] = &cluster.nodes[..] else { unreachable!() };
@@ -70,8 +70,12 @@ fn an_admin_hands_over_and_duplicate_names_get_a_warning() {
         &["member", "edit", "Core", "--name", "Aurora"],
     ] {
         let output = fasti().says(aurora.dir(), args).unwrap();
-        assert!(output.status == 0 && output.err.contains("is already named"), "{output:?}");
+        assert!(output.status != 0 && output.err.contains("is already named"), "{output:?}");
+        assert!(!says(aurora.dir(), &["member", "list"]).contains("--name NAME"));
+        says(aurora.dir(), &[args, &["--yes"]].concat());
     }
+    // Both offices can still be edited.
+    aurora.api().send("PATCH", &path, &json!({ "name": "Aurora" })).unwrap();
     for args in [["status"].as_slice(), &["member", "list"], &["doctor"]] {
         let output = says(aurora.dir(), args);
         assert!(output.contains("fasti member edit ID --name NAME"), "{output}");

@@ -277,8 +277,7 @@ pub(crate) async fn proppatch(
     if let DavPath::Calendar(id) = target
         && !accepted.is_empty()
     {
-        let edit = EditCalendar { calendar: id.clone(), patch: Some(changes.into_patch()) };
-        context.handle.ask(edit).await?;
+        save_properties(context, id, changes).await?;
     }
     Ok(multistatus(target, &[(StatusCode::OK, accepted)]))
 }
@@ -346,9 +345,15 @@ pub(crate) async fn make_calendar(
         return Ok(changes.into_failure(target));
     }
 
-    let edit = EditCalendar { calendar: id.to_owned(), patch: Some(changes.into_patch()) };
-    context.handle.ask(edit).await?;
+    save_properties(context, id, changes).await?;
     Ok(StatusCode::CREATED.into_response())
+}
+
+/// Accepts a title that another calendar has. An app cannot answer a question, and may call each new calendar "Untitled".
+async fn save_properties(context: &Context, id: &str, changes: Changes) -> Result<(), Refusal> {
+    let edit = EditCalendar { calendar: id.to_owned(), patch: Some(changes.into_patch()) };
+    context.handle.call(Call::new(edit).confirmed()).await?;
+    Ok(())
 }
 
 /// Checks that a calendar can be created at `target`, and returns its ID.

@@ -7,9 +7,9 @@ use axum::{Extension, Json};
 use fasti_base::error::CommandError;
 use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_base::person::PersonRole;
-use fasti_base::warning::{Warning, WarningKind, WarningLists};
+use fasti_base::warning::{Warning, WarningLists};
 use fasti_model::command::{
-    EditMember, FormerMemberView, FormerMembers, MemberView, Members, Offices, StatusView,
+    EditMember, FormerMemberView, FormerMembers, MemberView, Members, StatusView,
 };
 use fasti_replication::log::entry::Signature;
 use fasti_replication::membership::ticket::Ticket;
@@ -105,15 +105,12 @@ pub(crate) async fn edit(
     let is_renamed = name.is_some();
     app.handle.ask(EditMember { office, name, role, approver }).await?;
 
-    let mut members = app.handle.ask(Members).await?;
-    let position = members.iter().position(|member| member.office == office).ok_or_else(unknown)?;
-    let member = members.remove(position);
-    // During a key rotation, an office has two entries in the list. It is not its own namesake.
-    if let Some(own) = app.handle.ask(Offices).await?.iter().find(|own| own.has_key(&office)) {
-        members.retain(|other| !own.has_key(&other.office));
+    let members = app.handle.ask(Members).await?;
+    let member = members.into_iter().find(|member| member.office == office).ok_or_else(unknown)?;
+    let mut warnings = Vec::new();
+    if is_renamed {
+        warnings.extend(reused_name_warning(&app, &member.name).await?);
     }
-    let warnings =
-        if is_renamed { name_warnings(&app, &members, &member.name).await? } else { Vec::new() };
 
     let roles: Vec<String> = member.roles.iter().map(ToString::to_string).collect();
     let done = audit::did(format!(
@@ -122,27 +119,6 @@ pub(crate) async fn edit(
         roles.join(",")
     ));
     Ok((done, Json(EditedMember { member, warnings })))
-}
-
-/// The warnings about a name that another office has or had.
-async fn name_warnings(
-    app: &AppState,
-    others: &[MemberView],
-    name: &str,
-) -> Result<Vec<Warning>, CommandError> {
-    let reused = reused_name_warning(app, name).await?;
-    Ok(duplicate_warning(others, name).into_iter().chain(reused).collect())
-}
-
-fn duplicate_warning(others: &[MemberView], name: &str) -> Option<Warning> {
-    let other = others.iter().find(|other| other.name.to_lowercase() == name.to_lowercase())?;
-    Some(Warning::new(
-        WarningKind::Duplicate,
-        format!(
-            "another office ({:?}) is already named {:?}; offices with the same name share no users, rooms or private events",
-            other.office, other.name
-        ),
-    ))
 }
 
 pub(crate) const REMOVE: Doc = Doc::new("removeMember", "Permanently remove an office from the network")
@@ -350,8 +326,7 @@ pub(crate) async fn invite(
 
     let done =
         audit::did(format!("invited office {name:?} with the roles {}", serde_json::json!(roles)));
-    let members = app.handle.ask(Members).await?;
-    let warnings = name_warnings(&app, &members, &name).await?;
+    let warnings = reused_name_warning(&app, &name).await?.into_iter().collect();
     let network = app.handle.ask(Invite { ticket: id, name: name.clone(), roles, expires }).await?;
 
     let invitation = Invitation { ticket: ticket(network).to_text(), expires, warnings };

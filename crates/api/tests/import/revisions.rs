@@ -212,7 +212,7 @@ fn a_calendar_is_named_by_its_title_unless_that_is_ambiguous() {
     assert_eq!(missing(&report), json!(["Fair, 2087-06-14T00:00:00"]));
     assert_eq!(member(&node, "/fasti:calendar"), json!(["c1", "c1"]));
     assert_warns(&import(&node, "events?calendar=concil", file), "adds a calendar");
-    json(&node, "PATCH /v1/calendars/default", r#"{"title":"Council"}"#);
+    json(&node, "PATCH /v1/calendars/default?confirm=true", r#"{"title":"Council"}"#);
     upload(&node, "events?calendar=council", file).assert_problem(422, "invalid", "ambiguous");
 }
 

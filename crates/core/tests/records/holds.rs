@@ -139,7 +139,7 @@ fn only_its_exact_title_reveals_another_users_private_calendar_to_an_operator() 
         mistyped.matched.is_empty() && !mistyped.warnings.texts()[0].contains("zebra"),
         "{mistyped:?}"
     );
-    world.ask(admin, calendar("clinic", "Doctors", "public")).unwrap();
+    world.confirm(admin, calendar("clinic", "Doctors", "public")).unwrap();
     assert_eq!(plan(&mut world, "dana", "Doctors").matched, ["clinic"]);
     world.call(admin, by("omar", hold("Doctors", Some("case 5")).into())).unwrap();
     pass_days(&mut world, 2);

@@ -300,7 +300,7 @@ impl Projection {
         uids
     }
 
-    /// The UIDs that have this policy ID in any letter case.
+    /// The UIDs that have this policy ID in any letter case, including those that this step added.
     ///
     /// It extends the ID one letter at a time, and keeps only the prefixes that are stored, so it never scans all policies. For
     /// `hr-1`, it tries `h` and `H`. If only `H` begins a stored ID, it goes on with `Hr` and `HR`.
@@ -311,7 +311,8 @@ impl Projection {
                 is_found = uid.starts_with(prefix.as_str());
                 false
             });
-            is_found
+            let next_added = self.moves.range(prefix.clone()..).next();
+            is_found || next_added.is_some_and(|(uid, _)| uid.starts_with(prefix.as_str()))
         };
 
         let mut uids = vec![policy::uid("")];
@@ -321,7 +322,7 @@ impl Projection {
                 uids.iter().flat_map(|uid| cases.iter().map(move |case| format!("{uid}{case}")));
             uids = longer.filter(is_stored).take(SPELLINGS_MAX).collect();
         }
-        uids.retain(|uid| self.row(uid).is_some());
+        uids.retain(|uid| self.moves.contains_key(uid) || self.row(uid).is_some());
         uids
     }
 

@@ -284,6 +284,11 @@ impl<'a> HoldNames<'a> {
     }
 }
 
+/// Whether users would take two names for the same one.
+pub fn is_same_name(one: &str, other: &str) -> bool {
+    fold(one) == fold(other)
+}
+
 /// The single match, or else the error for a missing or ambiguous name.
 fn only<'a>(
     found: &[&'a str],

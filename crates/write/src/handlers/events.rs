@@ -27,6 +27,7 @@ pub(crate) use self::uploads::save;
 pub use self::uploads::warn_app;
 pub(super) use self::uploads::{show_note, upload};
 use super::adoption::{carry, submission};
+use super::namesakes;
 use super::rooms::claims;
 use crate::interpret::{Change, EditImpact, Interpretation, Reply};
 use crate::transaction::Transaction;
@@ -112,8 +113,9 @@ pub fn edit_calendar(
 ) -> Result<Written, CommandError> {
     // A place is a calendar and an event's name in it. Only the calendar's name needs the check.
     Place { calendar: calendar.to_owned(), name: "_".into() }.check()?;
-    if patch.is_none() {
-        holds::check_calendar(&holds::rules(tx.state()), calendar)?;
+    match &patch {
+        Some(patch) => namesakes::check_calendar(tx, calendar, patch)?,
+        None => holds::check_calendar(&holds::rules(tx.state()), calendar)?,
     }
 
     let sets_privacy = patch.as_ref().is_some_and(|patch| patch.contains_key(Privacy::FIELD));
@@ -158,6 +160,8 @@ pub(super) fn apply(
         }
     };
 
+    namesakes::check_policy(tx, uid, edit.effect())?;
+
     // If the edit withdraws a change to a policy, this also takes that change out of later amendments.
     let (entry, effect) = carry::commit(tx, *edit)?;
     let EditImpact { before, after, etag, warnings, outcomes, is_own_part, cause, .. } = effect;
@@ -181,25 +185,8 @@ pub(super) fn apply(
         let edit = edit.filter(|at| is_new || !history::only_sets_type(tx.log(), *at));
         written = note_pending(tx, Written { warnings, ..written }, edit);
     }
-    if is_new && let Some(id) = policies::id_of(tx.state(), uid) {
-        written.warnings.extend(spelling_warning(tx, id));
-    }
     tx.report(outcomes, written.pending, &mut written.warnings);
     Ok(written)
-}
-
-/// Warns if a new policy's ID differs from another's only in letter case. An imported file's reader has the same text for two
-/// such rows, so its report lists it once.
-pub(super) fn spelling_warning(tx: &Transaction<'_>, id: &str) -> Option<Warning> {
-    let state = tx.state();
-    state.calendars.projection().policy_spellings(id).iter().find_map(|uid| {
-        let other = policies::id_of(state, uid).filter(|other| *other != id)?;
-        meetings::check_visible(state, tx.actor(), uid).ok()?;
-        Some(Warning::new(
-            WarningKind::Duplicate,
-            format!("{id:?} and {other:?} differ only in letter case, and are two policies"),
-        ))
-    })
 }
 
 /// Logs the schedule values that have no effect, for an input that cannot show a warning.

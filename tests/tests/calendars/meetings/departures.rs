@@ -397,7 +397,7 @@ fn holds_and_person_erasures_cover_calendars() {
     let fay = User::add(node, "fay", "editor");
     for (id, privacy) in [("med", "private"), ("notes", "public")] {
         let about = json!({ "title": "Fay Wong", "description": address, "privacy": privacy });
-        assert!(fay.api(&format!("PATCH /v1/calendars/{id}"), &about).0 < 300);
+        assert!(fay.api(&format!("PATCH /v1/calendars/{id}?confirm=true"), &about).0 < 300);
     }
     fay.calendar("med").save("visit", &event("alone", "visit", "PRIVATE"));
     run(node, "retention med --hold case");
@@ -415,7 +415,7 @@ fn holds_and_person_erasures_cover_calendars() {
     refuses(node.dir(), &["event", "erase", "fasti:calendar/med", "-y"], "/dav/calendars/med/");
     assert!(run(node, "event erase --person Wong --dry-run").contains("give their address"));
     for id in ["med", "notes"] {
-        let about = json!({ "title": "Archive", "description": "Closed" });
+        let about = json!({ "title": format!("Archive of {id}"), "description": "Closed" });
         node.api().send("PATCH", &format!("/v1/calendars/{id}"), &about).unwrap();
     }
     node.call(&erase).unwrap();

@@ -21,6 +21,7 @@ use fasti_state::rules::{effective, history};
 
 use super::carry;
 use super::submission::{ENTRY_OVERHEAD, predecessor, sign};
+use crate::handlers::namesakes;
 use crate::interpret::{Change, Interpretation};
 use crate::transaction::Transaction;
 
@@ -98,6 +99,7 @@ pub(crate) fn adopt<'a>(
     // Write the edit, and then the approval.
     let (entry, edit_warnings) = match interpretation {
         Interpretation::Edit(edit) => {
+            namesakes::check_policy(tx, &uid, edit.effect())?;
             let (entry, effect) = carry::commit(tx, *edit)?;
             (entry, effect.warnings)
         }

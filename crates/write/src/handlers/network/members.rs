@@ -17,6 +17,7 @@ use fasti_replication::statement::{
 use fasti_state::rules::permissions::check_admin;
 
 use super::found::check_name;
+use crate::handlers::namesakes;
 use crate::transaction::Transaction;
 
 /// Makes a ticket valid, and returns the network that it is for. Only an admin may.
@@ -29,6 +30,7 @@ pub fn invite(tx: &mut Transaction<'_>, invite: Invite) -> Result<NetworkId, Com
             "roles must be admin, approver, office or auditor, without duplicates",
         ));
     }
+    namesakes::check_office(tx, &invite.name, None)?;
     tx.append(invite)?;
     Ok(tx.log().network())
 }
@@ -81,6 +83,9 @@ pub fn edit(tx: &mut Transaction<'_>, edit: EditMember) -> Result<(), CommandErr
         amendments.push(Amend { office, name, grant, revoke });
     }
 
+    if let Some(name) = &edit.name {
+        namesakes::check_office(tx, name, Some(&edit.office))?;
+    }
     amendments.retain(|amend| !amend.is_empty());
     amendments.into_iter().try_for_each(|amend| tx.append(amend).map(drop))
 }

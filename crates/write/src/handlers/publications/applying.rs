@@ -16,7 +16,7 @@ use fasti_state::rules::office_names;
 
 use crate::handlers::adoption::repeats::sent_value;
 use crate::handlers::adoption::{publisher, submission};
-use crate::handlers::events::{spelling_warning, write};
+use crate::handlers::events::write;
 use crate::interpret::Change;
 use crate::transaction::Transaction;
 
@@ -43,9 +43,6 @@ pub(super) fn apply_as(
 
     let written = match change {
         Change::Publish(fields) if publisher::adopts(tx, publication) => {
-            if tx.event(&uid).is_err() {
-                warnings.extend(spelling_warning(tx, &publication.policy));
-            }
             publisher::adopt(tx, publication, || Change::Publish(fields))
         }
         Change::WriteBack(fields) if publisher::adopts(tx, publication) => {

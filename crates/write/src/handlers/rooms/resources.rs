@@ -11,8 +11,8 @@ use fasti_replication::bodies::resource::{
 };
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::Role;
-use fasti_state::rules::bookings;
 use fasti_state::rules::collisions::warnings;
+use fasti_state::rules::{bookings, names};
 
 use crate::transaction::Transaction;
 
@@ -23,7 +23,7 @@ pub fn add(tx: &mut Transaction<'_>, new: NewResource) -> Result<ResourceId, Com
     let owner = owner.unwrap_or_else(|| tx.log().office());
     check_owner(tx.log(), &owner)?;
     tx.refresh_bookings();
-    check_unused(tx, &description.name)?;
+    check_unused(tx, &description.name, None)?;
 
     let id = ResourceId(tx.append(Reservation::Define(Define { description, owner }))?.0);
     if tx.calendars().bookings().register(&id).is_none() {
@@ -48,7 +48,7 @@ pub fn edit(
     let description = edited(old, &edit);
     check_description(&description)?;
     if description.name != old.name {
-        check_unused(tx, &description.name)?;
+        check_unused(tx, &description.name, Some(&old.name))?;
     }
 
     let is_smaller = description.terms.capacity < old.terms.capacity;
@@ -135,11 +135,18 @@ fn check_owner(log: &Replica, office: &OfficeId) -> Result<(), CommandError> {
     }
 }
 
-fn check_unused(tx: &Transaction<'_>, name: &str) -> Result<(), CommandError> {
-    if tx.calendars().bookings().registers().any(|register| register.description().name == name) {
-        return Err(invalid("name", format!("resource {name:?} already exists")));
+/// A location names a room in any letter case, so that does not tell two apart. `old_name` is that of a renamed resource.
+fn check_unused(
+    tx: &Transaction<'_>,
+    name: &str,
+    old_name: Option<&str>,
+) -> Result<(), CommandError> {
+    let registers = tx.calendars().bookings().registers();
+    let mut taken = registers.map(|register| register.description().name.as_str());
+    match taken.find(|other| Some(*other) != old_name && names::is_same_name(other, name)) {
+        Some(other) => Err(invalid("name", format!("resource {other:?} already exists"))),
+        None => Ok(()),
     }
-    Ok(())
 }
 
 fn check_description(description: &Description) -> Result<(), CommandError> {

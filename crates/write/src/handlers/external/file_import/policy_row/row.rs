@@ -18,7 +18,6 @@ use fasti_state::calendars::imports::SourceRow;
 use fasti_state::rules::meetings;
 use serde_json::{Value, json};
 
-use crate::handlers::events;
 use crate::handlers::external::file_import::notes::{AffectedPolicy, Notes};
 use crate::handlers::external::file_import::period::Period;
 use crate::handlers::external::file_import::source::{Source, amendment_key};
@@ -164,7 +163,6 @@ impl<'a> PolicyRow<'a> {
         if context.status == Some(RowStatus::Draft) {
             self.cells.insert(REVIEW.name.to_owned(), json!(DRAFT));
         }
-        warnings.extend(events::spelling_warning(tx, &self.key));
         warnings.extend(destroyed::warning(tx, &self.recorded.uid));
         Ok(())
     }
