@@ -326,7 +326,15 @@ fn an_admin_takes_a_room_over_and_what_was_settled_unheard_is_decided_anew() {
     world.settle();
     assert_eq!(states(&mut world, austin, "granted"), [Settled]);
     assert_eq!(states(&mut world, denver, "visit"), [Tentative]);
-    assert_eq!(edit(&mut world, denver, "Room 2", give(denver)).owner.office, denver);
+    let assign = |owner| EditResource { resource: "Room 2".into(), edit: give(owner) };
+    for new_owner in [denver, austin] {
+        let asked = world.ask(denver, assign(new_owner)).unwrap_err();
+        assert!(matches!(asked, CommandError::NeedsConfirmation(_)), "{asked}");
+        assert!(asked.to_string().contains("over from Office 2"), "{asked}");
+    }
+    world.settle();
+    assert_eq!(states(&mut world, denver, "visit"), [Tentative]);
+    assert_eq!(world.confirm(denver, assign(denver)).unwrap().owner.office, denver);
     world.settle();
     // It grants what it had asked for itself.
     assert_eq!(states(&mut world, denver, "visit"), [Settled]);
@@ -394,7 +402,7 @@ fn the_people_of_an_admins_office_take_nobodys_room_over() {
         let refused = world.call(office, Call::by(person, command));
         assert!(refused.unwrap_err().to_string().contains("only operators"));
     }
-    world.ask(denver, give(denver)).unwrap();
+    world.call(denver, Call::new(give(denver)).confirmed()).unwrap();
 }
 
 /// Two nodes with one key: of what they booked side by side one holds, the same on all nodes, and the other is listed.

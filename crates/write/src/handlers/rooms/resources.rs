@@ -5,6 +5,7 @@
 use fasti_base::error::{CommandError, Who, invalid, only};
 use fasti_base::ids::{OfficeId, ResourceId, is_name};
 use fasti_base::person::PersonRole;
+use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::{NewResource, ResourceEdit};
 use fasti_replication::bodies::resource::{
     Assign, BUFFER_MAX, CAPACITY_MAX, Define, Describe, Description, Reservation, Terms,
@@ -65,6 +66,12 @@ pub fn edit(
         return Err(not_the_owner(log, &owner));
     }
 
+    // A former member grants nothing, so its resources can be assigned without a loss.
+    let is_takeover = new_owner.is_some() && owner != office && log.roster().has_member(&owner);
+    if is_takeover {
+        tx.require_confirmation(vec![takeover(log, &old.name, &owner)])?;
+    }
+
     let assign = new_owner.map(|owner| Assign { resource, owner, after: register.owned_since() });
     let describe = describe.map(Reservation::Describe);
     let assign = assign.map(Reservation::Assign);
@@ -112,6 +119,14 @@ fn check_transfer(
         return Err(only(Who::Admins, &action));
     }
     Ok(())
+}
+
+fn takeover(log: &Replica, resource: &str, owner: &OfficeId) -> Warning {
+    let owner = log.current_name(owner);
+    let text = format!(
+        "this takes {resource:?} over from {owner}, and can displace the bookings that this office has not received from there; to keep them all, have {owner} hand it over"
+    );
+    Warning::new(WarningKind::Takeover, text)
 }
 
 fn not_the_owner(log: &Replica, owner: &OfficeId) -> CommandError {
