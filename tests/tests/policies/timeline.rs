@@ -571,8 +571,14 @@ fn an_erasures_plan_says_that_a_policy_goes_out_of_force() {
         let plan = fasti().says(ohio.dir(), &command.split(' ').collect::<Vec<_>>()).unwrap();
         assert!(format!("{}{}", plan.out, plan.err).contains("out of force"), "{plan:?}");
     }
-    assert_prints(texas, "policy terms A", "in force");
-    run(ohio, "event erase --past policy-A --yes");
+    let erasure = json!({ "events": ["policy-A"], "keep_present": true });
+    let refused = ohio.api().send("POST", "/v1/erasures", &erasure).unwrap_err();
+    assert!(format!("{refused:#}").contains("goes out of force"), "{refused:#}");
+    assert_prints(ohio, "policy terms A", "in force");
+
+    let erase = ["event", "erase", "--past", "policy-A", "--yes"];
+    let erased = fasti().says(ohio.dir(), &erase).unwrap();
+    assert!(erased.status == 0 && !erased.err.contains("out of force"), "{erased:?}");
     cluster.wait_until_equal().unwrap();
     assert_prints(texas, "policy terms A", "not adopted");
 }

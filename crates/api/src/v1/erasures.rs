@@ -127,9 +127,10 @@ pub(crate) async fn people(
 pub(crate) const ADD: Doc = Doc::new("eraseEvents", "Erase events at every office")
     .details(
         "Requires an admin's node. Each office hides the events when it receives the erasure, and external systems get \
-         cancellations. The data is destroyed once every writing office has acknowledged it. Later edits are not affected.",
+         cancellations. The data is destroyed once every writing office has acknowledged it. Later edits are not affected. \
+         Erasing a history needs a confirmation if it takes a policy out of force, or discards a pending change or a conflict.",
     )
-    .outcomes(&[(200, "A dry run's summary. `POST /v1/erasures/plan` lists every event."), (202, "The events are hidden at this node.")]).errors(&[404]);
+    .outcomes(&[(200, "A dry run's summary. `POST /v1/erasures/plan` lists every event."), (202, "The events are hidden at this node.")]).errors(&[404, 409]);
 
 pub(crate) async fn add(
     app: AppState,
@@ -144,7 +145,7 @@ pub(crate) async fn add(
         (audit::attempted(&format!("{action} {scope} {listed}"), problem.detail()), Err(problem))
     };
 
-    let warnings = if keep { history_warnings(&app, &uids).await } else { Ok(Vec::new()) };
+    let warnings = if keep { subscription_warnings(&app).await } else { Ok(Vec::new()) };
     let warnings = match warnings {
         Ok(warnings) => warnings,
         Err(problem) => return failed("erase", problem),
@@ -165,13 +166,19 @@ pub(crate) async fn add(
     }
 }
 
+/// The plan of a confirmed erasure. Its warnings have the effects that need the confirmation.
 async fn preview(
     app: &AppState,
     request: Erase,
-    warnings: Vec<Warning>,
+    mut warnings: Vec<Warning>,
 ) -> Result<EraseResponse, Problem> {
     let plan = app.handle.ask(PlanErasure { uids: request.uids.clone() }).await?;
-    let mut outcome = Mode { dry_run: true }.write(app, request, WriteOptions::default()).await?;
+    if request.keep {
+        let losses = app.handle.ask(HistoryErasureWarnings { uids: request.uids.clone() }).await?;
+        warnings.splice(..0, losses);
+    }
+
+    let mut outcome = Mode { dry_run: true }.write(app, request, WriteOptions::confirmed()).await?;
     Ok(EraseResponse::Plan(WithWarnings::new(plan, &mut outcome, warnings)))
 }
 
@@ -186,14 +193,6 @@ async fn start(
     let mut outcome = Mode { dry_run: false }.write(app, request, options).await?;
     let erasure = outcome.answer.clone();
     Ok(EraseResponse::Started(Accepted(WithWarnings::new(erasure, &mut outcome, warnings))))
-}
-
-async fn history_warnings(
-    app: &AppState,
-    uids: &BTreeSet<String>,
-) -> Result<Vec<Warning>, Problem> {
-    let warnings = app.handle.ask(HistoryErasureWarnings { uids: uids.clone() }).await?;
-    Ok([warnings, subscription_warnings(app).await?].concat())
 }
 
 /// Names the subscriptions of all offices that keep their state for an event that outlives its erasure.

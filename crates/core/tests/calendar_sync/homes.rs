@@ -207,7 +207,7 @@ fn a_canceled_copy_without_a_common_version_does_not_cancel_a_hidden_policy() {
         let (core, mut copy) = (offices.all[0], copy_of(&offices, UID));
         if is_draft {
             revoke(&mut offices);
-            offices.world.ask(core, Erase { uids: [UID.into()].into(), keep: true }).unwrap();
+            offices.world.confirm(core, Erase { uids: [UID.into()].into(), keep: true }).unwrap();
             offices.world.settle();
         } else {
             offices.publish("policy_update", json!({"fasti:offices": ["Core"]})).unwrap();

@@ -260,7 +260,7 @@ fn transcript(seed: u64) -> Vec<String> {
             (30, 0) => drop(
                 policy
                     .world
-                    .ask(admin, Erase { uids: [UID.to_owned()].into(), keep: true })
+                    .confirm(admin, Erase { uids: [UID.to_owned()].into(), keep: true })
                     .unwrap(),
             ),
             (36, 1) => {

@@ -370,4 +370,8 @@ fn erasing_a_history_warns_of_the_conflicting_values_that_it_discards() {
     world.link(ids[0], ids[1]);
     world.settle();
     assert!(warnings(&mut world).contains("discards the other values"));
+
+    let refused = world.ask(ids[0], Erase { uids: ["lunch".into()].into(), keep: true });
+    assert!(matches!(refused, Err(CommandError::NeedsConfirmation(_))), "{refused:?}");
+    assert_eq!(world.conflicts(ids[0]).len(), 1);
 }

@@ -48,7 +48,7 @@ fn with_misnamed_holds() -> (World, [OfficeId; 3]) {
         set_unmatched(&mut world, admin, period(id, months));
     }
     for id in ["bids", "orders"] {
-        world.ask(boston, calendar(id, "Procurement", "public")).unwrap();
+        world.confirm(boston, calendar(id, "Procurement", "public")).unwrap();
         world.put(boston, id, old("Evidence", id, "public"));
     }
     world.put(boston, "secret", old("Evidence", "bids", "secret"));

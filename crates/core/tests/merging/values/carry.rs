@@ -34,7 +34,8 @@ impl Network {
 
     pub(super) fn erase_history(&mut self) {
         let erase = Erase { uids: [UID.to_owned()].into(), keep: true };
-        self.ask_as(self.core, "lee", erase).unwrap();
+
+        self.call_as(self.core, "lee", Call::new(erase).confirmed()).unwrap();
         self.world.settle();
     }
 

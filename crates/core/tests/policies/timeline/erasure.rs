@@ -1,5 +1,6 @@
 //! An erasure never puts terms in force, by any route.
 
+use fasti_base::warning::WarningKind;
 use fasti_model::command::{HistoryErasureWarnings, KeepEdit, KeepReason, Policy, Propose};
 use fasti_replication::bodies::retention::Kept;
 use fasti_replication::statement::Role;
@@ -72,7 +73,7 @@ impl Network {
     fn erase_by(&mut self, route: &str) {
         let (core, uids) = (self.core, [UID.to_owned()].into());
         match route {
-            "history" => drop(self.world.ask(core, Erase { uids, keep: true }).unwrap()),
+            "history" => drop(self.world.confirm(core, Erase { uids, keep: true }).unwrap()),
             "person" => drop(erase_person(&mut self.world, core, "Kim Lee", &[UID], false)),
             _ => {
                 let admin = self.world.join_as(core, 9, &[Role::Admin, Role::Office]);
@@ -116,6 +117,32 @@ fn check_erasure(history: &str, route: &str, stays: bool) {
     let limit = before[5].as_ref().filter(|_| stays).map(|terms| &terms["limit"]);
     for call in network.calls("limit").as_array().unwrap() {
         assert!(call[0] == "policy_cancel" || Some(&call[1]) == limit, "{case}: {call}");
+    }
+}
+
+#[test]
+fn no_erasure_takes_a_policy_out_of_force_unasked() {
+    let required = [("require", false), ("approve require", false)];
+    for (history, stays) in HISTORIES.into_iter().chain(required) {
+        let mut network = Network::after(history);
+        let before = network.in_force();
+        let core = network.core;
+
+        erase_person(&mut network.world, core, "Kim Lee", &[], false);
+        network.world.settle();
+        assert_eq!(network.in_force(), before, "{history}");
+
+        let mut network = Network::after(history);
+        let reply = network.world.ask(core, Erase { uids: [UID.to_owned()].into(), keep: true });
+        network.world.settle();
+        assert_eq!(network.in_force(), before, "{history}");
+        let goes_out = !stays && before.iter().any(Option::is_some);
+        match reply {
+            Err(CommandError::NeedsConfirmation(effects)) if goes_out => {
+                assert!(effects.has_kind(WarningKind::OutOfForce), "{history}: {effects:?}");
+            }
+            reply => assert!(reply.is_ok() && !goes_out, "{history}: {reply:?}"),
+        }
     }
 }
 
@@ -171,7 +198,7 @@ fn a_successors_erasure_does_not_put_a_revoked_predecessor_in_force_on_past_days
     let error = network.world.ask(network.core, erase.clone()).unwrap_err();
     assert!(error.to_string().contains("erase its history too"), "{error}");
     network.erase_by("history");
-    network.world.ask(network.core, erase).unwrap();
+    network.world.confirm(network.core, erase).unwrap();
     assert_eq!(network.terms("2023-11-12").0, Standing::Draft);
 }
 
@@ -188,7 +215,7 @@ fn an_ordinary_event_keeps_its_approved_time_and_its_revocation() {
             world.patch(branch, "gala", json!({"start": "2024-02-05T19:00:00"}));
         }
         world.settle();
-        world.ask(core, Erase { uids: ["gala".into()].into(), keep: true }).unwrap();
+        world.confirm(core, Erase { uids: ["gala".into()].into(), keep: true }).unwrap();
         world.settle();
         let event = json!(world.event(branch, "gala").unwrap().event);
         assert_eq!((&event["start"], &event["status"]), (&json!("2024-01-05T19:00:00"), &status));

@@ -14,7 +14,9 @@ use fasti_state::rules::permissions;
 use super::rewrite::Rewrite;
 use crate::transaction::Transaction;
 
-/// With `keep`, the events are written again. Returns the erasure's entry.
+/// With `keep`, the events are written again. If one cannot come back as it is, that needs a confirmation.
+///
+/// Returns the erasure's entry.
 pub fn erase(
     tx: &mut Transaction<'_>,
     uids: &BTreeSet<String>,
@@ -27,6 +29,9 @@ pub fn erase(
             kept.push((uid, Rewrite::before_erasure(tx.state(), uid)));
         }
     }
+
+    let losses = kept.iter().flat_map(|(_, rewrite)| rewrite.warnings.clone());
+    tx.require_confirmation(losses.collect())?;
 
     let entry = append_erasure(tx, uids)?;
     let scope = if keep { "the history of events" } else { "events" };

@@ -21,6 +21,7 @@ use fasti_base::actor::{Actor, is_user_name};
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::names::{HashedNames, NAMES_MAX, Names, TOKENS_MAX};
 use fasti_base::person::{Tag, User};
+use fasti_base::warning::{WarningKind, WarningList as _};
 use fasti_events::address;
 use fasti_events::event::{self, Flat};
 use fasti_events::meeting::Meeting;
@@ -208,7 +209,7 @@ impl Planner<'_> {
         if changes_event {
             self.check_holds(tx, uid)?;
             if rewrites {
-                self.check_approvals(tx, uid)?;
+                self.check_approvals(tx, uid, &rewrite)?;
             }
             if search.would_lose(&remaining) {
                 return Err(KeepReason::Text);
@@ -233,7 +234,9 @@ impl Planner<'_> {
         }
         if rewrites {
             rewrite.versions = versions;
-            self.result.warnings.append(&mut rewrite.warnings);
+            if self.request.dry_run {
+                self.result.warnings.append(&mut rewrite.warnings);
+            }
             self.writes.erased.insert(uid.to_owned());
             self.writes.rewrites.insert(uid.to_owned(), rewrite);
         }
@@ -245,13 +248,20 @@ impl Planner<'_> {
             .map_err(|_| hold_reason(tx, &self.rules, uid))
     }
 
-    /// A successor keeps its history, or its predecessor would take effect again. Another policy with signatures
-    /// loses it only if the request says so.
-    fn check_approvals(&self, tx: &Transaction<'_>, uid: &str) -> Result<(), KeepReason> {
+    /// A successor keeps its history, or its predecessor would take effect again. Another policy loses its
+    /// signatures, or goes out of force, only if the request names it.
+    fn check_approvals(
+        &self,
+        tx: &Transaction<'_>,
+        uid: &str,
+        rewrite: &Rewrite,
+    ) -> Result<(), KeepReason> {
         if record::superseded_by(tx.state(), uid).is_some() {
             return Err(KeepReason::Supersedes);
         }
-        if policies::has_signatures(tx.state(), uid) && !self.request.void_approvals.contains(uid) {
+        let goes_out_of_force = rewrite.warnings.has_kind(WarningKind::OutOfForce);
+        let needs_consent = goes_out_of_force || policies::has_signatures(tx.state(), uid);
+        if needs_consent && !self.request.void_approvals.contains(uid) {
             return Err(KeepReason::Approved);
         }
         Ok(())

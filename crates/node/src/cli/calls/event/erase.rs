@@ -93,7 +93,8 @@ fn erase_uids(
         confirm(&plan, uids.len(), past)?;
     }
 
-    let response = client.post(PATH, &body)?;
+    // The question, or --yes, has confirmed the effects.
+    let response = client.post(&format!("{PATH}?confirm=true"), &body)?;
     if json {
         return Ok(pretty(&response));
     }
