@@ -103,8 +103,9 @@ pub use v1::report::{
     text as report_text,
 };
 
-/// The channel to Fasti's own engine, and the thread of the network's Automerge document.
+/// The channel to Fasti's own engine, what it needs before the server starts, and the thread of the network's Automerge document.
 pub mod internal {
+    pub use crate::access::tokens::stored_token_expiries;
     pub use crate::handle::EngineEnd;
     pub use crate::handle::queue::QueuedCall;
     pub use crate::network_document::{HeadsReport, MemoryNetworkStore, NetworkStore};

@@ -24,6 +24,8 @@ pub struct Config {
     pub version: String,
     /// The members and addresses from the ticket, which are used until the roster arrives.
     pub bootstrap: BTreeMap<OfficeId, Vec<String>>,
+    /// When each named API token expires, in Unix milliseconds. An expired token's subscriptions get nothing.
+    pub token_expiries: BTreeMap<String, i64>,
     /// How signatures are checked: [`Ed25519`].
     pub verifier: Arc<dyn Verifier>,
     /// The maximum number of entries cached in memory, at about 200 bytes each. Membership, approvals and a summary
@@ -50,6 +52,7 @@ impl Config {
             seed,
             version: Presence::own_version(),
             bootstrap: BTreeMap::new(),
+            token_expiries: BTreeMap::new(),
             verifier: Arc::new(Ed25519),
             room: Limits::default().cached_entries,
             rules: RULES,

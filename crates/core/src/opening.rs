@@ -45,6 +45,7 @@ impl Core {
             seed,
             version,
             bootstrap,
+            token_expiries,
             verifier,
             room,
             rules,
@@ -71,8 +72,11 @@ impl Core {
         let mut gossip = Gossip::new(log.office(), rng.next(), version, now);
         load_gossip(&mut gossip, &log, &pages);
 
+        let mut outbox = Outbox::open(&disk, log.graph().len(), outbox_seed, now)?;
+        outbox.set_token_expiries(token_expiries);
+
         let mut core = Self {
-            outbox: Outbox::open(&disk, log.graph().len(), outbox_seed, now)?,
+            outbox,
             recent: RecentPolicies::default(),
             loops: Loops::default(),
             recovery: Recovery::open(&pages),

@@ -189,7 +189,7 @@ impl Outbox {
             upgrade: Upgrade::default(),
             redirected: BTreeSet::new(),
             rooms_checked_on: None,
-            token_expiries: TokenExpiries::load(disk)?,
+            token_expiries: TokenExpiries::default(),
             exchanged: BTreeSet::new(),
             confirmations_to_check: BTreeSet::new(),
             pages,

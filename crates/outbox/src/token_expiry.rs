@@ -1,24 +1,17 @@
 //! Pauses the subscriptions of an API token while it is expired.
 //!
-//! A subscription names its token in the option `token`. The API server owns the tokens, and states when each expires. The outbox
-//! stores those times, so a node that was down at the expiry sends nothing before its server has started.
-//!
-//! ```text
-//! Table::Meta   "access/token-expiries"   -> each token's expiration time in Unix milliseconds, by its name
-//! ```
+//! A subscription names its token in the option `token`. The API server owns the tokens, and states when each expires. The core
+//! also gets those times when it opens, so a node that was down at the expiry sends nothing before its server has started.
 
 use std::collections::BTreeMap;
 
-use fasti_base::disk::{Disk, DiskError, Table, read};
 use fasti_base::time::Now;
 use fasti_model::systems::subscription::{Pause, Target};
 
 use crate::Outbox;
 
-const ROW: &[u8] = b"access/token-expiries";
-
 /// The expiration time of each token, by its name.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct TokenExpiries(BTreeMap<String, i64>);
 
 /// The state of the token that a subscription names.
@@ -32,10 +25,6 @@ pub(crate) enum TokenState {
 }
 
 impl TokenExpiries {
-    pub(crate) fn load(disk: &dyn Disk) -> Result<Self, DiskError> {
-        Ok(Self(read(disk, Table::Meta, ROW)?.unwrap_or_default()))
-    }
-
     pub(crate) fn state(&self, target: &Target, now: Now) -> TokenState {
         let Some(name) = target.options.token() else { return TokenState::Valid };
         match self.0.get(name) {
@@ -47,12 +36,9 @@ impl TokenExpiries {
 }
 
 impl Outbox {
-    /// Stores the expiration times of all tokens, in Unix milliseconds by name.
+    /// Sets the expiration times of all tokens, in Unix milliseconds by name.
     pub fn set_token_expiries(&mut self, expiries: BTreeMap<String, i64>) {
-        if expiries != self.token_expiries.0 {
-            self.pages.put_as(Table::Meta, ROW, &expiries);
-            self.token_expiries = TokenExpiries(expiries);
-        }
+        self.token_expiries = TokenExpiries(expiries);
     }
 
     /// Pauses the subscriptions whose token has expired, and resumes those that have a valid one again.

@@ -84,6 +84,21 @@ struct Stored {
     revoked: VecDeque<(String, String)>,
 }
 
+/// When each token in the stored JSON expires, in Unix milliseconds by its name.
+///
+/// # Errors
+/// If the JSON is damaged.
+pub fn stored_token_expiries(json: &[u8]) -> io::Result<BTreeMap<String, i64>> {
+    let stored: Stored = serde_json::from_slice(json)?;
+    Ok(expiries(stored.tokens))
+}
+
+/// When each token expires, by its name.
+pub(crate) fn expiries(tokens: BTreeMap<String, Token>) -> BTreeMap<String, i64> {
+    let tokens = tokens.into_iter().filter(|(_, token)| !token.is_being_removed());
+    tokens.map(|(name, token)| (name, token.expires.unwrap_or(i64::MAX))).collect()
+}
+
 impl Stored {
     /// Replaces all tokens, and remembers those that are gone or have a new secret as revoked.
     fn replace(&mut self, tokens: BTreeMap<String, Token>) {

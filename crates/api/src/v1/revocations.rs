@@ -18,7 +18,7 @@ use tokio::sync::broadcast::{Receiver, error::RecvError};
 
 use super::credentials;
 use crate::access::feeds::Feed;
-use crate::access::tokens::Token;
+use crate::access::tokens::{Token, expiries};
 use crate::doctor::{Check, list};
 use crate::guard::audit_log;
 use crate::http::problem::Problem;
@@ -99,7 +99,7 @@ impl Reconciler {
                 granted: granted.clone(),
                 handled: status.revoked,
                 suspensions,
-                token_expiries: token_expiries(&self.app),
+                token_expiries: expiries(self.app.tokens.list()),
             };
             self.app.handle.ask(request).await?;
         }
@@ -143,12 +143,6 @@ fn granted(app: &AppState, salt: &str) -> BTreeMap<AccessId, i64> {
     granted.extend(tokens.map(|token| (token_id(&token), token.expires.unwrap_or(i64::MAX))));
     granted.extend(app.feeds.list().values().map(|feed| (feed_id(feed), 0)));
     granted
-}
-
-/// When each token expires, by its name.
-fn token_expiries(app: &AppState) -> BTreeMap<String, i64> {
-    let tokens = app.tokens.list().into_iter().filter(|(_, token)| !token.is_being_removed());
-    tokens.map(|(name, token)| (name, token.expires.unwrap_or(i64::MAX))).collect()
 }
 
 /// Takes the revoked access from users, removes the revoked tokens and feeds, and audits each action.

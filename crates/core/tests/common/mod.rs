@@ -170,6 +170,8 @@ pub struct World {
     pub floor: Level,
     /// The level from which admins activate later ones by themselves, from their next start.
     pub automatic_from: Level,
+    /// When the API tokens of each office expire, from its next start.
+    pub token_expiries: BTreeMap<String, i64>,
 }
 
 pub fn signer(seed: u8) -> Signer {
@@ -223,6 +225,7 @@ impl World {
             level: Level::NEWEST,
             floor: level.min(Level::FLOOR),
             automatic_from: Level::FLOOR,
+            token_expiries: BTreeMap::new(),
         };
         let disk = Disk::default();
         disk.0.commit(&writes);
@@ -271,6 +274,7 @@ impl World {
         config.level = self.level;
         config.floor = self.floor;
         config.automatic_from = self.automatic_from;
+        config.token_expiries.clone_from(&self.token_expiries);
         // Nothing stays in memory that need not.
         config.room = 0;
         let meter = Arc::new(BodyMeter { disk: disk.0.clone(), bytes: AtomicUsize::new(0) });
@@ -401,6 +405,7 @@ impl World {
             level: self.level,
             floor: self.floor,
             automatic_from: self.automatic_from,
+            token_expiries: self.token_expiries.clone(),
         };
         let disk = self.offices[&id].disk.clone();
         disk.forget("incarnation");

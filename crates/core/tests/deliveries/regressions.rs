@@ -32,6 +32,26 @@ fn replay(world: &mut World, at: OfficeId, what: Replayed) {
     world.ask(at, Replay { system: "crm".into(), what }).unwrap();
 }
 
+/// No API server has reported these tokens, as at the first start after an upgrade.
+#[test]
+fn an_expired_tokens_webhook_gets_nothing_from_the_first_step_on() {
+    let (mut world, denver) = World::new();
+    for name in ["expired", "valid"] {
+        let mut subscription = new(name, Start::Now);
+        subscription.target.options = json!({ "token": name }).to_string().as_str().into();
+        world.ask(denver, subscription).unwrap();
+    }
+    world.publish(denver, "YSP", "2030-04-01");
+    assert_eq!(sent(&mut world).len(), 2);
+
+    world.token_expiries = [("expired".into(), world.wall()), ("valid".into(), i64::MAX)].into();
+    world.restart(denver);
+    world.settle();
+    let attempts = confirm_all(&mut world, denver);
+    assert!(!attempts.is_empty());
+    assert!(attempts.iter().all(|attempt| attempt.subscription.name == "valid"), "{attempts:?}");
+}
+
 /// It kept how final the event was when the answer came, and what kind the newer change was.
 #[test]
 fn what_is_kept_as_confirmed_is_what_was_told() {
