@@ -81,6 +81,36 @@ impl Client {
     }
 }
 
+#[test]
+fn a_follower_gets_a_change_to_a_policy_only_when_it_is_approved() {
+    let node = TestNode::start();
+    let office = common::user::User::office(&node);
+    let mut by_default = Client::open(&node, "", None);
+    let mut editor = Client::open(&node, "?version=working", None);
+    let next_title = |client: &mut Client| loop {
+        let (name, mut data) = client.message().expect("the stream goes on");
+        if name == "event" {
+            break data["event"]["title"].take();
+        }
+    };
+
+    office.publish("A", json!({ "start_date": "2090-01-01", "title": "Adopted" }));
+    assert_eq!([next_title(&mut by_default), next_title(&mut editor)], ["Adopted", "Adopted"]);
+    office.publish(
+        "B",
+        json!({ "start_date": "2090-01-01", "title": "Draft", "fasti:review": "draft" }),
+    );
+    assert_eq!(next_title(&mut editor), "Draft");
+    office.publish("A", json!({ "title": "Pending", "fasti:review": "proposal" }));
+    assert_eq!(next_title(&mut editor), "Pending");
+
+    add(&node, "mark", "Before the approval");
+    let mut titles = std::iter::repeat_with(|| next_title(&mut by_default));
+    assert_eq!(titles.find(|title| title != "Adopted").unwrap(), "Before the approval");
+    office.ok("POST /v1/policies/A/approve", json!({}));
+    assert_eq!(titles.next().unwrap(), "Pending");
+}
+
 /// Changes that founding the network, activating its level and admitting its members took.
 const FOUNDED: u64 = 6;
 

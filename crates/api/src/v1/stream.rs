@@ -23,7 +23,7 @@ use axum::response::{IntoResponse, Response};
 use fasti_base::error::{CommandError, Object};
 use fasti_base::ids::EntryHash;
 use fasti_model::Appended;
-use fasti_model::command::{CONFLICTS_AT_ONCE, ConflictView, ConflictsQuery, EventText};
+use fasti_model::command::{CONFLICTS_AT_ONCE, ConflictView, ConflictsQuery, EventText, Version};
 use fasti_model::lists::ListConflicts;
 use fasti_query::Reader;
 use futures::StreamExt as _;
@@ -74,6 +74,8 @@ pub(crate) struct StreamQuery {
     /// Send `event` messages only for the events that you created, organize or are invited to, and your office's policies.
     #[serde(default)]
     mine: bool,
+    /// The version of policies. The default is the effective version, so a draft has no `event` message.
+    version: Option<Version>,
 }
 
 /// Extracts the `Last-Event-ID` header.
@@ -171,6 +173,7 @@ pub(crate) async fn stream(
         is_behind: start_after < last_change,
         entries_only: query.entries_only,
         only_mine: query.mine,
+        version: query.version.unwrap_or_default(),
         changes: VecDeque::new(),
         messages: VecDeque::new(),
         conflicts: BTreeMap::new(),
@@ -245,6 +248,7 @@ struct Follower {
     is_behind: bool,
     entries_only: bool,
     only_mine: bool,
+    version: Version,
     /// The changes that have no messages yet.
     changes: VecDeque<Appended>,
     /// The messages that are ready to send.
@@ -290,7 +294,7 @@ impl Follower {
             return Ok(());
         }
 
-        let only_mine = self.only_mine;
+        let Self { only_mine, version, .. } = *self;
         let prepare = move |reader: Reader<'_>| {
             let reader = reader.with_only_mine(only_mine);
             let mut messages = VecDeque::new();
@@ -299,8 +303,11 @@ impl Follower {
                 && let Some(mut change) = changes.pop_front()
             {
                 reader.hide_secrets(&mut change)?;
-                let events =
-                    if entries_only { Vec::new() } else { reader.last_changed_by(&change)? };
+                let events = if entries_only {
+                    Vec::new()
+                } else {
+                    reader.last_changed_by(&change, version)?
+                };
                 for view in events {
                     let message = EventMessage {
                         uid: view.uid,

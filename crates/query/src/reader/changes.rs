@@ -91,12 +91,16 @@ impl Reader<'_> {
 
     /// The current state of the events whose last change this was. A follower that catches up therefore gets each event once,
     /// however often it was edited.
-    pub fn last_changed_by(&self, change: &Appended) -> Result<Vec<EventView>, DiskError> {
+    pub fn last_changed_by(
+        &self,
+        change: &Appended,
+        version: Version,
+    ) -> Result<Vec<EventView>, DiskError> {
         let mut events = Vec::new();
         for uid in change.uids.iter().filter(|uid| is_event(uid)) {
             let stored = self.stored(uid)?.filter(|stored| stored.number == change.number);
             let Some(stored) = stored else { continue };
-            events.extend(self.view(uid, stored, Version::Working)?.map(EventView::read));
+            events.extend(self.view(uid, stored, version)?.map(EventView::read));
         }
         Ok(events)
     }
