@@ -192,7 +192,12 @@ fn tokens_read_no_private_events_and_the_node_token_is_audited() {
         assert_eq!(namesake.status("GET /v1/events/secret"), 404);
         for request in READS {
             assert!(!namesake.call(request).to_string().contains("Interview"), "{request}");
-            assert!(operator.call(request).to_string().contains("Interview"), "{request}");
+            let request = match request {
+                "GET /v1/events/private" => request.to_owned(),
+                list if list.contains('?') => format!("{list}&include_private=true"),
+                list => format!("{list}?include_private=true"),
+            };
+            assert!(operator.call(&request).to_string().contains("Interview"), "{request}");
             assert_audited(&node, None, "read private events");
         }
     }

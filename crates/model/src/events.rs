@@ -241,7 +241,7 @@ pub enum Version {
     Effective,
 }
 
-/// Who sees the details of a user's private events at their own office. The node's token always does.
+/// Who sees the details of a user's private events at their own office. The node's token can always ask for them.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum PrivateVisibility {

@@ -710,7 +710,7 @@ pub enum UserCall {
     /// Choose who sees the details of a user's private events at this office
     ///
     /// With "user", only that user and the invitees do; other users and subscriptions see what other offices see. With
-    /// "office", all users and subscriptions do. The node's token always does.
+    /// "office", all users and subscriptions do. The node's token can always ask for them.
     Privacy {
         /// The audience
         #[arg(value_parser = ["user", "office"])]

@@ -64,6 +64,8 @@ pub struct Reader<'a> {
     only_mine: bool,
     /// See [`Self::with_export`].
     is_export: bool,
+    /// See [`Self::with_users_private`].
+    shows_users_private: bool,
 }
 
 impl Reader<'_> {

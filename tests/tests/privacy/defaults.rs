@@ -50,6 +50,16 @@ fn no_default_output_has_a_marked_secret() {
     assert_eq!(own.matches(&format!(r#""title":"Topic {OF_A_USER}""#)).count(), 4, "{own}");
     assert!(own.contains(OF_THE_OFFICE), "{own}");
     assert!(denver.api().text("/v1/events?version=working").unwrap().contains(UNADOPTED));
+    for path in ["/v1/events?include_private=true", "/v1/search?words=topic&include_private=true"] {
+        assert!(denver.api().text(path).unwrap().contains(OF_A_USER), "{path}");
+    }
+
+    let file = cluster.root().join("export.ics");
+    let export = ["event", "export", "--output", file.to_str().unwrap()];
+    let exported = says(denver.dir(), &export);
+    assert!(exported.contains("6 private events left out"), "{exported}");
+    let exported = says(denver.dir(), &[&export[..], &["--calendar", "policies"]].concat());
+    assert!(!exported.contains("left out"), "{exported}");
 
     for (node, webhook, folder) in &systems {
         let received = || json!(webhook.latest()).to_string();
@@ -80,13 +90,66 @@ fn check_calendars(node: &Node) {
         let for_token = node.api().without_token(path, Some(&bearer)).unwrap().body.to_string();
         assert!(for_token.contains(PUBLIC), "{path}: {for_token}");
         assert_unmarked(path, &for_token, &ALL);
+
+        let for_operator = node.api().text(path).unwrap();
+        assert!(for_operator.contains(PUBLIC), "{path}: {for_operator}");
+        assert_unmarked(path, &for_operator, &[OF_A_USER, UNADOPTED]);
     }
+    assert_unmarked("the stream", &streamed(node), &[OF_A_USER, UNADOPTED]);
+
+    for command in [
+        "event list",
+        "event list --json",
+        "event list --from 2090-04-01 --to 2090-04-30 --json",
+        "agenda --from 2090-04-01 --to 2090-04-30",
+    ] {
+        let listed = says(node.dir(), &command.split(' ').collect::<Vec<_>>());
+        assert!(listed.contains(PUBLIC), "{command}: {listed}");
+        assert_unmarked(command, &listed, &[OF_A_USER, UNADOPTED]);
+    }
+
+    // Editors and approvers work with these, so they have unadopted terms, each beside its stage.
+    let policies = node.api().without_token("/v1/policies", Some(&bearer)).unwrap().body;
+    for policy in policies["policies"].as_array().unwrap() {
+        let is_marked = policy["stage"] == "draft" || policy["change_pending"] == true;
+        assert!(is_marked || !policy.to_string().contains(UNADOPTED), "{policy}");
+    }
+    for path in
+        ["/v1/changes", "/v1/conflicts", "/v1/deliveries", "/v1/duties", "/v1/status", "/metrics"]
+    {
+        assert_unmarked(path, &node.api().text(path).unwrap(), &[OF_A_USER]);
+    }
+
+    let query = r#"<calendar-query xmlns="urn:ietf:params:xml:ns:caldav"><prop xmlns="DAV:"><calendar-data xmlns="urn:ietf:params:xml:ns:caldav"/></prop><filter><comp-filter name="VCALENDAR"/></filter></calendar-query>"#;
+    let calendar = colleague
+        .request("REPORT", "/dav/calendars/default/", &[("depth", "1")], query)
+        .unwrap()
+        .body;
+    assert!(calendar.contains(PUBLIC), "{calendar}");
+    assert_unmarked("a calendar app", &unfolded(&calendar), &[OF_A_USER, UNADOPTED]);
 
     for calendar in ["default", "policies"] {
         let feed = node.api().send("POST", "/v1/feeds", &json!({ "calendar": calendar })).unwrap();
         let text = node.api().text(feed["path"].as_str().unwrap()).unwrap();
         assert_unmarked("a feed", &unfolded(&text), &ALL);
     }
+}
+
+/// The `event` messages of all changes so far.
+fn streamed(node: &Node) -> String {
+    let mut stream = node.api().follow("?from=0").unwrap();
+    let mut text = String::new();
+    // The first `conflicts` message says that the stream has caught up.
+    loop {
+        let message = stream.next_message().unwrap();
+        match message.kind.as_str() {
+            "event" => text += &message.data.to_string(),
+            "conflicts" => break,
+            _ => {}
+        }
+    }
+    assert!(text.contains(PUBLIC), "{text}");
+    text
 }
 
 /// The files that an operator hands over.

@@ -62,7 +62,7 @@ pub(crate) fn describe<'a>(
 ) -> Result<Option<String>, CommandError> {
     let mut private = Vec::new();
     for uid in uids {
-        if reader.is_restricted(uid)? {
+        if reader.discloses(uid)? {
             private.push(uid.clone());
         }
     }

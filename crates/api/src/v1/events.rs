@@ -1,14 +1,17 @@
 //! Lists, searches, reads and writes events: JSCalendar (RFC 8984) over HTTP, with entity tags against lost updates.
 //!
 //! By default, a list has a policy's effective version, and a single event is its working copy, for editing. The node's token
-//! can read every user's private events, so such reads go into the audit log.
+//! reads a user's private event by its UID or with `include_private`, and such reads go into the audit log.
 
 mod bodies;
+
+use std::collections::BTreeMap;
 
 use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::{Extension, Json};
 use fasti_base::error::{CommandError, Condition};
 use fasti_base::person::PersonRole;
+use fasti_events::parsed;
 use fasti_model::command::{
     AgendaQuery, AgendaView, Cancel, Collision, EventText, EventView, EventsQuery, HistoryEntry,
     Patch, Put, ReadScope, Restore, Version, WriteOptions,
@@ -72,6 +75,9 @@ pub(crate) struct ListQuery {
     /// Only the events that you created, organize or are invited to, and your office's policies.
     #[serde(default)]
     mine: bool,
+    /// With the node's token: show the text of users' private and confidential events.
+    #[serde(default)]
+    include_private: bool,
     /// Show booked rooms, leave out private events, and record the request in the audit log. Not allowed with `expand`.
     #[serde(default)]
     export: bool,
@@ -88,6 +94,9 @@ pub(crate) struct EventPage {
     /// Only with `omit_private=false`: the UIDs of this page's private and confidential events. Absent if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     private: Vec<String>,
+    /// Only with `export`: the number of private and confidential events that this page leaves out, by calendar ID.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    omitted_private: BTreeMap<String, u64>,
 }
 
 /// The events in a time range, and their occurrences.
@@ -140,17 +149,26 @@ pub(crate) async fn list(
         version: params.version.unwrap_or_default(),
     };
 
+    // An export finds the private events, in order to leave them out or to list them.
+    let reads_private = params.include_private || params.export;
+    let omits_private = params.omit_private.unwrap_or(!params.include_private);
     let is_audited = app.has_node_token();
     // The reader's thread also serializes the page, so that a long response delays no other request.
     let read = move |reader: Reader<'_>| {
-        let reader = reader.with_only_mine(params.mine).with_export(params.export);
+        let reader = reader
+            .with_only_mine(params.mine)
+            .with_export(params.export)
+            .with_users_private(reads_private);
         let Page { items, next } = reader.events(&query)?;
 
         let mut events = Vec::new();
         let mut private = Vec::new();
+        let mut omitted_private = BTreeMap::new();
         for view in items {
             if params.export && reader.has_private_text(&view)? {
-                if params.omit_private.unwrap_or(true) {
+                if omits_private {
+                    let event = parsed::Event::new(view.event.object());
+                    *omitted_private.entry(event.calendar().to_owned()).or_default() += 1;
                     continue;
                 }
                 private.push(view.uid.clone());
@@ -164,7 +182,7 @@ pub(crate) async fn list(
             (true, None) => Some(format!("exported {} events", events.len())),
             (false, access) => access,
         };
-        let page = Rendered::new(Json(EventPage { events, next, private }));
+        let page = Rendered::new(Json(EventPage { events, next, private, omitted_private }));
         Ok((action.map(audit::did), ListResponse::Page(page)))
     };
     app.handle.read(read).await
@@ -204,7 +222,8 @@ async fn expanded(
     // Long ranges have their own threads, so that they do not delay the usual short ones.
     let pool = if exceeds_a_week(&query) { &app.node.long_reads } else { &app.node.short_reads };
     let read = move |reader: Reader<'_>| {
-        let selected = reader.with_only_mine(params.mine);
+        let selected =
+            reader.with_only_mine(params.mine).with_users_private(params.include_private);
         let (mut agenda, collision_queries) =
             selected.agenda_with_collisions(&query, Timestamp::now())?;
         let editable = is_staff.then(|| reader.own_events(&agenda.events)).transpose()?;
@@ -263,6 +282,9 @@ pub(crate) struct SearchQuery {
     words: String,
     /// The version of policies. The default is the effective version.
     version: Option<Version>,
+    /// With the node's token: show the text of users' private and confidential events.
+    #[serde(default)]
+    include_private: bool,
     /// The maximum number of events.
     #[schemars(range(min = 1, max = FOUND_MAX), extend("default" = FOUND_MAX))]
     limit: Option<usize>,
@@ -283,7 +305,7 @@ pub(crate) const SEARCH: Doc = Doc::new("searchEvents", "Search events")
 
 pub(crate) async fn search(
     app: AppState,
-    Query(SearchQuery { words, version, limit, after }): Query<SearchQuery>,
+    Query(SearchQuery { words, version, include_private, limit, after }): Query<SearchQuery>,
 ) -> Result<(Option<Extension<Did>>, Json<SearchResults>), Problem> {
     if words.len() > WORDS_MAX {
         return Err(Problem::malformed(format!("words must be at most {WORDS_MAX} bytes")));
@@ -300,7 +322,7 @@ pub(crate) async fn search(
     let read = move |reader: Reader<'_>| {
         let version = version.unwrap_or_default();
         let query = fasti_query::SearchQuery { words: &words, now: &now, skip, limit, version };
-        let page = reader.search(&mut index, query)?;
+        let page = reader.with_users_private(include_private).search(&mut index, query)?;
         let action = private_read(&reader, &page.items, is_audited)?;
         Ok::<_, Problem>((action, page))
     };

@@ -76,6 +76,9 @@ pub(crate) struct StreamQuery {
     mine: bool,
     /// The version of policies. The default is the effective version, so a draft has no `event` message.
     version: Option<Version>,
+    /// With the node's token: show the text of users' private and confidential events.
+    #[serde(default)]
+    include_private: bool,
 }
 
 /// Extracts the `Last-Event-ID` header.
@@ -173,6 +176,7 @@ pub(crate) async fn stream(
         is_behind: start_after < last_change,
         entries_only: query.entries_only,
         only_mine: query.mine,
+        includes_private: query.include_private,
         version: query.version.unwrap_or_default(),
         changes: VecDeque::new(),
         messages: VecDeque::new(),
@@ -248,6 +252,7 @@ struct Follower {
     is_behind: bool,
     entries_only: bool,
     only_mine: bool,
+    includes_private: bool,
     version: Version,
     /// The changes that have no messages yet.
     changes: VecDeque<Appended>,
@@ -288,15 +293,15 @@ impl Follower {
     async fn prepare_messages(&mut self) -> Result<(), CommandError> {
         let mut changes = std::mem::take(&mut self.changes);
         let entries_only = self.entries_only;
-        // Nothing is hidden from the node's token, so this needs no reader thread.
+        // No UID is hidden from the node's token, so this needs no reader thread.
         if entries_only && self.handle.viewer.name().is_empty() {
             self.messages = changes.into_iter().map(entry_message).collect();
             return Ok(());
         }
 
-        let Self { only_mine, version, .. } = *self;
+        let Self { only_mine, includes_private, version, .. } = *self;
         let prepare = move |reader: Reader<'_>| {
-            let reader = reader.with_only_mine(only_mine);
+            let reader = reader.with_only_mine(only_mine).with_users_private(includes_private);
             let mut messages = VecDeque::new();
             let mut bytes = 0;
             while bytes < AHEAD_BYTES

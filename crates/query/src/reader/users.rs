@@ -69,13 +69,19 @@ impl<'a> Reader<'a> {
     }
 
     pub(crate) fn new(disk: &'a dyn Disk, viewer: Option<&'a Viewer>) -> Self {
-        Self { disk, viewer, only_mine: false, is_export: false }
+        Self { disk, viewer, only_mine: false, is_export: false, shows_users_private: true }
     }
 
     /// Limits a user to the events that they created, organize or are invited to, and the calendar of policies.
     #[must_use]
     pub fn with_only_mine(self, only_mine: bool) -> Self {
         Self { only_mine, ..self }
+    }
+
+    /// With false, the whole office sees a user's private event as her colleagues do. It changes nothing for other viewers.
+    #[must_use]
+    pub fn with_users_private(self, shows_users_private: bool) -> Self {
+        Self { shows_users_private, ..self }
     }
 
     /// The unfiltered rows.
@@ -99,6 +105,14 @@ impl<'a> Reader<'a> {
         Ok(read_people(self.disk, Tag::of(uid))?.is_restricted())
     }
 
+    /// Whether the whole office reads the details of such an event through this reader.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn discloses(&self, uid: &str) -> Result<bool, DiskError> {
+        Ok(self.is_restricted(uid)? && self.office_input(uid)?.is_none())
+    }
+
     /// Like [`Self::hides`], by the hash of the UID.
     pub(super) fn hides_tag(&self, event: Tag) -> Result<bool, DiskError> {
         let hides_drafts = self.viewer.is_some_and(|viewer| viewer.hides_drafts);
@@ -115,14 +129,14 @@ impl<'a> Reader<'a> {
         Ok(read_people(self.disk, event)?.is_hidden_from(&viewer.user))
     }
 
-    /// How the user's view of an event differs from the office's. `None` if there is no viewer.
+    /// How the user's view of an event differs from the office's. `None` if it does not.
     /// `calendar` is that of the event's effective version.
     pub(super) fn user_input(
         &self,
         uid: &str,
         calendar: Option<&str>,
     ) -> Result<Option<UserInput>, DiskError> {
-        let Some(Viewer { user, .. }) = self.viewer else { return Ok(None) };
+        let Some(Viewer { user, .. }) = self.viewer else { return self.office_input(uid) };
         let tag = Tag::of(uid);
         let people = read_people(self.disk, tag)?;
 
@@ -134,6 +148,20 @@ impl<'a> Reader<'a> {
         let row = if access == Access::Full { read_personal(self.disk, uid, user)? } else { None };
         let personal = row.map(|(_, personal)| personal).unwrap_or_default();
         Ok(Some(UserInput { access, personal, addresses: user.addresses.clone() }))
+    }
+
+    /// Hides a user's private event from the whole office, unless the office asks for it.
+    fn office_input(&self, uid: &str) -> Result<Option<UserInput>, DiskError> {
+        if self.shows_users_private {
+            return Ok(None);
+        }
+        let people = read_people(self.disk, Tag::of(uid))?;
+        if !people.is_restricted() || !is_private_per_user(self.disk)? {
+            return Ok(None);
+        }
+
+        let access = people.access(&User::public());
+        Ok(Some(UserInput { access, personal: Default::default(), addresses: Vec::new() }))
     }
 
     /// The number of the last change to the user's personal data about an event, or 0.

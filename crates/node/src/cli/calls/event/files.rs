@@ -1,6 +1,6 @@
 //! `fasti event export`: writes events as iCalendar or as an Automerge document.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal as _;
 
 use anyhow::Context as _;
@@ -11,13 +11,14 @@ use serde_json::{Value, json};
 
 use super::automerge;
 use crate::args::{ExportArgs, ExportFormat};
+use crate::cli::calls::member::counted;
 use crate::cli::calls::{calendar, conflicts};
 use crate::cli::client::{Client, parameters};
 use crate::cli::response::{EventFields, ListedEvent};
 use crate::cli::{print, streams};
 
 pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::Result<String> {
-    let Selected { events, private, reviewed } = select(client, args)?;
+    let Selected { events, private, omitted, reviewed } = select(client, args)?;
 
     let bytes = match args.format {
         ExportFormat::Ics => ical::write(&events).into_bytes(),
@@ -32,6 +33,10 @@ pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::
     };
 
     let Some(file) = args.output.as_ref().filter(|file| !streams::is_standard(file)) else {
+        // Scripts may take any text on standard error for a problem.
+        if omitted > 0 && std::io::stderr().is_terminal() {
+            eprint!("{}", omission(omitted));
+        }
         if args.format == ExportFormat::Ics && std::io::stdout().is_terminal() {
             return Ok(print::composed(&String::from_utf8_lossy(&bytes)));
         }
@@ -41,10 +46,21 @@ pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::
     std::fs::write(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?;
     let count = events.len();
     let file = file.display().to_string();
-    Ok(match json {
-        true => print::pretty(&json!({ "exported": count, "private": private, "file": file })),
-        false => format!("{count} event{} exported to {file}\n", if count == 1 { "" } else { "s" }),
-    })
+    if json {
+        let facts = json!({ "exported": count, "private": private, "omitted_private": omitted, "file": file });
+        return Ok(print::pretty(&facts));
+    }
+    let exported = counted(count as u64, "event", "events");
+    Ok(format!("{exported} exported to {file}\n{}", omission(omitted)))
+}
+
+/// The line about the private events that an export leaves out. Empty if there are none.
+fn omission(count: u64) -> String {
+    if count == 0 {
+        return String::new();
+    }
+    let events = counted(count, "private event", "private events");
+    format!("{events} left out; to export them too, add --include-private\n")
 }
 
 /// The events for an export.
@@ -53,6 +69,8 @@ struct Selected {
     events: Vec<Object>,
     /// The number of private and confidential ones.
     private: u64,
+    /// The number of private and confidential events that are left out.
+    omitted: u64,
     /// The UIDs of those that await a decision or have had one.
     reviewed: BTreeSet<String>,
 }
@@ -63,6 +81,9 @@ struct Page {
     /// The UIDs of the private and confidential ones.
     #[serde(default)]
     private: BTreeSet<String>,
+    /// The number of those that it leaves out, by calendar.
+    #[serde(default)]
+    omitted_private: BTreeMap<String, u64>,
     next: Option<String>,
 }
 
@@ -80,6 +101,11 @@ fn select(client: &Client, args: &ExportArgs) -> anyhow::Result<Selected> {
         let page: Page =
             client.fetch(&format!("/v1/events?limit={}&export=true{query}", super::PAGE))?;
 
+        for (calendar, count) in &page.omitted_private {
+            if is_wanted(Some(calendar)) {
+                selected.omitted += count;
+            }
+        }
         for listed in page.events {
             if !is_wanted(EventFields::of(&listed.event).calendar) {
                 continue;
