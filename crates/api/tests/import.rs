@@ -4,6 +4,7 @@
 
 mod amendments;
 mod changed_ids;
+mod confirmations;
 mod other_files;
 mod registers;
 mod revisions;

@@ -39,6 +39,11 @@ pub struct Options {
 }
 
 impl Options {
+    /// Whether an import can have effects that need a confirmation. It then gets a dry run first, so that it is refused as a whole.
+    pub fn may_need_confirmation(&self) -> bool {
+        self.subject == Subject::Policies || self.overwrites || self.cancels_missing
+    }
+
     /// The defaults: UTC, and archives of up to 32 MiB.
     pub fn new(subject: Subject) -> Self {
         Self {

@@ -31,6 +31,9 @@ pub struct Report {
     pub problems: Vec<Message>,
     /// Guesses and decisions to check.
     pub warnings: Vec<Message>,
+    /// The effects that need a confirmation. A preview counts their items as if they were confirmed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unconfirmed: Vec<Message>,
     /// The changed fields of existing items.
     pub changes: Vec<Message>,
     /// The items from the same source that the file no longer has.
@@ -145,8 +148,29 @@ impl Report {
 
         append(&mut self.problems, other.problems);
         append(&mut self.warnings, other.warnings);
+        append(&mut self.unconfirmed, other.unconfirmed);
         append(&mut self.changes, other.changes);
         append(&mut self.missing, other.missing);
+    }
+
+    /// The first effects that need a confirmation, each with its item. The last one counts the others.
+    pub fn effects_to_confirm(&self) -> Vec<Warning> {
+        const LISTED_MAX: usize = 20;
+
+        let mut effects = Vec::new();
+        for Message { item, reason, code, .. } in self.unconfirmed.iter().take(LISTED_MAX) {
+            let text = match item {
+                Some(item) => format!("{item:?}: {reason}"),
+                None => reason.clone(),
+            };
+            effects.push(Warning::new(code.unwrap_or(WarningKind::Other), text));
+        }
+        if self.unconfirmed.len() > LISTED_MAX {
+            let omitted = self.unconfirmed.len() - LISTED_MAX;
+            let text = format!("{omitted} more effects need the confirmation too");
+            effects.push(Warning::new(WarningKind::Other, text));
+        }
+        effects
     }
 
     /// Adds the messages from [`read`](crate::read), and sorts all messages by their place.
@@ -159,7 +183,13 @@ impl Report {
                 self.warnings.push(Message { code, ..message });
             }
         }
-        for list in [&mut self.problems, &mut self.warnings, &mut self.changes, &mut self.missing] {
+        for list in [
+            &mut self.problems,
+            &mut self.warnings,
+            &mut self.unconfirmed,
+            &mut self.changes,
+            &mut self.missing,
+        ] {
             list.sort();
         }
         self.former_keys.sort();

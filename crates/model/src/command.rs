@@ -414,6 +414,7 @@ impl Command {
             | Self::Restore(Restore { uid, .. })
             | Self::Split(Split { uid, .. }) => can_edit_policy(uid),
             Self::EditTerms(_)
+            | Self::ItemImport(_)
             | Self::Propose(_)
             | Self::Approve(_)
             | Self::ApproveChanges(_)

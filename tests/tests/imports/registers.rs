@@ -76,3 +76,33 @@ fn text_from_word_keeps_its_tabs_and_line_breaks() {
             .contains("meals.\\nKeep")
     );
 }
+
+#[test]
+fn a_truncated_register_is_imported_only_with_a_confirmation() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let file = cluster.root().join("register.csv");
+    let write = |rows: u32, title: &str| {
+        let rows: String =
+            (1..=rows).map(|row| format!("P-{row},{title} {row},2090-01-01\n")).collect();
+        std::fs::write(&file, format!("ID,Title,Start\n{rows}")).unwrap();
+    };
+    let import = |flags: &[&str]| {
+        let command = ["policy", "import", file.to_str().unwrap(), "--cancel-missing"];
+        fasti().says(node.dir(), &[&command[..], flags].concat()).unwrap()
+    };
+    let policies = || node.api().text("/v1/events").unwrap();
+    write(20, "Policy");
+    assert_eq!(import(&[]).status, 0);
+    let before = policies();
+
+    write(5, "Revised policy");
+    let preview = import(&["--dry-run", "--same-list"]);
+    assert!(preview.out.contains("15 to cancel") && preview.err.contains("--yes"), "{preview:?}");
+    let refused = import(&["--same-list"]);
+    assert!(refused.status != 0 && refused.err.contains("15 of the list's 20"), "{refused:?}");
+    assert_eq!(policies(), before);
+
+    let confirmed = import(&["--same-list", "--yes"]);
+    assert!(confirmed.out.contains("(5 changed); 15 canceled"), "{confirmed:?}");
+}

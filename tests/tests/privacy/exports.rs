@@ -112,7 +112,10 @@ fn a_running_list_brings_back_nothing_that_retention_destroyed() {
     cluster.wait_until_equal().unwrap();
     assert!(!has_old());
     let overwrite = [imports[0], &["--overwrite"]].concat();
-    assert!(warns(core, &overwrite, "brings it back").ends_with("3 new, 1 existing\n"));
+    let refused = fasti().says(core, &overwrite).unwrap();
+    assert!(refused.status != 0 && refused.err.contains("brings it back"), "{refused:?}");
+    assert!(!has_old());
+    assert!(says(core, &[&overwrite[..], &["--yes"]].concat()).ends_with("3 new, 1 existing\n"));
 }
 
 #[test]

@@ -6,10 +6,11 @@
 //! If the import names a source, the node remembers its rows and its mapping. A remembered row that is missing from a later
 //! file can be canceled.
 //!
-//! This file has the routes. `file` reads an upload, `write` sends its items to the core, and `source` reads what the node
-//! remembers.
+//! This file has the routes. `file` reads an upload, `write` sends its items to the core, `source` reads what the node
+//! remembers, and `confirmation` refuses an import for the effects that it does not name.
 
 mod bodies;
+mod confirmation;
 mod file;
 mod queries;
 mod source;
@@ -23,6 +24,7 @@ use fasti_base::warning::{Warning, WarningKind};
 use fasti_import::{Item, Mapping, Message, Report, Subject};
 use fasti_model::command::{
     ItemImport, ItemImported, Outcome, Predictions, ReasonOutcome, SourceItem, SourceOutcome,
+    WriteOptions,
 };
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -32,7 +34,7 @@ use self::bodies::{File, Items};
 use self::file::import_file;
 use self::queries::{FileQuery, ItemsQuery};
 pub(crate) use self::source::{SOURCE, source};
-use self::write::{count, write};
+use self::write::{count, note_unconfirmed, write};
 use crate::http::extract::Query;
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
@@ -49,7 +51,7 @@ const OUTCOMES: &[(u16, &str)] = &[
     (207, "The import stopped partway. Repeating it is safe."),
 ];
 
-#[derive(Deserialize, JsonSchema)]
+#[derive(Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ImportFinish {
     /// The choices for the source to remember.
@@ -57,6 +59,9 @@ pub(crate) struct ImportFinish {
     /// The keys of the source's rows that the file no longer has. An exported row is the JSON `[policy ID, day or null]`.
     #[serde(default)]
     missing: Vec<String>,
+    /// The number of items that the file has. Canceling many in comparison needs a confirmation.
+    #[serde(default)]
+    found: usize,
 }
 
 #[derive(Default, Serialize, JsonSchema)]
@@ -75,6 +80,14 @@ pub(crate) struct ImportResult {
     reason: Option<ReasonOutcome>,
 }
 
+/// The core's response to one item.
+struct ItemResult {
+    /// In a dry run, the result that the item has once it is confirmed.
+    outcome: Result<Outcome<ItemImported>, CommandError>,
+    /// The effects for which it needs a confirmation.
+    unconfirmed: Vec<Warning>,
+}
+
 impl ImportResult {
     /// Sends requests with the query's reason.
     async fn send(
@@ -82,16 +95,29 @@ impl ImportResult {
         app: &AppState,
         query: &ItemsQuery,
         requests: Vec<ItemImport>,
-    ) -> Result<Vec<Result<Outcome<ItemImported>, CommandError>>, Problem> {
+    ) -> Result<Vec<ItemResult>, Problem> {
+        let mode = Mode { dry_run: query.dry_run };
         let reason = query.reason()?;
-        let write = |request| Write { request, options: reason.clone().into() };
-        let writes = requests.into_iter().map(write).collect();
-        let answers = Mode { dry_run: query.dry_run }.write_all(app, writes).await;
+        let writes = |requests: Vec<ItemImport>, confirm| {
+            let options = WriteOptions { confirm, ..reason.clone().into() };
+            requests
+                .into_iter()
+                .map(|request| Write { request, options: options.clone() })
+                .collect()
+        };
 
-        for answer in answers.iter().flatten() {
-            self.reason = self.reason.max(answer.reason);
+        let copies = if query.dry_run { requests.clone() } else { Vec::new() };
+        let mut outcomes = mode.write_all(app, writes(requests, false)).await;
+        let unconfirmed: Vec<Vec<Warning>> = outcomes.iter().map(effects_to_confirm).collect();
+        if query.dry_run && unconfirmed.iter().any(|effects| !effects.is_empty()) {
+            outcomes = mode.write_all(app, writes(copies, true)).await;
         }
-        Ok(answers)
+
+        for outcome in outcomes.iter().flatten() {
+            self.reason = self.reason.max(outcome.reason);
+        }
+        let results = outcomes.into_iter().zip(unconfirmed);
+        Ok(results.map(|(outcome, unconfirmed)| ItemResult { outcome, unconfirmed }).collect())
     }
 
     /// Adds one warning for all items if the query's reason was not recorded.
@@ -148,7 +174,7 @@ pub(crate) async fn policies(
 }
 
 pub(crate) const ITEMS: Doc = Doc::new("importItems", "Import items that the client read from a file")
-    .details("Merges items as the file routes do. The command line uses it to import large files in batches. A dry run needs all items about one UID in the same request.")
+    .details("Merges items as the file routes do. The command line uses it to import large files in batches. A dry run needs all items about one UID in the same request. An item that needs a confirmation is refused by itself, and listed in `unconfirmed`.")
     .outcomes(OUTCOMES);
 
 pub(crate) async fn items(
@@ -197,9 +223,21 @@ pub(crate) async fn finish(
         result.report.warnings.extend(ignored(mapping, is_stored));
     }
 
+    if query.cancel_missing && !query.dry_run && !app.handle.is_confirmed {
+        let mut trial = ImportResult::default();
+        finish_source(&app, body.clone(), &query.as_dry_run(), &mut trial).await?;
+        confirmation::require(&trial.report)?;
+    }
     finish_source(&app, body, &query, &mut result).await?;
     result.warn_of_reason_in_part();
     Ok(respond(result))
+}
+
+fn effects_to_confirm(outcome: &Result<Outcome<ItemImported>, CommandError>) -> Vec<Warning> {
+    match outcome {
+        Err(CommandError::NeedsConfirmation(effects)) => effects.clone(),
+        _ => Vec::new(),
+    }
 }
 
 /// Saves a source's mapping, and lists or cancels its missing rows.
@@ -227,8 +265,10 @@ async fn finish_source(
         let answers = result.send(app, query, requests).await?;
 
         let mut report = Report::default();
-        for answer in answers.into_iter().skip(result.predicted.len()) {
-            match answer.map_err(Problem::from) {
+        for ItemResult { outcome, unconfirmed } in answers.into_iter().skip(result.predicted.len())
+        {
+            note_unconfirmed(&mut report, &place, unconfirmed);
+            match outcome.map_err(Problem::from) {
                 Ok(imported) if imported.answer.outcome == SourceOutcome::Unchanged => {}
                 Ok(imported) => count(&mut report, &place, imported),
                 Err(problem) if !problem.is_temporary() => {
@@ -245,6 +285,14 @@ async fn finish_source(
         if result.stopped.is_some() {
             break;
         }
+    }
+
+    // It comes first, because a refusal lists only some of the effects.
+    if query.dry_run
+        && !app.handle.is_confirmed
+        && let Some(effect) = confirmation::of_cancellations(&result.report, body.found)
+    {
+        result.report.unconfirmed.insert(0, effect);
     }
     Ok(())
 }

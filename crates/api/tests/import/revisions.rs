@@ -217,11 +217,10 @@ fn a_calendar_is_named_by_its_title_unless_that_is_ambiguous() {
 }
 
 #[test]
-fn doubtful_years_and_ids_get_warnings_and_a_preview_marks_cut_text() {
-    let file = format!("ID,Start,Title\nZ-1,1/15/65,{}\nz-1,1/15/27,", "x".repeat(81));
+fn a_doubtful_year_gets_a_warning_and_a_preview_marks_cut_text() {
+    let file = format!("ID,Start,Title\nZ-1,1/15/65,{}\nZ-2,1/15/27,", "x".repeat(81));
     let report = import(&TestNode::start(), "policies", file.as_bytes());
     assert_warns(&report, "is read as 2065");
-    assert_warns(&report, "differ only in letter case");
     assert_eq!(report["sheets"][0]["preview"][0]["title"], "x".repeat(80) + "…");
 }
 
@@ -324,19 +323,6 @@ fn a_second_copy_of_a_list_without_uids_warns_and_reveals_no_private_event() {
     let report = bob(route, &file.replace("Fair", "Vote")).json();
     assert_warns(&report, "another user has an event with the same title and start");
     assert!(messages(&report).len() == 1 && report["warnings"][0]["item"] == "Council", "{report}");
-}
-
-#[test]
-fn a_new_id_that_differs_from_a_stored_one_only_in_case_warns_once() {
-    let node = TestNode::start();
-    let list = |ids: &str| {
-        let rows = String::from_iter(ids.split(' ').map(|id| format!("\n{id},2027-06-14")));
-        import(&node, "policies", format!("ID,Start{rows}").as_bytes())
-    };
-    list("Sé-1a S-20 T-1");
-    assert_warns(&list("sÉ-1A"), "and \"Sé-1a\" differ only in letter case");
-    assert_eq!(messages(&list("s-2")), [""; 0]);
-    assert_eq!(messages(&list("T-1 t-1")).len(), 1);
 }
 
 #[test]

@@ -34,6 +34,8 @@ const SEARCH_TIMEOUT: Duration = Duration::from_secs(1800);
 /// A page of events is at most a few hundred MiB.
 const RESPONSE_BYTES_MAX: u64 = 512 * 1024 * 1024;
 
+const NEEDS_CONFIRMATION: &str = "urn:fasti:problem:needs-confirmation";
+
 const UNKNOWN_PID: u32 = 0;
 
 /// No node responds in this directory.
@@ -88,8 +90,34 @@ impl Refused {
         Self { status, kind, detail: one_line(&detail), warnings, warning_codes }
     }
 
+    /// The refusal that the node would give a single request with these effects.
+    #[cfg(feature = "add-ons")]
+    pub(crate) fn unconfirmed(effects: Vec<fasti_base::warning::Warning>) -> Self {
+        use fasti_base::error::CommandError;
+        use fasti_base::warning::WarningList as _;
+
+        let problem = Problem {
+            status: Some(409),
+            kind: Some(NEEDS_CONFIRMATION.into()),
+            warnings: effects.texts(),
+            warning_codes: effects.codes().into_iter().map(str::to_owned).collect(),
+            detail: CommandError::NeedsConfirmation(effects).to_string(),
+            hint: None,
+        };
+        Self::new(409, problem)
+    }
+
     pub(crate) fn needs_confirmation(&self) -> bool {
-        self.kind == "urn:fasti:problem:needs-confirmation"
+        self.kind == NEEDS_CONFIRMATION
+    }
+
+    /// Succeeds if the request only needs a confirmation, and the user gives one at a terminal.
+    pub(crate) fn ask(self) -> anyhow::Result<()> {
+        if !self.needs_confirmation() || !ask::has_terminal() {
+            return Err(self.into());
+        }
+        let lines: String = self.warnings.iter().map(|effect| one_line(effect) + "\n").collect();
+        ask::confirm_effects(&lines, "Continue?")
     }
 
     /// The HTTP status, if the error is a refusal.
@@ -243,15 +271,11 @@ impl Client {
         };
 
         // A dry run predicts the refusal.
-        let can_ask = ask::has_terminal() && !path.contains("dry_run=true");
-        match error.downcast_ref::<Refused>() {
-            Some(refused) if can_ask && refused.needs_confirmation() => {
-                let lines = refused.warnings.iter().map(|effect| one_line(effect) + "\n");
-                ask::confirm_effects(&lines.collect::<String>(), "Continue?")?;
-                request(&confirmed_path(path))
-            }
-            _ => Err(error),
+        if path.contains("dry_run=true") {
+            return Err(error);
         }
+        error.downcast::<Refused>()?.ask()?;
+        request(&confirmed_path(path))
     }
 
     /// The origin for links, such as `https://calendar.example.org`. It is the node's public one, if it has any.

@@ -1,12 +1,13 @@
 <!-- Imports events or policies from a file, after a preview of the result. -->
 <script lang="ts">
   import type { ImportMessage, ImportResult, UserList } from '../lib/answers';
-  import { ask, explain, withQuery } from '../lib/api';
+  import { ask, confirmed, explain, withQuery } from '../lib/api';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import ReasonField from '../lib/ReasonField.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
+  import { confirmEffects, Declined } from '../lib/surprises';
   import { t } from './texts';
   import ImportSheet from './ImportSheet.svelte';
 
@@ -47,7 +48,7 @@
     return [...totals, ...changes].filter(([, count]) => count > 0);
   }
 
-  async function upload(source: File, isPreview: boolean, signal: AbortSignal): Promise<ImportResult> {
+  async function upload(source: File, isPreview: boolean, signal: AbortSignal, isConfirmed = false): Promise<ImportResult> {
     const { subject, calendar, owner, dateOrder, overwrites } = options;
     const query = {
       preview: String(isPreview),
@@ -65,7 +66,8 @@
       reason: subject === 'policies' && !isPreview ? importReason : undefined,
     };
     if (source.size > BYTES_MAX) throw new Error(t.importing.tooLarge);
-    return (await ask<ImportResult>('POST', withQuery(`/v1/import/${subject}`, query), source, {}, signal)).body;
+    const path = withQuery(`/v1/import/${subject}`, query);
+    return (await ask<ImportResult>('POST', isConfirmed ? confirmed(path) : path, source, {}, signal)).body;
   }
 
   $effect(() => {
@@ -94,10 +96,13 @@
   async function confirm() {
     [isImporting, problem] = [true, null];
     try {
-      imported = await upload(file!, false, AbortSignal.timeout(IMPORT_MS));
+      // The preview has found these effects, so the file need not be sent twice, and the question does not use up its time.
+      const effects = (preview?.unconfirmed ?? []).slice(0, MESSAGES_MAX).map(({ item, reason }) => (item ? `${item}: ${reason}` : reason));
+      if (effects.length > 0) await confirmEffects(effects);
+      imported = await upload(file!, false, AbortSignal.timeout(IMPORT_MS), effects.length > 0);
       [file, preview, importReason] = [null, null, ''];
     } catch (error) {
-      problem = explain(error);
+      if (!(error instanceof Declined)) problem = explain(error);
     }
     isImporting = false;
   }
@@ -223,7 +228,7 @@
         {/each}
       </dl>
       {@render messages(t.importing.errors, result.problems, true)}
-      {@render messages(t.importing.warnings, result.warnings, sheets.length > 0 || options.subject === 'policies')}
+      {@render messages(t.importing.warnings, [...(result.unconfirmed ?? []), ...result.warnings], sheets.length > 0 || options.subject === 'policies')}
       {@render messages(t.importing.changed, result.changes)}
       {@render messages(t.importing.missing, result.missing, true)}
       {#if imported}

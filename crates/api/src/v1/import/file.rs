@@ -4,6 +4,7 @@
 //! parsing thread also gets that source's remembered rows and mapping. Afterward the mapping is saved, and the remembered rows
 //! that the file lacks are reported as missing.
 
+use axum::body::Bytes;
 use axum::http::StatusCode;
 use fasti_import::{Item, Options, Report, Subject, Summary};
 use serde_json::Value;
@@ -13,8 +14,8 @@ use super::bodies::File;
 use super::queries::{FileQuery, ItemsQuery};
 use super::write::write;
 use super::{
-    BATCH, ImportFinish, ImportResponse, ImportResult, file_message, finish_source, ignored,
-    respond, source,
+    BATCH, ImportFinish, ImportResponse, ImportResult, confirmation, file_message, finish_source,
+    ignored, respond, source,
 };
 use crate::http::body::DOORKEEPER;
 use crate::http::problem::Problem;
@@ -27,7 +28,15 @@ const UNWRITTEN_BYTES_MAX: usize = 1 << 20;
 const CHOICES: [&str; 7] =
     ["columns", "sheets", "date_order", "time_zone", "header_row", "id_prefix", "statuses"];
 
-/// Writes items while the file is being read, so that only a few batches are in memory.
+/// A file, and how to read it.
+#[derive(Clone)]
+struct Upload {
+    bytes: Bytes,
+    options: Options,
+    is_preview: bool,
+}
+
+/// Imports a file, unless that needs a confirmation which the request lacks.
 pub(super) async fn import_file(
     app: &AppState,
     file: File,
@@ -40,15 +49,35 @@ pub(super) async fn import_file(
     query.owner = source::resolve_owner(app, &query.context()).await?;
     let warning = warning.or(source::omitted_calendar(app, query.context()).await?);
 
-    let query = &query;
-    let has_source = query.source.as_ref().is_some_and(|name| !name.is_empty());
-    if query.cancel_missing && !has_source {
+    if query.cancel_missing && options.source.is_none() {
         return Err(Problem::malformed("cancel_missing requires the parameter source"));
     }
 
-    load_source(app, query, &mut options).await?;
+    load_source(app, &query, &mut options).await?;
     options.default_zone = app.zone.name().to_owned();
     options.encoding = options.encoding.or(file.charset);
+    let upload = Upload { bytes: file.bytes, options, is_preview };
+
+    if upload.options.may_need_confirmation() && !query.dry_run && !app.handle.is_confirmed {
+        let trial = import(app, upload.clone(), &query.as_dry_run()).await?;
+        confirmation::require(&trial.report)?;
+    }
+
+    let mut result = import(app, upload, &query).await?;
+    if query.dry_run && !is_preview {
+        confirmation::require(&result.report)?;
+    }
+    result.report.finish(Vec::from_iter(warning));
+    Ok(respond(result))
+}
+
+/// Writes items while the file is being read, so that only a few batches are in memory.
+async fn import(
+    app: &AppState,
+    Upload { bytes, options, is_preview }: Upload,
+    query: &ItemsQuery,
+) -> Result<ImportResult, Problem> {
+    let has_source = options.source.is_some();
     let requested_mapping = options.mapping.clone();
 
     let (sender, receiver) = mpsc::channel(BATCH);
@@ -57,7 +86,7 @@ pub(super) async fn import_file(
     let reading = app.handle.aside(move || {
         // Parsing goes on if the client disconnects, so it holds the request's memory reservation.
         let _reservation = reservation;
-        (read_file(&file.bytes, &options, dry_run, &sender), options.earlier_rows)
+        (read_file(&bytes, &options, dry_run, &sender), options.earlier_rows)
     });
     let (read, result) = tokio::join!(reading, write_received(app, receiver, query));
     let (summary, earlier_rows) = read?;
@@ -71,7 +100,7 @@ pub(super) async fn import_file(
         ) if is_preview => {
             let report =
                 Report { problems: vec![file_message(problem)], sheets, ..Report::default() };
-            return Ok(respond(ImportResult { report, ..ImportResult::default() }));
+            return Ok(ImportResult { report, ..ImportResult::default() });
         }
         Err(error) => return Err(unreadable_file(&error)),
     };
@@ -83,16 +112,16 @@ pub(super) async fn import_file(
 
     if has_source && result.stopped.is_none() {
         let missing = summary.missing(&earlier_rows, &result.report);
-        let finish = ImportFinish { mapping: Some(summary.mapping), missing };
+        let finish =
+            ImportFinish { mapping: Some(summary.mapping), missing, found: result.report.found };
         finish_source(app, finish, query, &mut result).await?;
     }
 
     result.report.sheets = summary.sheets;
     result.report.continues = summary.continues;
-    result.report.warnings.extend(warning);
     result.warn_of_reason();
     result.report.finish(summary.messages);
-    Ok(respond(result))
+    Ok(result)
 }
 
 /// Adds the source's remembered mapping and rows to the options.

@@ -38,7 +38,7 @@ pub(crate) struct FileQuery {
     /// Return the result and change nothing.
     #[serde(default)]
     dry_run: bool,
-    /// A dry run that returns unrecognized columns in `problems` and `sheets`, instead of status 422.
+    /// A dry run that returns unrecognized columns in `problems` and `sheets`, instead of status 422, and the effects that need a confirmation in `unconfirmed`, instead of status 409.
     #[serde(default)]
     pub(super) preview: bool,
     /// Replace later edits, and others' or unrelated events with the same UID.
@@ -73,7 +73,7 @@ pub(crate) struct FileQuery {
     reason: Option<String>,
 }
 
-#[derive(Deserialize, JsonSchema)]
+#[derive(Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct ItemsQuery {
     /// The kind of the items.
@@ -167,6 +167,10 @@ impl FileQuery {
 }
 
 impl ItemsQuery {
+    pub(super) fn as_dry_run(&self) -> Self {
+        Self { dry_run: true, ..self.clone() }
+    }
+
     pub(super) fn reason(&self) -> Result<Reason, Problem> {
         effects::reason(self.reason.as_deref())
     }

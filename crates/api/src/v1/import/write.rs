@@ -15,7 +15,7 @@ use jiff::Timestamp;
 use serde_json::Value;
 
 use super::queries::ItemsQuery;
-use super::{BATCH, ImportResult, ImportStop};
+use super::{BATCH, ImportResult, ImportStop, ItemResult};
 use crate::http::problem::Problem;
 use crate::state::AppState;
 use crate::stored;
@@ -61,7 +61,11 @@ async fn write_batch(
     let copies = if needs_predictions { requests.clone() } else { Vec::new() };
     let answers = result.send(app, query, requests).await?;
     for (request, answer) in copies.into_iter().zip(&answers) {
-        if answer.as_ref().is_ok_and(|outcome| outcome.answer.outcome != SourceOutcome::Unchanged) {
+        if answer
+            .outcome
+            .as_ref()
+            .is_ok_and(|outcome| outcome.answer.outcome != SourceOutcome::Unchanged)
+        {
             result.predicted.push(request);
         }
     }
@@ -71,8 +75,10 @@ async fn write_batch(
     let mut report = Report::default();
     let mut first_failure = None;
     for ((place, answer), is_last) in places.into_iter().zip(answers).zip(is_last) {
+        let ItemResult { outcome, unconfirmed } = answer;
         report.found += 1;
-        match answer.map_err(Problem::from) {
+        note_unconfirmed(&mut report, &place, unconfirmed);
+        match outcome.map_err(Problem::from) {
             Ok(imported) => {
                 let [_, standing_after] = imported.answer.standings;
                 if is_last && let Some(standing) = serde_json::json!(standing_after).as_str() {
@@ -166,6 +172,13 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, ItemImport) {
         Message { source, line, item: name, reason: String::new(), code: None, is_error: false };
     let predictions = Predictions::default();
     (place, ItemImport { item: Box::new(item), dry_run: false, predictions, context })
+}
+
+/// Adds the effects for which one item needs a confirmation to a report.
+pub(super) fn note_unconfirmed(report: &mut Report, place: &Message, effects: Vec<Warning>) {
+    for Warning { kind, text } in effects {
+        report.unconfirmed.push(Message { reason: text, code: Some(kind), ..place.clone() });
+    }
 }
 
 /// Adds one item's outcome to a report. `place` locates the item in the file.

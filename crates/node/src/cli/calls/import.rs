@@ -29,6 +29,9 @@ const FILE_BYTES_MAX: u64 = 256 << 20;
 /// The items in one request.
 const BATCH: usize = 200;
 
+/// The keys of missing rows in one request.
+const MISSING_AT_ONCE: usize = 1000;
+
 /// A page of the node's records of a source.
 #[derive(Deserialize)]
 struct SourcePage {
@@ -63,7 +66,14 @@ struct Interruption {
     error: anyhow::Error,
 }
 
+/// The node's results, and the messages of the file's reader, which [`Report::finish`] adds.
+struct Imported {
+    report: Report,
+    messages: Vec<Message>,
+}
+
 /// One import.
+#[derive(Clone)]
 struct Job<'a> {
     file: &'a Path,
     options: Options,
@@ -187,27 +197,16 @@ impl Job<'_> {
         }
 
         // Without its remembered choices, an import could publish a skipped column.
-        let node = if is_offline { None } else { Some(client()?) };
+        let mut node = if is_offline { None } else { Some(client()?) };
         self.options.source = self.source_name();
         self.options.is_same_list = self.source.same_list;
         self.options.cancels_missing = self.source.cancel_missing;
-        if let Some(client) = &node {
+        if let Some(client) = &mut node {
             self.load_source(client)?;
+            self.ask_if_needed(&bytes, client)?;
         }
 
-        let mut report = Report::default();
-        let mut summary = self.read_and_send(&bytes, client, is_offline, &mut report)?;
-        report.skipped += summary.skipped;
-
-        if has_source && let Some(client) = node {
-            let missing = summary.missing(&self.options.earlier_rows, &report);
-            self.finish(&client, &summary.mapping, &missing, &mut report).context(
-                "the rows were imported, but missing ones were not checked; import the file again",
-            )?;
-        }
-
-        report.sheets = summary.sheets;
-        report.continues = summary.continues;
+        let Imported { mut report, messages } = self.import(&bytes, node.as_ref())?;
         // A reason is recorded only with a change. The node cannot warn of that, because it sees one batch at a time.
         let is_unchanged =
             report.created + report.changed + report.canceled + report.pending_cancellations == 0;
@@ -218,8 +217,44 @@ impl Job<'_> {
         {
             report.warnings.push(Message::warning(warning));
         }
-        report.finish(summary.messages);
+        report.finish(messages);
         self.conclude(&report, is_offline, json)
+    }
+
+    /// Finds the effects that need a confirmation before anything is written. If the user accepts them, `client` confirms its writes.
+    fn ask_if_needed(&self, bytes: &[u8], client: &mut Client) -> anyhow::Result<()> {
+        if self.dry_run || client.is_confirmed() || !self.options.may_need_confirmation() {
+            return Ok(());
+        }
+        let dry_run = Self { dry_run: true, ..self.clone() };
+        let effects = dry_run.import(bytes, Some(&*client))?.report.effects_to_confirm();
+        if !effects.is_empty() {
+            Refused::unconfirmed(effects).ask()?;
+            *client = client.confirmed();
+        }
+        Ok(())
+    }
+
+    /// Sends the file's items, and then its missing rows. Without a node, it only counts the items.
+    fn import(&self, bytes: &[u8], node: Option<&Client>) -> anyhow::Result<Imported> {
+        let mut report = Report::default();
+        let mut summary = self.read_and_send(bytes, node, &mut report)?;
+        report.skipped += summary.skipped;
+
+        if self.options.source.is_some()
+            && let Some(client) = node
+        {
+            let missing = summary.missing(&self.options.earlier_rows, &report);
+            let finished = self.finish(client, &summary.mapping, &missing, &mut report);
+            finished.context(match self.dry_run {
+                true => "the missing rows could not be checked",
+                false => "the rows were imported, but missing ones were not checked; import the file again",
+            })?;
+        }
+
+        report.sheets = summary.sheets;
+        report.continues = summary.continues;
+        Ok(Imported { report, messages: summary.messages })
     }
 
     /// Parses the file on another thread, and meanwhile sends its items, because they may not all fit into memory. Offline, it only
@@ -227,13 +262,12 @@ impl Job<'_> {
     fn read_and_send(
         &self,
         bytes: &[u8],
-        client: impl Fn() -> anyhow::Result<Client>,
-        is_offline: bool,
+        node: Option<&Client>,
         report: &mut Report,
     ) -> anyhow::Result<Summary> {
         let name = self.file.display();
         // The node predicts the items about one UID only if they come in one request.
-        let groups_by_uid = self.dry_run && !is_offline;
+        let groups_by_uid = self.dry_run && node.is_some();
         let (sender, groups) = mpsc::sync_channel(2 * BATCH);
         let summary = thread::scope(|scope| {
             let reading = scope.spawn(|| {
@@ -242,9 +276,9 @@ impl Job<'_> {
                 let send = |group| sender.send(group).is_ok();
                 fasti_import::read_file(bytes, &self.options, groups_by_uid, send)
             });
-            match is_offline {
-                true => report.found = groups.into_iter().count(),
-                false => self.send_all(client, groups, report)?,
+            match node {
+                Some(client) => self.send_all(client, groups, report)?,
+                None => report.found = groups.into_iter().count(),
             }
             reading.join().map_err(|_| anyhow!("cannot read {name}; please report this"))
         })?;
@@ -323,7 +357,9 @@ impl Job<'_> {
         missing: &[String],
         report: &mut Report,
     ) -> anyhow::Result<()> {
-        let missing = missing.chunks(BATCH).map(|keys| json!({ "missing": keys }));
+        let found = report.found;
+        let missing =
+            missing.chunks(MISSING_AT_ONCE).map(|keys| json!({ "missing": keys, "found": found }));
         for body in [json!({ "mapping": mapping })].into_iter().chain(missing) {
             let response = client.scan("POST", &self.write_path("finish"), &body)?;
             report.add(read(&response)?);
@@ -337,15 +373,11 @@ impl Job<'_> {
 
     fn send_all(
         &self,
-        client: impl Fn() -> anyhow::Result<Client>,
+        client: &Client,
         groups: mpsc::Receiver<Vec<Item>>,
         report: &mut Report,
     ) -> anyhow::Result<()> {
         let mut groups = groups.into_iter().peekable();
-        if groups.peek().is_none() {
-            return Ok(());
-        }
-        let client = client()?;
         let progress = Progress::start();
 
         while groups.peek().is_some() {
@@ -354,7 +386,7 @@ impl Job<'_> {
             while let Some(group) = groups.next_if(|_| batch.len() < BATCH) {
                 batch.extend(group);
             }
-            self.send(&client, &batch, report).map_err(|Interruption { line, error }| {
+            self.send(client, &batch, report).map_err(|Interruption { line, error }| {
                 let name = self.file.display();
                 let count = self.counted(report.created + report.updated);
                 error.context(format!(

@@ -15,8 +15,8 @@ impl Job<'_> {
     /// The report for `--json`, with the file's name in each message.
     pub(super) fn as_json(&self, report: &Report) -> String {
         let mut facts = json!(report);
-        for list in ["problems", "warnings", "changes", "missing"] {
-            for message in facts[list].as_array_mut().into_iter().flatten() {
+        for list in ["problems", "warnings", "unconfirmed", "changes", "missing"] {
+            for message in facts.get_mut(list).and_then(Value::as_array_mut).into_iter().flatten() {
                 message["file"] = Value::from(self.file.display().to_string());
             }
         }
@@ -31,6 +31,15 @@ impl Job<'_> {
         let label = format!("{YELLOW}warning:{YELLOW:#} ");
         for message in &report.warnings {
             anstream::eprintln!("{}", self.located(message, &label));
+        }
+        // In a real import, each of these is among the problems.
+        if self.dry_run {
+            for message in &report.unconfirmed {
+                anstream::eprintln!("{}", self.located(message, "needs a confirmation: "));
+            }
+        }
+        if !report.unconfirmed.is_empty() {
+            anstream::eprintln!("to accept the effects that need a confirmation, add --yes");
         }
         if report.kept > 0 {
             anstream::eprintln!("to replace later edits with the file's version, add --overwrite");

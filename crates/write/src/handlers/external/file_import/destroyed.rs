@@ -2,8 +2,9 @@
 //!
 //! A calendar's retention period makes its events *expire* some months after they end. A list that still has such a row would
 //! create the event again at each import, so the row is skipped. So is the row of an item that a user erased, whatever its dates.
+//! `--overwrite` imports both after a confirmation, because its user may only mean to replace later edits.
 
-use fasti_base::error::Object;
+use fasti_base::error::{CommandError, Object};
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::parsed::Event;
 use fasti_events::policy_terms::Policy;
@@ -26,7 +27,7 @@ pub(super) fn event_refusal(
     uid: &str,
     event: &Object,
     overwrite: bool,
-) -> Option<&'static str> {
+) -> Result<Option<&'static str>, CommandError> {
     let event = Event::new(event.clone());
     let expired_at = expired_at(tx, uid);
     let is_new = expired_at.is_some() || tx.working_copy(uid).is_none();
@@ -35,20 +36,15 @@ pub(super) fn event_refusal(
         && !event.object().contains_key(Policy::FIELD)
         && expiry::is_past_period(tx.state(), uid, &event, tx.time() / 1000)
     {
-        return Some(PAST_PERIOD);
-    }
-    if overwrite {
-        return None;
-    }
-
-    if is_erased_by_user(tx, uid) {
-        return Some(ERASED);
+        return Ok(Some(PAST_PERIOD));
     }
 
     // A list may reuse the UID for a later event.
-    let expiry_second = expired_at? / 1000;
-    let last_second = event.series().ok()?.last_second()?;
-    (last_second <= expiry_second).then_some(EXPIRED)
+    let is_expired = expired_at.is_some_and(|expired_at| {
+        let last_second = event.series().ok().and_then(|series| series.last_second());
+        last_second.is_some_and(|second| second <= expired_at / 1000)
+    });
+    refusal(tx, uid, is_expired, overwrite)
 }
 
 /// The reason to skip a policy's row. A register may reuse an expired policy's ID for a later one.
@@ -57,24 +53,35 @@ pub(super) fn policy_refusal(
     uid: &str,
     cells: &Object,
     overwrite: bool,
-) -> Option<&'static str> {
-    if overwrite {
-        return None;
-    }
-
-    if is_erased_by_user(tx, uid) {
-        return Some(ERASED);
-    }
-
-    let expired_at = expired_at(tx, uid)?;
-    let day = tx.policy(uid).scope.day_at(expired_at);
-    let start = cells.get(START.name).and_then(Value::as_str).and_then(parse_day);
-    start.is_none_or(|start| start < day).then_some(EXPIRED)
+) -> Result<Option<&'static str>, CommandError> {
+    let is_expired = expired_at(tx, uid).is_some_and(|expired_at| {
+        let day = tx.policy(uid).scope.day_at(expired_at);
+        let start = cells.get(START.name).and_then(Value::as_str).and_then(parse_day);
+        start.is_none_or(|start| start < day)
+    });
+    refusal(tx, uid, is_expired, overwrite)
 }
 
-/// The warning for a row that is imported although its item was erased.
-pub(super) fn warning(tx: &Transaction<'_>, uid: &str) -> Option<Warning> {
-    history::is_destroyed(tx.state(), uid).then(|| Warning::new(WarningKind::Other, RETURNS))
+/// `is_expired` says whether the row is the record that retention destroyed.
+fn refusal(
+    tx: &Transaction<'_>,
+    uid: &str,
+    is_expired: bool,
+    overwrite: bool,
+) -> Result<Option<&'static str>, CommandError> {
+    let reason = if is_erased_by_user(tx, uid) {
+        ERASED
+    } else if is_expired {
+        EXPIRED
+    } else {
+        return Ok(None);
+    };
+    if !overwrite {
+        return Ok(Some(reason));
+    }
+
+    tx.require_confirmation(vec![Warning::new(WarningKind::RestoresErased, RETURNS)])?;
+    Ok(None)
 }
 
 fn is_erased_by_user(tx: &Transaction<'_>, uid: &str) -> bool {

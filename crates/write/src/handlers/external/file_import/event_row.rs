@@ -100,12 +100,11 @@ pub(super) fn import(
     if let Some(calendar) = calendar {
         set_calendar(tx, source, &uid, &mut event, calendar, &mut notes.warnings);
     }
-    if let Some(reason) = destroyed::event_refusal(tx, &uid, &event, overwrite) {
+    if let Some(reason) = destroyed::event_refusal(tx, &uid, &event, overwrite)? {
         notes.warnings.clear();
         notes.kept_edits = false;
         return Ok(notes.skip(reason.into()));
     }
-    notes.warnings.extend(destroyed::warning(tx, &uid));
 
     let privacy = Privacy::of(&event);
     if is_privacy_omitted && is_whole_event(&incoming) && privacy != Privacy::Public {

@@ -51,7 +51,7 @@ pub(super) fn import(
             None => return Ok(SourceOutcome::Skipped),
         },
         None => {
-            row.prepare_start(tx, &mut notes.warnings)?;
+            row.prepare_start()?;
             (PolicyKind::Start, Update::default())
         }
     };

@@ -146,11 +146,7 @@ impl<'a> PolicyRow<'a> {
     }
 
     /// Makes the cells the payload of a new policy.
-    pub(super) fn prepare_start(
-        &mut self,
-        tx: &Transaction<'_>,
-        warnings: &mut Vec<Warning>,
-    ) -> Result<(), CommandError> {
+    pub(super) fn prepare_start(&mut self) -> Result<(), CommandError> {
         let context = self.source.context;
         if self.recorded.amendment.is_some() {
             return Err(invalid("policy_id", NO_ORIGINAL));
@@ -163,7 +159,6 @@ impl<'a> PolicyRow<'a> {
         if context.status == Some(RowStatus::Draft) {
             self.cells.insert(REVIEW.name.to_owned(), json!(DRAFT));
         }
-        warnings.extend(destroyed::warning(tx, &self.recorded.uid));
         Ok(())
     }
 }
@@ -194,7 +189,7 @@ fn find_policy(
     }
 
     // The policy is new, unless it was destroyed or its ID has changed.
-    if let Some(reason) = destroyed::policy_refusal(tx, &row.uid, cells, source.context.overwrites)
+    if let Some(reason) = destroyed::policy_refusal(tx, &row.uid, cells, source.context.overwrites)?
     {
         notes.skip(reason.into());
         return Ok(None);
