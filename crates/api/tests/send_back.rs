@@ -180,8 +180,8 @@ fn a_retraction_that_leaves_a_change_pending_says_so_to_its_author_and_the_appro
 
         assert_eq!(ben.get("/v1/policies/P")["retracted_by"]["person"], "ana");
         assert!(ben.first()["summary"].as_str().unwrap().starts_with("ana (Denver) retracted"));
-        let preview = ben.ok("POST /v1/policies/P/approve?dry_run=true", json!({}));
-        assert!(preview["warnings"].to_string().contains("ana had retracted"), "{preview}");
+        let refused = ben.send("POST /v1/policies/P/approve", json!({}));
+        refused.assert_problem(409, "needs-confirmation", "ana had retracted");
     }
 }
 

@@ -1,7 +1,8 @@
 //! The command line's confirmation: a refusal in a script, `--yes`, and a question at a terminal.
 #![allow(clippy::unwrap_used)]
 
-use std::process::Command;
+use std::io::{Read as _, Write as _};
+use std::process::{Command, Stdio};
 
 use fasti_tests::{Cluster, Node, fasti, refuses, says};
 use serde_json::Value;
@@ -67,5 +68,49 @@ fn a_user_at_a_terminal_sees_the_effects_and_decides() {
         let screen = String::from_utf8_lossy(&output.stdout);
         assert!(screen.contains(EFFECT) && screen.contains("[y/N]"), "{screen}");
         assert_eq!([output.status.success(), is_superseded(ohio)], [is_accepted; 2], "{screen}");
+    }
+}
+
+#[test]
+#[ignore = "needs Python: .ci/test has it"]
+fn a_user_at_a_terminal_approves_only_what_the_question_showed() {
+    let cluster = start();
+    let ohio = &cluster.nodes[0];
+    let set_budget = |budget: u32| {
+        let data = format!(r#"{{"budget": {budget}}}"#);
+        says(
+            ohio.dir(),
+            &["policy", "publish", "policy_update", "--policy", "NEW", "--data", &data],
+        );
+    };
+    let is_approved = || ohio.api().get("/v1/policies/NEW").unwrap()["stage"] == "approved";
+    set_budget(100);
+    refuses(ohio.dir(), &["policy", "approve", "NEW"], "budget: 100");
+
+    for (shown, meanwhile) in [("budget: 100", Some(999_999)), ("budget: 999999", None)] {
+        let mut python = Command::new("python3");
+        isolated(&mut python).args(["-c", AT_TERMINAL, env!("CARGO_BIN_EXE_fasti"), "--dir"]);
+        python.arg(ohio.dir()).args(["policy", "approve", "NEW"]);
+        let mut terminal = python.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+
+        let mut screen = Vec::new();
+        while !screen.ends_with(b"[y/N]") {
+            let mut byte = [0];
+            terminal.stdout.as_mut().unwrap().read_exact(&mut byte).unwrap();
+            screen.extend(byte);
+        }
+        let question = String::from_utf8_lossy(&screen);
+        assert!(question.contains(shown), "{question}");
+
+        if let Some(budget) = meanwhile {
+            set_budget(budget);
+        }
+        terminal.stdin.as_mut().unwrap().write_all(b"y\n").unwrap();
+        let output = terminal.wait_with_output().unwrap();
+        assert_eq!(
+            [output.status.success(), is_approved()],
+            [meanwhile.is_none(); 2],
+            "{output:?}"
+        );
     }
 }

@@ -59,6 +59,8 @@ pub enum PolicyCall {
     Propose(ApprovalArgs),
     /// Approve and sign a policy's current version; requires an approver office
     ///
+    /// Without --if-match, it signs one proposal or one write. If there are more, it lists the changes and asks first.
+    ///
     ///   fasti policy approve YSP-2024
     ///   fasti policy approve YSP-2024 --only 2024-10-01
     ///   fasti policy approve YSP-2025 --supersedes YSP-2024

@@ -459,6 +459,21 @@ impl Client {
         self.confirming(method, path, |path| self.decode(self.send(method, path, if_match, body)?))
     }
 
+    /// Like [`Self::post`]. If the user is asked for a confirmation, it holds only while the event keeps this ETag.
+    pub(crate) fn post_as_shown(
+        &self,
+        path: &str,
+        etag: &str,
+        body: &Value,
+    ) -> anyhow::Result<Value> {
+        self.confirming("POST", path, |sent_path| {
+            let follows_question = !self.is_confirmed && sent_path != path;
+            let response =
+                self.send("POST", sent_path, follows_question.then_some(etag), Some(body))?;
+            Ok(self.decode(response)?.0)
+        })
+    }
+
     /// Cancels the event at this path.
     pub(crate) fn cancel(&self, path: &str, if_match: Option<&str>) -> anyhow::Result<Canceled> {
         let response = self.send("DELETE", path, if_match, None)?;

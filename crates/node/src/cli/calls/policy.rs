@@ -11,11 +11,11 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 pub(super) use self::facts::title;
-use self::facts::{shown, signatures, since_proposal, stage, term_facts};
+use self::facts::{shown, signatures, stage, term_facts};
 use crate::args::{ApprovalArgs, PolicyCall, PolicyListArgs, ReasonArgs, Switch, TermsQueryArgs};
 use crate::cli::client::{Client, explained_path, parameters, read};
 use crate::cli::print::{
-    Cell, RED, YELLOW, card, cell, clean, effects, pretty, signer, styled, table, time, warning,
+    Cell, RED, card, cell, clean, effects, pretty, signer, styled, table, time, warning,
 };
 
 pub(crate) fn call(client: &Client, call: PolicyCall, json: bool) -> anyhow::Result<String> {
@@ -150,7 +150,7 @@ fn limit_to_changes(only: &[String], mut body: Value) -> Value {
     body
 }
 
-/// Approves a policy, and points out what the approver may have overlooked: open conflicts, and edits since the proposal.
+/// Approves a policy, and points out its open conflicts.
 fn approve(
     client: &Client,
     args: &ApprovalArgs,
@@ -159,7 +159,13 @@ fn approve(
 ) -> anyhow::Result<String> {
     let before: DatedPolicy = client.fetch(&policy_path(&args.policy))?;
     let conflicts = super::conflicts::all(client)?;
-    let response = send_decision(client, "approve", args, None, body)?;
+    let response = if args.if_match.is_some() || args.dry_run {
+        send_decision(client, "approve", args, None, body)?
+    } else {
+        // The ETag is older than the question, so an edit that arrives while the user reads it is not signed.
+        let path = format!("{}/approve", policy_path(&args.policy));
+        client.post_as_shown(&path, &before.policy.etag, body)?
+    };
     if args.dry_run {
         return shown(&response, json);
     }
@@ -176,18 +182,7 @@ fn approve(
             ));
         }
     }
-
-    let approves_all = body.get("only").is_none();
-    let edits = if approves_all { since_proposal(&before) } else { Vec::new() };
-    if json {
-        edits.iter().for_each(|edit| warning(&format!("edited since the proposal: {edit}")));
-    }
-    let mut text = shown(&response, json)?;
-    if !json && !edits.is_empty() {
-        let facts = edits.into_iter().map(|edit| ("edited", styled(edit, YELLOW)));
-        text += &card("The approval includes edits made since the proposal", facts.collect());
-    }
-    Ok(text)
+    shown(&response, json)
 }
 
 fn terms(client: &Client, args: TermsQueryArgs, json: bool) -> anyhow::Result<String> {

@@ -94,7 +94,7 @@ fn erase_uids(
     }
 
     // The question, or --yes, has confirmed the effects.
-    let response = client.post(&format!("{PATH}?confirm=true"), &body)?;
+    let response = client.confirmed().post(PATH, &body)?;
     if json {
         return Ok(pretty(&response));
     }

@@ -163,6 +163,6 @@ pub(super) fn term_facts(terms: &TermsView) -> Vec<(&str, Cell)> {
     facts
 }
 
-pub(super) fn since_proposal(policy: &DatedPolicy) -> Vec<String> {
+fn since_proposal(policy: &DatedPolicy) -> Vec<String> {
     change_lines(&policy.changed_since_proposal, "proposed")
 }
