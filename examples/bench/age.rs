@@ -105,7 +105,7 @@ impl Policy {
             self.cluster.wait_until_equal()?;
             (0..edits).try_for_each(|_| self.edit(office))?;
             self.cluster.wait_until_equal()?;
-            self.decide("approve")?;
+            self.decide("approve?confirm=true")?;
         }
         self.decide("sign-off")
     }
@@ -122,7 +122,7 @@ impl Policy {
         for (task, path) in READS {
             self.time(task, 0, |policy| cpu::read(&policy.cluster.nodes[0], path).map(drop))?;
         }
-        self.time("approval", 0, |policy| policy.decide("approve"))?;
+        self.time("approval", 0, |policy| policy.decide("approve?confirm=true"))?;
         // The other office's receipt of the approval would otherwise arrive during the sign-off.
         self.cluster.wait_until_equal()?;
         self.time("sign_off", 0, |policy| policy.decide("sign-off"))?;

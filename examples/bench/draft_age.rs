@@ -147,7 +147,7 @@ impl Policy {
     /// Approves its changes, if they need that.
     fn approve(&self) -> anyhow::Result<()> {
         if self.is_approved {
-            self.node().api().send("POST", "/v1/policies/P/approve", &json!({}))?;
+            self.node().api().send("POST", "/v1/policies/P/approve?confirm=true", &json!({}))?;
         }
         Ok(())
     }

@@ -89,7 +89,7 @@ class Office {
 
   approve(id) {
     this.cli('policy', 'four-eyes', 'off');
-    this.cli('policy', 'approve', id);
+    this.cli('policy', 'approve', id, '--if-match', this.cli('policy', 'show', id).etag);
   }
 
   async terms(id) {

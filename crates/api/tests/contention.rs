@@ -31,7 +31,7 @@ fn other_users_are_served_while_a_history_is_being_read() {
 
     ann.publish("P", json!({ "start_date": "2020-01-01", "description": old_text }));
     ann.publish("P", json!({ "description": text }));
-    kim.ok("POST /v1/policies/P/approve", json!({}));
+    kim.ok("POST /v1/policies/P/approve?confirm=true", json!({}));
     // Bob discards Ann's change. Only the history shows that, and her duties must tell her.
     ann.publish("P", json!({ "description": old_text }));
     bob.publish("P", json!({ "description": text }));

@@ -143,7 +143,7 @@ fn the_largest_upload_is_approved_and_reaches_apps_but_lists_can_omit_it() {
     let patch = json!({ "links": { "rules": link } }).to_string();
     assert_eq!(json(&node, "PATCH /v1/events/policy-A", &patch).status, 200);
     assert_eq!(json(&node, "PUT /v1/four-eyes", r#"{"on":false}"#).status, 204);
-    assert_eq!(json(&node, "POST /v1/policies/A/approve", "").status, 200);
+    assert_eq!(json(&node, "POST /v1/policies/A/approve?confirm=true", "").status, 200);
 
     let list = json(&node, "GET /v1/policies", "").json();
     assert!(list["policies"][0]["approved"][0]["content"]["links"]["rules"] == link);

@@ -80,7 +80,7 @@ fn private_details_and_drafts_stay_hidden() {
         json!({ "start_date": "2130-01-01", "title": "Rough", "fasti:review": "draft" }),
     );
     kim.publish("P", json!({ "title": "Final" }));
-    office.ok("POST /v1/policies/P/approve", json!({}));
+    office.ok("POST /v1/policies/P/approve?confirm=true", json!({}));
     assert_eq!(versions(&office, &kim, "policy-P"), found(&["Rough", "Final", "Final"]));
     let hidden = (422, String::new());
     assert_eq!(

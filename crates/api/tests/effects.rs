@@ -249,7 +249,7 @@ fn any_two_versions_can_be_compared_but_readers_see_no_draft() {
         assert_eq!(read(&format!("/v1/policies/{query}")).status, 404);
     }
 
-    send(&node, "POST /v1/policies/B/approve", &json!({ "supersedes": ["A"] }));
+    send(&node, "POST /v1/policies/B/approve?confirm=true", &json!({ "supersedes": ["A"] }));
     assert_eq!(lines(&compare("B/compare?against=A")), ["All offices, all days: limit: 50 -> 75"]);
     let old = format!("B/compare?from={entry}&to=adopted");
     assert_eq!(lines(&compare(&old)), ["All offices, all days: limit: 4711 -> 75"]);
@@ -273,7 +273,7 @@ fn one_change_has_its_effects_with_whole_values() {
         ["50", "60"].map(|rate| format!("{} Meals: {rate}.", "Keep receipts. ".repeat(50)));
     publish(&node, "A", json!({ "description": old }));
     let amended = publish(&node, "A", json!({ "fasti:from": "2090-01-01", "description": new }));
-    send(&node, "POST /v1/policies/A/approve", &json!({}));
+    send(&node, "POST /v1/policies/A/approve?confirm=true", &json!({}));
     publish(&node, "A", json!({ "fasti:from": "2091-01-01", "limit": 60 }));
     publish(&node, "A", json!({ "fasti:from": "2092-01-01", "limit": 70 }));
     let compare =

@@ -268,7 +268,7 @@ fn a_conditional_save_has_an_outcome_for_each_change() {
     let patch = |version, body| save("PATCH /v1/events/policy-A", version, body);
     let same_limit = json!({ "title": "Trips", "fasti:policy": { "payload": { "limit": 1.0 } } });
     assert_eq!(patch("working", same_limit), (vec!["title applied".into()], false));
-    post(&node, "/v1/policies/A/approve", &json!({}));
+    post(&node, "/v1/policies/A/approve?confirm=true", &json!({}));
     let change =
         publication("policy_update", json!({ "title": "Tours", "end_date": "2092-01-01" }));
     let pending = vec!["end_date pending".into(), "title pending".into()];

@@ -44,7 +44,7 @@ fn approve_policy(node: &TestNode) {
         }],
     });
     send(node, "PATCH /v1/events/policy-YSP", &json!({ "fasti:policy": terms }));
-    send(node, "POST /v1/policies/YSP/approve", &Value::Null);
+    send(node, "POST /v1/policies/YSP/approve?confirm=true", &Value::Null);
 }
 
 /// Splits a row of CSV at the commas outside quotes.
@@ -137,7 +137,7 @@ fn no_field_can_put_markup_or_controls_into_the_html_report() {
             "rule": "FREQ=WEEKLY;BYDAY=MO",
         }],
     } }));
-    act("approve", Value::Null);
+    act("approve?confirm=true", Value::Null);
     act("sign-off", json!({ "note": marked("note") }));
     act("sign-off/retract", json!({ "note": marked("retraction") }));
     edit(json!({ "title": "Sports" }));

@@ -222,7 +222,7 @@ fn take_over(user: &User<'_>) {
 
 /// Also checks that the policy offers exactly that.
 fn may_approve(user: &User<'_>) -> bool {
-    let got = user.send("POST /v1/policies/P/approve?dry_run=true", json!({}));
+    let got = user.send("POST /v1/policies/P/approve?dry_run=true&confirm=true", json!({}));
     assert!([200, 403].contains(&got.status), "{}", got.text);
     let is_offered = user.get("/v1/policies/P")["may"].to_string().contains("approve");
     assert_eq!(is_offered, got.status == 200);

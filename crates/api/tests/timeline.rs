@@ -139,7 +139,7 @@ fn a_range_lists_the_policies_in_force_on_its_days() {
     publish(&node, "B", json!({ "fasti:from": "2091-01-01", "fasti:suspended": true }));
     publish(&node, "C", json!({ "start_date": "2021-01-01" }));
     decide(&node, "A/approve");
-    send(&node, "POST /v1/policies/B/approve", &json!({ "supersedes": ["A"] }));
+    send(&node, "POST /v1/policies/B/approve?confirm=true", &json!({ "supersedes": ["A"] }));
     for (from, to, expected) in [
         ("2019-01-01", "2019-12-31", json!([])),
         ("2089-12-31", "2089-12-31", json!(["A", "C"])),
@@ -161,7 +161,7 @@ fn the_list_and_the_overview_describe_any_office_on_any_day() {
     publish(&node, "A", json!({ "fasti:from": "2021-01-01", "title": "Dining" }));
     publish(&node, "A", json!({ "fasti:from": "2090-01-01", "fasti:suspended": ["Boston"] }));
     publish(&node, "B", json!({ "start_date": "2080-01-01", "fasti:offices": ["Denver"] }));
-    decide(&node, "A/approve");
+    decide(&node, "A/approve?confirm=true");
     publish(&node, "A", json!({ "end_date": "2020-02-01" }));
     let reader = add_user(&node, "reader");
     let read = |path: String| {
@@ -287,7 +287,7 @@ fn reports_show_changed_paragraphs_labels_and_version_numbers() {
         json!({ "fasti:from": "2021-01-01", "description": text(75, 50), "fasti:implement_by": "2021-02-01", "fasti:offices": ["Denver"] }),
     );
     publish(&node, "A", json!({ "fasti:from": "2022-01-01", "description": text(75, 90) }));
-    decide(&node, "A/approve");
+    decide(&node, "A/approve?confirm=true");
     publish(&node, "A", json!({ "fasti:from": "2023-01-01", "description": text(80, 90) }));
     assert_reported(
         &node,
@@ -337,7 +337,7 @@ fn spans_follow_publications_stays_successors_and_erasures() {
     decide(&node, "B/approve");
     assert_eq!(spans(), "B 2021-09-01 null, A 2020-01-01 2021-08-31");
     publish(&node, "B", json!({ "fasti:from": "2021-11-01", "fasti:suspended": true }));
-    decide(&node, "B/approve");
+    decide(&node, "B/approve?confirm=true");
     assert_eq!(spans(), "A 2021-11-01 null, B 2021-09-01 2021-10-31, A 2020-01-01 2021-08-31");
     for query in
         ["from=2021-01-01", "from=2021-01-02&to=2021-01-01", "from=2021-01-01T09:00&to=2022-01-01"]
@@ -373,9 +373,11 @@ fn required_approval_keeps_the_terms_until_an_approver_decides() {
     assert!(!is_recommended());
     assert_eq!(publish(&node, "A", json!({ "limit": 75, "title": "Meals" }))["pending"], true);
     assert_eq!(get(&node, "/v1/report/overview").json()["policies"][0]["title"], "A");
-    for (action, standing, limit) in
-        [("retract", "in_force", 50), ("approve", "in_force", 75), ("revoke", "cancelled", 75)]
-    {
+    for (action, standing, limit) in [
+        ("retract", "in_force", 50),
+        ("approve?confirm=true", "in_force", 75),
+        ("revoke", "cancelled", 75),
+    ] {
         let terms = &decide(&node, &format!("A/{action}"))["terms"];
         assert_eq!(
             json!([terms["standing"], terms["payload"]["limit"]]),

@@ -117,7 +117,10 @@ fn reports() {
             ),
         }
         if n == CHANGES / 2 {
-            let (policy, condition) = ("P7".into(), Condition::Always);
+            let policy = String::from("P7");
+            let reviewed = node.ask(fasti_model::command::Policy { policy: policy.clone() }.into());
+            let Answer::Policy(reviewed) = reviewed else { unreachable!() };
+            let condition = Condition::Matches(vec![reviewed.etag]);
             node.ask(Command::Approve(Approve { policy, supersedes: Vec::new(), condition }));
         }
     }

@@ -294,7 +294,8 @@ export class Office {
     await this.api.delete('/v1/users/Ann');
     const { name, password } = await this.post('/v1/users', { name: 'Ann', role: 'approver' });
     const authorization = `Basic ${Buffer.from(`${name}:${password}`).toString('base64')}`;
-    const response = await this.api.post(`/v1/policies/${policy}/approve`, { headers: { authorization } });
+    const { etag } = await this.get(`/v1/policies/${policy}`);
+    const response = await this.api.post(`/v1/policies/${policy}/approve`, { headers: { authorization, 'if-match': `"${etag}"` } });
     expect(response.ok(), await response.text()).toBe(true);
   }
 

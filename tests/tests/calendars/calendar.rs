@@ -125,7 +125,7 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
     );
     cluster.wait_until_equal().unwrap();
     refuses(&core, &["policy", "approve", "YSP", "--if-match", seen], "ETag");
-    assert!(says(&core, &["policy", "approve", "YSP"]).contains("signed     by Core at "));
+    assert!(says(&core, &["policy", "approve", "YSP", "--yes"]).contains("signed     by Core at "));
     cluster.wait_until_equal().unwrap();
     let list = says(&denver, &["policy", "list"]);
     assert!(list.contains("YSP     approved  Youth sports  Core"), "{list}");

@@ -346,7 +346,7 @@ pub(crate) fn record(program: Fasti, archive: &Path) {
     // More than a block of the log holds.
     (0..70).for_each(|it| drop(does(denver, &format!("event edit round description=v{it}"))));
     cluster.wait_until_equal().unwrap();
-    denver.api().send("POST", "/v1/policies/YSP/approve", &json!({})).unwrap();
+    denver.api().send("POST", "/v1/policies/YSP/approve?confirm=true", &json!({})).unwrap();
     does(denver, "event erase erased --yes");
     cluster.divide(&[&[0], &[1, 2]]).unwrap();
     for node in [denver, boston] {

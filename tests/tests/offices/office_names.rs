@@ -22,7 +22,7 @@ fn displays_follow_a_renaming_and_payloads_do_not() {
         "policy publish policy_start --policy P --start 2020-01-01 --offices Erie",
         "policy publish policy_update --policy P --from 2090-01-01 --suspend=Erie",
         "policy four-eyes off",
-        "policy approve P",
+        "policy approve P --yes",
         "policy publish policy_update --policy P --offices Erie,Core",
     ] {
         run(core, line);

@@ -74,7 +74,7 @@ fn the_guides_nightly_resend_undoes_no_other_users_work() {
     }
     cluster.wait_until_equal().unwrap();
     for id in ["A", "B", "C"] {
-        run(core, &format!("policy approve {id}"));
+        run(core, &format!("policy approve {id} --yes"));
     }
     let current = records(&|all| (0..3).all(|at| all[at]["version"] != stale[at]["version"]));
     let state = || {

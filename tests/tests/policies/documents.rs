@@ -232,7 +232,7 @@ fn a_document_is_erased_with_the_last_policy_that_names_it() {
     let replaced = publish(core, "B", b"replaced");
     publish(core, "B", b"shared");
     run(core, "policy four-eyes off");
-    run(core, "policy approve A");
+    run(core, "policy approve A --yes");
     wait_for("three documents", || Ok(status(denver)["stored"] == 3)).unwrap();
     let erase = |options: &str, hash: &str| {
         run(core, &format!("event erase --yes {options}"));

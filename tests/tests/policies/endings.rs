@@ -37,7 +37,7 @@ fn a_system_that_gets_only_the_revocation_of_a_canceled_policy_is_counted() {
     does(core, "policy four-eyes off");
     publish(core, "policy_start", "P", json!({"start_date": "2020-01-01"}));
     publish(core, "policy_cancel", "P", json!({}));
-    does(core, "policy approve P");
+    does(core, "policy approve P --yes");
     does(core, "policy revoke P");
 
     let system = WebhookSink::start().unwrap();

@@ -47,7 +47,7 @@ fn a_report_and_its_bundle_keep_removals_rejections_and_withdrawals() {
         "publish policy_start --policy A --start 2024-01-01",
         "publish policy_update --policy A --from 2025-01-01 --title Second",
         "publish policy_update --policy A --remove-amendment 2025-01-01",
-        "approve A",
+        "approve A --yes",
         "publish policy_update --policy A --from 2026-01-01 --title Third",
         "reject A --reason Unfunded",
         "revoke A",
@@ -221,11 +221,15 @@ fn commands_take_a_policy_from_draft_to_revocation() {
     run(node, "policy propose A");
     update("--title Meals");
     run(node, "event edit policy-A locations/1/name=Canteen");
-    let approved = run(node, "policy approve A");
+    let shown = run(node, "policy show A");
     assert!(
-        approved.contains("proposed Meels, now Meals") && approved.contains("now Canteen"),
-        "{approved}"
+        shown.contains("proposed Meels, now Meals") && shown.contains("now Canteen"),
+        "{shown}"
     );
+    for edit in ["Title: Meals", "Canteen"] {
+        refuses(node.dir(), &["policy", "approve", "A"], edit);
+    }
+    run(node, "policy approve A --yes");
     assert_prints(node, "policy sign-off A --request original", "due 2020-02-01");
     assert_prints(node, "policy sign-off A --retract --note Mistake", "is retracted");
     assert_prints(node, "report", "OVERDUE");
@@ -233,12 +237,12 @@ fn commands_take_a_policy_from_draft_to_revocation() {
     update("--from 2090-01-01 --suspend --propose");
     assert_prints(node, "policy retract A", "in force at Ohio");
     update("--from 2091-01-01 --resume");
-    assert_prints(node, "policy approve A", "2090-01-01 to 2090-12-31: suspended");
+    assert_prints(node, "policy approve A --yes", "2090-01-01 to 2090-12-31: suspended");
     update(
         "--remove-amendment 2091-01-01 --meeting FREQ=WEEKLY;BYDAY=MO --meeting-time 09:00 --meeting-zone Etc/UTC",
     );
     update("--move-meeting 2027-03-08=2027-03-09T10:00");
-    assert_prints(node, "policy approve A", "from 2090-01-01: suspended");
+    assert_prints(node, "policy approve A --yes", "from 2090-01-01: suspended");
     let week = node
         .api()
         .get("/v1/events?from=2027-03-08&to=2027-03-14&expand=true&version=effective")
@@ -279,7 +283,7 @@ fn one_flag_skips_a_meeting_and_keeps_the_series() {
     run(ohio, &format!("{skip} 2090-02-13 --propose"));
     run(ohio, &format!("{skip} 2090-02-20 --propose"));
     run(ohio, "policy four-eyes off");
-    run(ohio, "policy approve A");
+    run(ohio, "policy approve A --yes");
     assert_eq!(meeting("2090-01-02"), expected);
     expected["except"] =
         json!(["2090-01-09", "2090-01-23", "2090-02-06", "2090-02-13", "2090-02-20"]);
@@ -398,7 +402,7 @@ fn an_auditors_list_and_the_delivery_status_set_a_pending_change_apart() {
     run(texas, "policy publish policy_update --policy A --from 2025-01-01 --suspend=Ohio");
     run(texas, "policy publish policy_start --policy B --start 2090-01-01 --title Travel");
     cluster.wait_until_equal().unwrap();
-    run(ohio, "policy approve A");
+    run(ohio, "policy approve A --yes");
     cluster.wait_until_equal().unwrap();
     assert!(!run(texas, "status --policy A").contains("awaits approval"));
     run(texas, "policy publish policy_update --policy A --title Dining --end 2024-03-01");
@@ -499,7 +503,8 @@ fn an_approval_warns_of_open_conflicts() {
     }
     cluster.divide(&[&[0, 1]]).unwrap();
     cluster.wait_until_equal().unwrap();
-    let [a, b] = ["A", "B"].map(|id| fasti().says(ohio.dir(), &["policy", "approve", id]).unwrap());
+    let [a, b] =
+        ["A", "B"].map(|id| fasti().says(ohio.dir(), &["policy", "approve", id, "--yes"]).unwrap());
     assert!(
         a.status == 0 && a.err.contains("open conflict") && a.err.contains("Title from 2025-01-01"),
         "{a:?}"

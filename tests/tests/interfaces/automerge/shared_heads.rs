@@ -85,7 +85,7 @@ fn only_adopted_terms_enter_the_history() {
     start("A --title Meals");
     let link = json!({ "@type": "Link", "href": "data:text/plain,Hidden", "rel": "enclosure" });
     node.api().send("PATCH", "/v1/events/policy-A", &json!({ "links": { "1": link } })).unwrap();
-    run("policy approve A");
+    run("policy approve A --yes");
     run("policy publish policy_update --policy A --title HiddenChange");
     start("DRAFT --title HiddenDraft --draft");
     start("PROPOSAL --title HiddenProposal --propose");

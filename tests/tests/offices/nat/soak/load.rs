@@ -192,7 +192,8 @@ impl User {
     }
 
     fn approve(&self, policy: &str) {
-        let Some(response) = self.post(&format!("/v1/policies/{policy}/approve"), &json!({}))
+        let Some(response) =
+            self.post(&format!("/v1/policies/{policy}/approve?confirm=true"), &json!({}))
         else {
             return;
         };
