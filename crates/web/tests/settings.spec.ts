@@ -154,6 +154,33 @@ test('a spreadsheet of policies reports ambiguous dates and bad rows', async () 
   expect((await core.get('/v1/policies/A-1')).content['fasti:policy'].start).toBe('2031-02-01');
 });
 
+test('a truncated list cancels its missing rows only after a confirmation', async () => {
+  const { page } = core;
+  const file = (rows: number) => `ID,Title,Start\n${Array.from({ length: rows }, (_, row) => `CUT-${row},Cut ${row},2090-01-01`).join('\n')}`;
+  const choose = (rows: number) => page.locator('input[type=file]').setInputFiles({ name: 'cut.csv', mimeType: 'text/csv', buffer: Buffer.from(file(rows)) });
+  const status = async () => (await core.get('/v1/events/policy-CUT-5')).status;
+  await core.go('import');
+  await page.getByLabel('What to import').selectOption('Policies');
+  await choose(6);
+  await core.button('Import now').click();
+  await expect(page.getByText('Import complete')).toBeVisible();
+
+  await choose(2);
+  await page.getByLabel('Cancel items that are no longer in the file').check();
+  await expect(page.getByRole('region', { name: 'Preview' })).toContainText("cancels 4 of the list's 6 items");
+  await core.button('Import now').click();
+  await expect(page.getByRole('dialog')).toContainText("cancels 4 of the list's 6 items");
+  await page.keyboard.press('Escape');
+  await expect(core.button('Import now')).toBeEnabled();
+  await expect(page.getByRole('alert')).toHaveCount(0);
+  expect(await status()).not.toBe('cancelled');
+
+  await core.button('Import now').click();
+  await core.button('Continue anyway').click();
+  await expect(page.getByText('Import complete')).toBeVisible();
+  expect(await status()).toBe('cancelled');
+});
+
 test('columns are assigned once, and a revised list cancels its missing rows', async () => {
   const { page } = core;
   const choose = (rows: string) => page.locator('input[type=file]').setInputFiles({ name: 'register.csv', mimeType: 'text/csv', buffer: Buffer.from(`Ref,Start,Notes\n${rows}`) });
