@@ -217,7 +217,7 @@ impl PolicyRowReader {
             _ => {}
         }
 
-        let mut item = match self.read_terms(row, findings) {
+        let mut item = match self.read_terms(row) {
             Ok(Some(item)) => item,
             Ok(None) => return Ok(None),
             // Drafts often have no number or date yet.
@@ -264,11 +264,7 @@ impl PolicyRowReader {
     }
 
     /// The row's item, without its status. `None` if an export repeats a policy for another office.
-    fn read_terms(
-        &mut self,
-        row: &Row<'_>,
-        findings: &mut Vec<Finding>,
-    ) -> Result<Option<Item>, RowError> {
+    fn read_terms(&mut self, row: &Row<'_>) -> Result<Option<Item>, RowError> {
         let id = self.id(row)?;
         let mut payload = self.identity(row)?;
         let day = payload.get(FROM).map(Value::to_string);

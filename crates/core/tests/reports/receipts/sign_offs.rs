@@ -1,6 +1,7 @@
 //! Sign-offs, audiences and due dates.
 
 use super::*;
+use fasti_base::error::Condition;
 
 #[test]
 fn only_the_audience_is_counted_and_is_overdue_after_the_due_day() {
