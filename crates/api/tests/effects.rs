@@ -136,8 +136,8 @@ fn a_cancellation_and_an_undo_have_effects() {
 }
 
 #[test]
-fn an_import_warns_of_surprises_but_not_when_it_is_repeated() {
-    let node = start();
+fn an_import_asks_before_it_clears_a_mark_but_not_when_it_is_repeated() {
+    let node = TestNode::start_yesterday();
     let import = |query: &str, due: &str| {
         let file = format!(
             "policy_id,start_date,Sign-off due,Amended from,limit\nB,2020-01-01,{due},,1\nB,,,2021-01-01,2\n"
@@ -152,16 +152,22 @@ fn an_import_warns_of_surprises_but_not_when_it_is_repeated() {
     );
     assert_eq!(predicted["effects"], first["effects"]);
     assert!(!first["warnings"].to_string().contains("\"this "), "{first}");
+
+    node.begin_today();
     let again = import("", "2020-06-01");
     assert_eq!(json!([again["effects"], again["warnings"]]), json!([null, []]));
+
+    let before = heads(&node);
     for query in ["&dry_run=true", ""] {
-        let warning = import(query, "2090-06-01")["warnings"][0].take();
-        assert_eq!(warning["line"], 2);
-        assert!(
-            warning["reason"].as_str().unwrap().contains("overdue since 2020-06-01"),
-            "{warning}"
-        );
+        let refusal = import(query, "2090-06-01");
+        assert_eq!(refusal["warning_codes"], json!(["duty_cleared"]), "{refusal}");
+        assert!(refusal["warnings"].to_string().contains("overdue since 2020-06-01"), "{refusal}");
     }
+    assert_eq!(import("&preview=true", "2090-06-01")["unconfirmed"][0]["line"], 2);
+    assert_eq!(heads(&node), before);
+
+    let confirmed = import("&confirm=true", "2090-06-01");
+    assert_eq!(json!([confirmed["changed"], confirmed["warnings"]]), json!([1, []]));
 }
 
 #[test]
