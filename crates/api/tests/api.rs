@@ -258,11 +258,11 @@ fn what_the_core_refuses_is_told_with_its_remedy() {
 #[test]
 fn an_invitation_is_a_ticket_to_this_node() {
     let node = TestNode::start();
-    let body = r#"{"name":"Boston","roles":["office","admin","office"],"ttl_s":60}"#;
+    let body = r#"{"name":"Reno","roles":["office","admin","office"],"ttl_s":60}"#;
     let got = json(&node, "POST /v1/invite", body);
     assert_eq!(got.status, 201);
     let ticket = Ticket::from_text(got.json()["ticket"].as_str().unwrap()).unwrap();
-    assert_eq!(ticket.name, "Boston");
+    assert_eq!(ticket.name, "Reno");
     assert_eq!(ticket.network, node.network());
     assert_eq!(ticket.addresses, ["/ip4/127.0.0.1/udp/4001/quic-v1"]);
     assert_eq!(got.json()["expires"], ticket.expires);

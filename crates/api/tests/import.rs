@@ -91,7 +91,7 @@ fn messages(report: &Value) -> Vec<&str> {
 }
 
 fn events(node: &TestNode) -> Vec<Value> {
-    let page = json(node, "GET /v1/events?version=working", "").json();
+    let page = json(node, "GET /v1/events?version=working&include_private=true", "").json();
     page["events"].as_array().unwrap().iter().map(|view| view["event"].clone()).collect()
 }
 

@@ -76,7 +76,7 @@ fn a_retry_does_not_create_a_second_credential() {
     for (path, body) in [
         ("/v1/feeds", json!({"calendar": "default"})),
         ("/v1/users", json!({"name": "ann"})),
-        ("/v1/invite", json!({"name": "Boston"})),
+        ("/v1/invite", json!({"name": "Reno"})),
     ] {
         assert!(keyed(&node, path, path, &json!({})).status >= 400);
         assert_eq!(keyed(&node, path, path, &body).status, 201);

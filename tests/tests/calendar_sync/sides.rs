@@ -66,7 +66,8 @@ pub(crate) fn starts(first: Timestamp, is_series: bool) -> BTreeSet<Timestamp> {
 
 impl Side for Node {
     fn titles(&self) -> Vec<(String, String)> {
-        let page = self.api().get("/v1/events?limit=1000&version=working").unwrap();
+        let page =
+            self.api().get("/v1/events?limit=1000&version=working&include_private=true").unwrap();
         assert!(page["next"].is_null());
         let all = page["events"].as_array().unwrap().iter().map(|it| &it["event"]);
         all.filter(|it| it["status"] != "cancelled")

@@ -52,7 +52,7 @@ fn assert_refuses_a_write(node: &Node, admin: &str) {
 }
 
 fn events(node: &Node) -> Value {
-    node.api().get("/v1/events?version=working").unwrap()["events"].take()
+    node.api().get("/v1/events?version=working&include_private=true").unwrap()["events"].take()
 }
 
 #[test]

@@ -124,6 +124,12 @@ fn the_folders_backups_and_proofs_of_all_releases_are_read() {
     }
 }
 
+/// A response with users' private events, which the lists of releases up to 0.8 had by default.
+fn whole_answer(node: &Node, path: &str) -> Value {
+    let query = if path == WORKING_COPIES { "&include_private=true" } else { "" };
+    node.api().get(&format!("{path}{query}")).unwrap()
+}
+
 /// Opens everything that [`record`] stored.
 fn check_archive(archive: &Path) {
     let home = tempfile::tempdir().unwrap();
@@ -140,7 +146,7 @@ fn check_archive(archive: &Path) {
             // Up to 0.8, a list had working copies by default.
             let recorded =
                 then.get(path).unwrap_or(&then[path.trim_end_matches("?version=working")]);
-            still_says(recorded, &node.api().get(path).unwrap(), path);
+            still_says(recorded, &whole_answer(node, path), path);
         }
         for (id, policy) in then["policies"].as_object().into_iter().flatten() {
             still_says(policy, &node.api().get(&format!("/v1/policies/{id}")).unwrap(), id);
@@ -376,7 +382,7 @@ pub(crate) fn record(program: Fasti, archive: &Path) {
 
     let (root, mut answers) = (cluster.root().to_owned(), json!({ "password": ann["password"] }));
     for path in OF_THE_NETWORK.into_iter().chain(OF_THE_OFFICE).chain([CONFIRMED]) {
-        answers[path] = denver.api().get(path).unwrap();
+        answers[path] = whole_answer(denver, path);
         forget_what_passes(&mut answers[path]);
     }
     for (id, _) in POLICIES {

@@ -53,7 +53,7 @@ fn each_run_states_its_effect_and_the_flags_settle_its_doubts() {
     import("1-finance/policies.csv", &[], "2 new");
     import(
         "1-systems/policies.csv",
-        &["--cancel-missing", "--same-list"],
+        &["--cancel-missing", "--same-list", "--yes"],
         "1 in force, 2 go out of force\n",
     );
 }

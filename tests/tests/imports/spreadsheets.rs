@@ -366,8 +366,7 @@ fn an_edited_export_is_compared_with_the_values_that_it_was_exported_with() {
 #[test]
 fn rows_deleted_from_an_export_are_missing_and_later_policies_are_not() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
-    let list =
-        "ID,Amended from,Start,Title\nQ,,2031-01-01,Gone\nT,,2031-01-01,Travel\nT,2031-09-01,,Gone";
+    let list = "ID,Amended from,Start,Title\nQ,,2031-01-01,Gone\nT,,2031-01-01,Travel\nT,2031-09-01,,Gone\nV,,2031-01-01,Vans\nW,,2031-01-01,Water";
     revise(&cluster, 0, "policy", list, &[]);
     let workbook = export(&cluster, 0);
     revise(&cluster, 0, "policy", &format!("{list}\nU,,2031-01-01,Later"), &[]);

@@ -77,7 +77,8 @@ fn tickets_that_are_not_good_let_nobody_in() {
     let elsewhere = cluster.folder_of("Elsewhere");
     refused(&elsewhere, &["join", &ticket], 1, "it has been used; ask an admin for a new one");
 
-    let unused = invite(&[]);
+    // Denver has joined, so this ticket is for a namesake.
+    let unused = invite(&["--yes"]);
     cluster.nodes[0].stop().unwrap();
     refused(&elsewhere, &["join", &unused], 1, "is its node running?");
     refused(&core, &["member", "invite", "--office", "Boston"], 1, "start it: fasti run");

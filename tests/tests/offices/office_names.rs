@@ -146,6 +146,7 @@ fn a_removed_offices_name_does_not_bring_back_its_policies() {
 
     run(core, "policy publish policy_update --policy Listed --from 2021-01-01 --offices Core,Erie");
     assert!(run(core, "policy terms Listed --office Erie").contains("in force at Erie"));
-    let invited = core.api().send("POST", "/v1/invite", &json!({ "name": "Erie" })).unwrap();
+    let invited =
+        core.api().send("POST", "/v1/invite?confirm=true", &json!({ "name": "Erie" })).unwrap();
     assert!(!invited["warnings"].to_string().contains("removed"), "{invited}");
 }

@@ -149,7 +149,7 @@ fn a_private_occurrence_of_a_public_series_stays_at_its_office() {
     assert_eq!(boston.api().get("/v1/events/shared").unwrap()["title"], "Weekly");
 
     assert!(!has(boston.dir(), WORD) && !has(delivered.path(), WORD));
-    assert!(!boston.api().text("/v1/events").unwrap().contains(WORD));
+    assert!(!boston.api().text("/v1/events?include_private=true").unwrap().contains(WORD));
     for node in &cluster.nodes {
         let feed = node.api().send("POST", "/v1/feeds", &json!({"calendar": "default"})).unwrap();
         let text = node.api().text(feed["path"].as_str().unwrap()).unwrap();

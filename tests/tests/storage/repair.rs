@@ -95,7 +95,7 @@ impl Office {
     fn events(&self) -> BTreeMap<String, Value> {
         let list = self.cluster.nodes[0]
             .api()
-            .get("/v1/events?from=2090-03-01&to=2090-05-01&version=working")
+            .get("/v1/events?from=2090-03-01&to=2090-05-01&version=working&include_private=true")
             .unwrap();
         let events = list["events"].as_array().unwrap().iter();
         events.map(|event| (event["uid"].as_str().unwrap().into(), event.clone())).collect()

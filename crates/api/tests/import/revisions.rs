@@ -166,7 +166,9 @@ fn events_with_one_title_and_start_keep_their_identity_in_any_order() {
         ] {
             let rows =
                 String::from_iter(places.split(' ').map(|place| row.replace("PLACE", place)));
-            let report = import(&node, EVENTS, format!("{header}{rows}").as_bytes());
+            // The last edition cancels most of the list.
+            let route = format!("{EVENTS}&confirm={}", places == "North");
+            let report = import(&node, &route, format!("{header}{rows}").as_bytes());
             assert_eq!(
                 ["created", "changed", "canceled"].map(|name| &report[name]),
                 expected,

@@ -18,11 +18,11 @@ fn wait_for_titles(node: &Node, expected: &[&str]) {
 }
 
 fn count(node: &Node) -> usize {
-    node.api().get("/v1/events").unwrap()["events"].as_array().unwrap().len()
+    node.api().get("/v1/events?include_private=true").unwrap()["events"].as_array().unwrap().len()
 }
 
 fn uid(node: &Node, title: &str) -> String {
-    let list = node.api().get("/v1/events").unwrap();
+    let list = node.api().get("/v1/events?include_private=true").unwrap();
     let mut events = list["events"].as_array().unwrap().iter();
     events.find(|view| view["event"]["title"] == title).unwrap()["uid"].as_str().unwrap().into()
 }

@@ -133,7 +133,10 @@ fn a_calendar_that_is_added_anew_gets_nothing_twice(node: &Node, there: &StandIn
 pub(crate) fn starts_here(node: &Node, uid: &str) -> BTreeSet<Timestamp> {
     let years = (0..5).flat_map(|year| {
         let [from, to] = [year, year + 1].map(|it| day(360 * it - 1));
-        let page = node.api().get(&format!("/v1/events?expand=true&from={from}&to={to}")).unwrap();
+        let page = node
+            .api()
+            .get(&format!("/v1/events?expand=true&from={from}&to={to}&include_private=true"))
+            .unwrap();
         page["occurrences"].as_array().unwrap().clone()
     });
     years.filter(|it| it["uid"] == uid).map(|it| moment(&text(&it["starts_at"]))).collect()

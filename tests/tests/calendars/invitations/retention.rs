@@ -90,7 +90,10 @@ fn an_expired_meeting_sends_no_mail_unlike_an_erased_one_and_neither_leaves_an_a
     node.start().unwrap();
     node.call(&["event", "erase", "erased", "--yes"]).unwrap();
     node.call(&["retention", "default", "1y", "--yes"]).unwrap();
-    wait_for("the expiry", || Ok(node.api().get("/v1/events")?["events"][0].is_null())).unwrap();
+    wait_for("the expiry", || {
+        Ok(node.api().get("/v1/events?include_private=true")?["events"][0].is_null())
+    })
+    .unwrap();
     drain(node);
     let mails = sink.invitations_to(GUEST);
     assert_eq!(mails.len(), 3);

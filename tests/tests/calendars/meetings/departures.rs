@@ -169,7 +169,7 @@ fn a_report_and_an_erasure_cover_the_whole_account_and_spare_a_namesake() {
     assert!(node.api().text("/v1/events/held").unwrap().contains("Topic held"));
     run(node, "retention --event held --release --yes");
     node.call(&erase).unwrap();
-    let events = node.api().text("/v1/events").unwrap();
+    let events = node.api().text("/v1/events?include_private=true").unwrap();
     for text in ["Topic one", "Topic two", "Topic held", "d@denver.example", "dana@"] {
         assert!(!events.contains(text), "{text}: {events}");
     }
