@@ -66,8 +66,10 @@ pub(crate) fn starts(first: Timestamp, is_series: bool) -> BTreeSet<Timestamp> {
 
 impl Side for Node {
     fn titles(&self) -> Vec<(String, String)> {
-        let page =
-            self.api().get("/v1/events?limit=1000&version=working&include_private=true").unwrap();
+        // Releases up to 0.8 list private events by default, and refuse the parameter.
+        let path = "/v1/events?limit=1000&version=working";
+        let with_private = self.api().get(&format!("{path}&include_private=true"));
+        let page = with_private.or_else(|_| self.api().get(path)).unwrap();
         assert!(page["next"].is_null());
         let all = page["events"].as_array().unwrap().iter().map(|it| &it["event"]);
         all.filter(|it| it["status"] != "cancelled")

@@ -75,7 +75,7 @@ impl Round {
 
     fn approve(&self, cluster: &Cluster) {
         for (id, _) in self.clean_merges() {
-            does(&cluster.nodes[0], &format!("policy approve {id} --yes"));
+            does(&cluster.nodes[0], &format!("policy approve {id}"));
         }
         cluster.wait_until_equal().unwrap();
     }

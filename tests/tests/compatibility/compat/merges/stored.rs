@@ -93,7 +93,7 @@ fn write_merges(cluster: &Cluster) {
         [&conflict["id"], &conflict["values"][1]["value"]].map(|text| text.as_str().unwrap());
     erie.call(&["conflicts", "resolve", id, "--keep", older]).unwrap();
     cluster.wait_until_equal().unwrap();
-    does(hub, "policy approve APPROVED-number --yes");
+    does(hub, "policy approve APPROVED-number");
     round.approve(cluster);
     round.assert_approved(hub);
 }
