@@ -107,7 +107,8 @@ fn check_member(path: &str, leaf: &Leaf) -> Result<(), CommandError> {
     }
 
     let member = paths::name(in_policy);
-    let is_known = OTHER_MEMBERS.contains(&member.as_str()) || Term::at(path).is_some();
+    let is_known =
+        OTHER_MEMBERS.contains(&member.as_str()) || TERMS.iter().any(|term| term.member == member);
     if is_known || marks::is_mark(path) {
         return Ok(());
     }

@@ -50,12 +50,14 @@ fn the_protocols_merge_vectors_hold() {
                 let level = Level(level.parse().unwrap());
                 offices.world.ask(*office, ActivateLevel { level, force: true }).unwrap();
                 offices.world.pass(zero + time.parse::<i64>().unwrap() - offices.world.wall());
-                let [first, last] = [first, last].map(|day| match day {
-                    "" => Value::Null,
-                    "none" => json!(""),
-                    day => json!(format!("2030-{day}")),
-                });
-                let days = json!({"start_date": first, "end_date": last});
+                let mut days = json!({});
+                for (name, day) in [("start_date", first), ("end_date", last)] {
+                    match day {
+                        "" => {}
+                        "none" => days[name] = json!(""),
+                        day => days[name] = json!(format!("2030-{day}")),
+                    }
+                }
                 offices.publish(*office, "policy_update", days);
             }
         }
