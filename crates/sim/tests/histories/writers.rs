@@ -15,7 +15,7 @@ fn a_surprise_waits_for_its_confirmation_except_on_the_day_of_adoption() {
     let surprises = [
         update(&json!({ "fasti:offices": ["Core", "Denver"] })),
         update(&json!({ "fasti:meeting": meeting })),
-        update(&json!({ "fasti:implement_by": "2090-09-01" })),
+        update(&json!({ "fasti:implement_by": "2090-08-01" })),
         decide(bob(Core), "propose"),
     ];
     let overdue = [start(), update(&json!({ "fasti:implement_by": "2090-03-10" }))];

@@ -4,11 +4,13 @@
 //! |---|---|
 //! | Creating a policy, also as a draft or a proposal | Its days are in order |
 //! | Correcting its title, text, limit or first day, or resending its values | It was published without approval, and has no amendment, successor, conflict or pending change |
-//! | Proposing such a correction | The same, but it may be approved |
+//! | Amending its title or limit | The same, and the day is within its term |
+//! | Proposing such a correction or amendment | The same, but it may be approved |
 //! | Creating a public event, or correcting its title or text | It has no guests and no conflict |
 //!
 //! A handwritten history also treats each step as ordinary that has no answer for a question.
 
+use jiff::civil::Date;
 use serde_json::Value;
 
 use super::resends::{Novelties, Novelty, Publication};
@@ -48,8 +50,7 @@ pub(crate) fn is_publication(
 ) -> bool {
     let Publication { by, kind, fields, has_time, .. } = *publication;
     let terms = Terms::of(&policy["content"]);
-    let is_dated = has_time || fields.contains_key(FROM);
-    if by.1 == User::Sam || is_dated || !are_days_in_order(fields, &terms) {
+    if by.1 == User::Sam || has_time || !are_days_in_order(fields, &terms) {
         return false;
     }
 
@@ -60,7 +61,9 @@ pub(crate) fn is_publication(
         return false;
     }
     if policy.is_null() {
-        return kind == "policy_start" && fields.contains_key("start_date");
+        return kind == "policy_start"
+            && fields.contains_key("start_date")
+            && !fields.contains_key(FROM);
     }
 
     let is_correctable = match policy["stage"].as_str() {
@@ -73,10 +76,15 @@ pub(crate) fn is_publication(
         let is_correction = is_edit && CORRECTABLE.contains(&name.as_str());
         name == REVIEW || is_correction || terms.on(ORIGINAL, name) == *value
     };
+    let has_plain_fields = match fields.get(FROM) {
+        Some(from) => is_plain_amendment(fields, day(from), &terms),
+        None => fields.iter().all(is_harmless),
+    };
+
     ["policy_start", "policy_update"].contains(&kind)
         && is_correctable
         && is_simple(policy, &terms)
-        && fields.iter().all(is_harmless)
+        && has_plain_fields
         && !has_conflict(world, by.0, &policy_uid(publication.policy))
 }
 
@@ -104,6 +112,20 @@ fn is_simple(policy: &Value, terms: &Terms) -> bool {
     let is_canceled = !terms.on(ORIGINAL, STATUS).is_null();
     let has_open_work = policy["changed"] == true || policy["disputed"] == true;
     !terms.has_amendments() && !is_canceled && !has_open_work && policy["superseded_by"].is_null()
+}
+
+/// Whether it gives the title or the limit a new value, from a day after the first and up to the last.
+fn is_plain_amendment(fields: &Fields, from: Option<Date>, stored: &Terms) -> bool {
+    let last = day(&stored.on(ORIGINAL, "end_date"));
+    let is_within_term = stored.first_day() < from && (last.is_none() || from <= last);
+
+    let is_plain = |(name, value): (&String, &Value)| match name.as_str() {
+        FROM | REVIEW => true,
+        "title" | "limit" => !value.is_null() && stored.on(ORIGINAL, name) != *value,
+        _ => false,
+    };
+    let has_value = fields.contains_key("title") || fields.contains_key("limit");
+    is_within_term && has_value && fields.iter().all(is_plain)
 }
 
 fn are_days_in_order(fields: &Fields, stored: &Terms) -> bool {

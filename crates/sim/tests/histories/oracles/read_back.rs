@@ -49,25 +49,24 @@ pub(crate) fn is_undo_complete(response: &Response) -> bool {
 }
 
 /// The changed cells of an imported row that must read back. An import has counts and `problems` in place of outcomes.
+///
+/// `before` and `after` are the policy's resource.
 pub(crate) fn imported(
     world: &mut World,
     by: Actor,
-    policy: &str,
+    [before, after]: [&Value; 2],
     cells: &Fields,
     report: &Response,
 ) -> Fields {
-    let path = format!("/v1/events/{}/history?limit=1000", policy_uid(policy));
-    let history = world.find(by.0.operator(), &path);
-
-    // An import does not undo an erasure.
-    let is_erased = history.is_null() && counts(report, "skipped");
-    let is_refused = items(&report.json["problems"]).iter().any(|row| row["item"] == policy);
-    if is_erased || is_refused {
+    // A row is refused whole, for example if its policy was erased or belongs to another source.
+    let has_refusal = counts(report, "skipped") || !items(&report.json["problems"]).is_empty();
+    if has_refusal && before["etag"] == after["etag"] {
         return Fields::new();
     }
 
     // A value that the policy had earlier comes from an outdated file. Only a day can recur, because texts are unique.
-    let history = history.to_string();
+    let path = format!("/v1/events/{}/history?limit=1000", text(&after["uid"]));
+    let history = world.find(by.0.operator(), &path).to_string();
     let mut cells = cells.clone();
     cells.retain(|name, value| {
         let is_outdated = name == "start_date" && history.contains(text(value));

@@ -174,9 +174,10 @@ impl Act<'_> {
     fn moves_days(&self) -> bool {
         let [old, new] = [self.before, self.after].map(|snapshot| {
             let report = snapshot.policies.get(self.policy).unwrap_or(&Value::Null);
-            &report["compliance"]["content"]["fasti:policy"]
+            let fields = items(&report["compliance"]["fields"]);
+            DAYS.map(|name| fields.iter().find(|field| field["name"] == name))
         });
-        old["start"] != new["start"] || old["end"] != new["end"]
+        old != new
     }
 
     /// Yesterday's snapshot, if the policy bound the same offices on the same days then as before the act.

@@ -548,6 +548,7 @@ impl Run {
         let outputs = Outputs::read(&mut self.world, office, policy, &before);
         let entries = &self.time.map(|_| self.entries(change.by, policy)).unwrap_or_default();
         let sentences = requests::sentences(&mut self.world, office, policy);
+        let old_resource = stages::read(&mut self.world, office, policy);
         let now = self.world.now();
         let response = self.with_stage_check(office, policy, stages::EDIT, send);
         if !response.is_success() {
@@ -572,7 +573,13 @@ impl Run {
         effects::check(&mut self.world, &response.json, [&before, &after], &mut self.findings);
         let resource = stages::read(&mut self.world, office, policy);
         let applied = match input {
-            IMPORT => read_back::imported(&mut self.world, change.by, policy, fields, &response),
+            IMPORT => read_back::imported(
+                &mut self.world,
+                change.by,
+                [&old_resource, &resource],
+                fields,
+                &response,
+            ),
             _ => read_back::applied(fields, &response),
         };
         if response.is_pending() || read_back::is_row_pending(&resource, &response) {
