@@ -374,6 +374,6 @@ fn a_path_is_refused_as_a_property_name() {
         write("PUT /v1/events/a", &whole).assert_problem(422, "invalid", nested);
     }
     let patch = json!({"recurrenceOverrides": {"2030-04-01T09:00:00": private}});
-    assert_eq!(write("PATCH /v1/events/a", &patch).status, 200);
+    assert_eq!(write("PATCH /v1/events/a?confirm=true", &patch).status, 200);
     assert_eq!(send(&node, "GET /v1/events/a", &[], "").json()["privacy"], "private");
 }

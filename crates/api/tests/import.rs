@@ -249,7 +249,7 @@ fn imported_meetings_send_no_invitations_and_a_reply_changes_only_the_status() {
 }
 
 #[test]
-fn the_api_applies_clear_values_and_warns_about_the_others() {
+fn the_api_applies_clear_values_and_names_the_others() {
     let create = |event: &str| {
         let node = TestNode::start();
         let got = json(&node, "POST /v1/events", event);
@@ -274,8 +274,11 @@ fn the_api_applies_clear_values_and_warns_about_the_others() {
     ] {
         assert_eq!(with_rule(rule.clone()), (MONDAYS.into(), String::new()), "{rule}");
     }
-    let (_, warning) = with_rule(json!({ "frequency": "biweekly" }));
-    assert!(warning.contains("\"biweekly\"") && warning.contains("\"weekly\""), "{warning}");
+
+    let unclear =
+        json!({ "start": "2027-06-07T11:00:00", "recurrenceRules": [{ "frequency": "biweekly" }] });
+    let refused = json(&TestNode::start(), "POST /v1/events", &unclear.to_string());
+    refused.assert_problem(422, "invalid", "\"weekly\"");
 }
 
 #[test]

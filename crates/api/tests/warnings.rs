@@ -169,7 +169,7 @@ fn a_mistyped_hold_or_period_needs_a_confirmation() {
 #[test]
 fn releasing_several_holds_at_once_needs_a_confirmation() {
     let node = with_approved_policy();
-    let holds = || read(&node, "/v1/status")["kept"][0]["holds"].take();
+    let holds = || read(&node, "/v1/status")["kept"][0]["holds"].clone();
     for reason in ["case 1", "case 2"] {
         let placed =
             write(&node, "PUT /v1/retention", &json!({ "calendar": "policies", "hold": reason }));
