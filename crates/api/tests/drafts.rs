@@ -194,7 +194,7 @@ fn a_retry_names_the_first_entry_and_keeps_a_colleagues_revert() {
     let office = office(&node);
     let mut draft = Draft::new(&office);
     let first = draft.set(json!({ "A/terms/limit": 200 })).send().json();
-    office.publish("A", json!({ "limit": 100 }));
+    office.publish_again("A", json!({ "limit": 100 }));
 
     let entry = &first["outcomes"][0]["entry"];
     assert!(history(&office).iter().any(|edit| edit["entry"] == *entry), "{first}");

@@ -165,7 +165,7 @@ fn a_discarded_change_awaits_no_approval() {
     for state in ["published", "approved"] {
         // The second round submits the same change again.
         for _ in 0..2 {
-            ann.publish("P", json!({ "fee": 2, "fasti:review": "proposal" }));
+            ann.publish_again("P", json!({ "fee": 2, "fasti:review": "proposal" }));
             assert_eq!(get("policies?proposed=true")["policies"][0]["policy"], "P");
             let path =
                 format!("POST /v1/conflicts/{}/resolve", kim.first()["id"].as_str().unwrap());

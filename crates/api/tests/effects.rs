@@ -131,7 +131,8 @@ fn a_cancellation_and_an_undo_have_effects() {
     assert_eq!(lines(&undo(true)), lines(&predicted));
     let canceled = send(&node, "DELETE /v1/events/policy-A", &Value::Null);
     assert_eq!(canceled.header("fasti-effects"), lines(&predicted)[0]);
-    publish(&node, "A", json!({ "start_date": "2020-01-01" }));
+    let reinstatement = publication("A", json!({ "start_date": "2020-01-01" }));
+    send(&node, "POST /v1/publish?confirm=true", &reinstatement);
     assert_eq!(lines(&undo(false)), lines(&predicted));
 }
 

@@ -126,7 +126,7 @@ fn a_change_to_the_other_approvers_published_policy_can_be_sent_back() {
     assert_eq!(ana.first()["send_back"], true);
 
     reject(&ana);
-    propose(&ben, json!({ "fine": 2 }));
+    ben.publish_again("P", json!({ "fine": 2, "fasti:review": "proposal" }));
     take_over(&ben);
     assert_eq!([may_approve(&ana), may_approve(&ben)], [true, false]);
 }

@@ -47,10 +47,13 @@ impl<'a> User<'a> {
         self.ok(&format!("GET {path}"), Value::Null)
     }
 
-    pub(crate) fn publish(&self, id: &str, mut payload: Value) {
-        let kind = if payload["start_date"].is_null() { "policy_update" } else { "policy_start" };
-        payload["policy_id"] = json!(id);
-        self.ok("POST /v1/publish", json!({ "type": kind, "payload": payload }));
+    pub(crate) fn publish(&self, id: &str, payload: Value) {
+        self.ok("POST /v1/publish", publication(id, payload));
+    }
+
+    /// Publishes a value that this user has sent before, and means to revert the changes since.
+    pub(crate) fn publish_again(&self, id: &str, payload: Value) {
+        self.ok("POST /v1/publish?confirm=true", publication(id, payload));
     }
 
     pub(crate) fn first(&self) -> Value {
@@ -69,4 +72,10 @@ impl<'a> User<'a> {
         }
         all.join(", ")
     }
+}
+
+fn publication(id: &str, mut payload: Value) -> Value {
+    let kind = if payload["start_date"].is_null() { "policy_update" } else { "policy_start" };
+    payload["policy_id"] = json!(id);
+    json!({ "type": kind, "payload": payload })
 }
