@@ -166,7 +166,7 @@ fn convert(key: &str, value: &DeValue<'_>) -> Result<Setting, String> {
 
 /// Whether the file may set an option. These ones concern a single invocation, or name the file itself.
 fn is_setting(option: &clap::Arg) -> bool {
-    !matches!(option.get_id().as_str(), "config" | "check" | "json" | "help" | "version")
+    !matches!(option.get_id().as_str(), "config" | "check" | "json" | "yes" | "help" | "version")
 }
 
 /// Validates one option's values. Other options that it requires are checked later, with the whole command line.
