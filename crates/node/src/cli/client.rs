@@ -38,6 +38,8 @@ const NEEDS_CONFIRMATION: &str = "urn:fasti:problem:needs-confirmation";
 
 const UNKNOWN_PID: u32 = 0;
 
+const UNCONFIRMED: &str = "nothing was changed, because the request needs a confirmation; to accept these effects, add --yes";
+
 /// No node responds in this directory.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum NotRunning {
@@ -87,7 +89,16 @@ impl Refused {
         };
         let Problem { warnings, warning_codes, .. } = problem;
         // It can quote users' text.
-        Self { status, kind, detail: one_line(&detail), warnings, warning_codes }
+        let mut refused = Self { status, kind, detail: one_line(&detail), warnings, warning_codes };
+        if refused.needs_confirmation() {
+            refused.detail = format!("{UNCONFIRMED}\n{}", refused.effect_lines().trim_end());
+        }
+        refused
+    }
+
+    /// The effects that need a confirmation, each on a line.
+    fn effect_lines(&self) -> String {
+        self.warnings.iter().map(|effect| format!("- {}\n", one_line(effect))).collect()
     }
 
     /// The refusal that the node would give a single request with these effects.
@@ -116,8 +127,7 @@ impl Refused {
         if !self.needs_confirmation() || !ask::has_terminal() {
             return Err(self.into());
         }
-        let lines: String = self.warnings.iter().map(|effect| one_line(effect) + "\n").collect();
-        ask::confirm_effects(&lines, "Continue?")
+        ask::confirm_effects(&self.effect_lines(), "Continue?")
     }
 
     /// The HTTP status, if the error is a refusal.
@@ -143,7 +153,6 @@ fn hint(problem: &str) -> Option<&'static str> {
         "unknown-member" | "admin-only" | "approver-only" => {
             "see `fasti member list` for offices and their roles"
         }
-        "needs-confirmation" => "to accept these effects, add --yes",
         "offices-outdated" => "upgrade them first, or add --force to proceed without them",
         "four-eyes" => {
             "ask another approver, such as a user at this office (`fasti user add NAME --role approver`); `fasti policy \
