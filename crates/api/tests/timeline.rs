@@ -491,7 +491,7 @@ fn approving_a_replacement_supersedes_its_predecessor_once() {
     decide(&node, "NEW/approve");
     assert_eq!(standing(), "superseded");
 
-    decide(&node, "OLD/approve");
+    decide(&node, "OLD/approve?confirm=true");
     publish(&node, "NEW", json!({ "title": "Corrected" }));
     decide(&node, "NEW/approve");
     assert_eq!(standing(), "in_force", "an undone supersession stays undone");
