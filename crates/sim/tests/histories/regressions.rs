@@ -492,8 +492,8 @@ fn a_policy_can_end_after_the_compared_days() {
 }
 
 #[test]
-fn a_system_ends_a_stay_from_today_and_hears_of_a_later_one() {
-    for (from, is_later) in [("2090-03-20", false), ("2090-03-27", true)] {
+fn a_system_ends_the_stay_that_an_upcoming_policys_record_shows() {
+    for from in ["2090-03-20", "2090-03-27"] {
         let history = [
             webhook(),
             start(),
@@ -503,8 +503,7 @@ fn a_system_ends_a_stay_from_today_and_hears_of_a_later_one() {
         ];
         let outcome = run(&history, None);
         assert_eq!(outcome.findings.found, []);
-        let (_, notes) = outcome.responses[history.len() - 1].clone().unwrap();
-        assert_eq!(notes.contains("from 2090-03-27 overrides"), is_later, "{notes}");
+        assert_eq!(outcome.responses[history.len() - 1], Some((201, String::new())));
     }
 }
 

@@ -126,7 +126,12 @@ fn edits_in(
         let is_repeat = may_repeat
             && office_names::is_repeat(state.log, &current.unwrap_or(json!(false)), &stay);
         if !is_repeat {
-            let amendment = amendments.entry(today).or_default().get_or_insert_default();
+            let day = match extent {
+                Extent::WholeRecord => amended.and_then(|event| upcoming_stay(event, today)),
+                Extent::Unknown => None,
+            };
+            let amendment =
+                amendments.entry(day.unwrap_or(today)).or_default().get_or_insert_default();
             amendment.insert(SUSPENDED.name.into(), stay);
         }
     }
@@ -148,6 +153,16 @@ fn edits_in(
         edits.retain(|path, _| path == Policy::KIND_PATH);
     }
     Ok(edits)
+}
+
+/// The day of the stay that an upcoming policy's record shows, if that day is still to come.
+///
+/// A policy starts in July, and is suspended from June. A system that clears its record's stay in March means June's, which would
+/// override a change from March.
+fn upcoming_stay(event: &Object, today: Date) -> Option<Date> {
+    let mut shown = amendments::begun(event, today).into_iter();
+    let (day, _) = shown.rfind(|(_, fields)| fields.contains_key(SUSPENDED.name))?;
+    (day > today).then_some(day)
 }
 
 /// Returns the edits that write `amendments`, which are keyed by their first day. A value of `None` removes that day's
