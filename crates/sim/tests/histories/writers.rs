@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::run::run;
-use super::sample::{bob, confirmed, decide, publish, start, update};
-use super::step::Office::{Boston, Core};
+use super::sample::{approve, bob, confirmed, decide, publish, start, update};
+use super::step::Office::{Boston, Core, Denver};
 use super::step::{Actor, Answer, Step, User, ZONE};
 
 const NIGHT: Step = Step::Wait { days: 1 };
@@ -68,6 +68,20 @@ fn nightly_resends_keep_another_offices_date_and_its_cancellation() {
         record(50),
     ];
     assert_eq!(statuses(&history), [201; 8]);
+}
+
+#[test]
+fn a_resend_to_a_revoked_policy_calls_no_pending_value_applied() {
+    let record = json!({ "title": "Trips", "start_date": "2090-03-01", "limit": 1 });
+    let history = [
+        start(),
+        approve(),
+        decide(Actor(Denver, User::Ann), "revoke"),
+        publish("policy_start", &record),
+        at_boston("policy_update", &json!({ "limit": 2 })),
+        publish("policy_start", &record),
+    ];
+    assert_eq!(statuses(&history), [201, 200, 200, 201, 201, 201]);
 }
 
 #[test]

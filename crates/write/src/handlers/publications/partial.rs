@@ -49,13 +49,17 @@ pub(super) fn outcomes(
     let day = paths::from_day(fields).unwrap_or(tx.calendars().today());
     let terms = adopted_and_working_terms(tx, &written.uid, day);
 
+    // A draft or a revoked policy binds no office, so even a value that was only repeated awaits approval.
+    let record = tx.policy(&written.uid);
+    let is_unadopted = record.lifecycle.is_hidden() || record.lifecycle.is_refused();
+
     let outcome_of = |path: &str| {
         let pointer = format!("/{path}");
         let is_pending = match &terms {
             Some(Terms { adopted, working }) => {
                 adopted.pointer(&pointer) != working.pointer(&pointer)
             }
-            None => written.pending,
+            None => written.pending || is_unadopted,
         };
         let outcome = if is_pending { Pending } else { Applied };
         outcome.of(path, None)
