@@ -94,6 +94,11 @@ impl Terms {
         self.0.len() > 1
     }
 
+    /// Whether an amendment sets a field after this day, and by the policy's first day.
+    pub(crate) fn is_amended_before_start(&self, name: &str, day: Date) -> bool {
+        self.values(name).iter().any(|(from, _)| day < *from && Some(*from) <= self.first_day())
+    }
+
     pub(crate) fn first_day(&self) -> Option<Date> {
         day(&self.0[&ORIGINAL]["start_date"])
     }

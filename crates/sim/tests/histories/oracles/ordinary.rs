@@ -24,8 +24,8 @@ pub(crate) const REFUSED: Fault = Fault(Rule::OrdinaryActsPass, "a refusal");
 pub(crate) const WARNED: Fault = Fault(Rule::OrdinaryActsPass, "a warning");
 
 const CORRECTABLE: [&str; 5] = ["title", TEXT, LIST, "limit", "start_date"];
-/// These warnings are about others' events and roles, which the writer may not know.
-const ABOUT_OTHERS: [&str; 2] = ["collision", "four_eyes"];
+/// These warnings are about others' events, roles and systems, which the writer may not know.
+const ABOUT_OTHERS: [&str; 3] = ["collision", "four_eyes", "not_delivered"];
 
 /// Checks the response to an ordinary act.
 pub(crate) fn check(response: &Response, findings: &mut Findings) {

@@ -20,7 +20,7 @@ use crate::histories::oracles::{
 };
 use crate::histories::passages::{self, FIELDS, ORIGINAL, WorkingCopies};
 use crate::histories::step::{Actor, Fields, Format, Office, POLICIES, Row, policy_uid};
-use crate::histories::stored::{STATUS, Terms};
+use crate::histories::stored::{FROM, STATUS, STAY, Terms};
 use crate::histories::systems::{Record, Webhook};
 use crate::histories::views::{self, Snapshot, plain};
 use crate::histories::world::{Response, day, items, text};
@@ -599,7 +599,24 @@ impl Run {
             return None;
         }
         let new = read(self);
-        read_back::terms(input, &applied, &new[1], &mut self.findings);
+
+        // An upcoming policy shows the terms of its first day. A value for an earlier period reads back only there.
+        let stored = Terms::of(&resource["content"]);
+        let old_first_day = Terms::of(&old_resource["content"]).first_day().unwrap_or(day);
+        let (mut hidden, mut shown) = (Fields::new(), Fields::new());
+        for (name, value) in applied {
+            let has_own_day = is_dated || (name == STAY && base.is_none());
+            let period = if has_own_day { day } else { day.max(old_first_day) };
+            let is_hidden = name == FROM || stored.is_amended_before_start(&name, period);
+            let part = if is_hidden { &mut hidden } else { &mut shown };
+            part.insert(name, value);
+        }
+        read_back::terms(input, &shown, &new[1], &mut self.findings);
+        if hidden.keys().any(|name| name != FROM) {
+            let findings = &mut self.findings;
+            read_back::working_copy(&mut self.world, change.by, policy, input, &hidden, findings);
+        }
+
         let old_terms = &plain(&old[1]["payload"]);
         // A second write-back of a delivery also names the fields that return to their delivered values.
         let mut named = fields.clone();
