@@ -86,13 +86,16 @@ export interface components {
              */
             expires?: number | null;
         };
+        /** @description A response that has the members `warnings` and `warning_codes` unless they are empty. */
         AddedFeed: {
             id: string;
             calendar: string;
             /** @description The path and query, including the secret: `/feeds/policies.ics?token=...`. */
             path: string;
-            /** @description Says if another calendar has the given ID as its title. Absent otherwise. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings?: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes?: components["schemas"]["WarningCode"][];
         };
         /** @description Credentials for HTTP Basic authentication. */
         AddedPassword: {
@@ -122,13 +125,16 @@ export interface components {
             /** @description The secret for `Authorization: Bearer`. */
             token: string;
         };
+        /** @description A response with the members `warnings` and `warning_codes`. */
         AddedUser: {
             id: string;
             name: string;
             role: components["schemas"]["PersonRole"];
             password: string;
-            /** @description Messages to show to the operator. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
         };
         /**
          * @description How a policy's terms were adopted.
@@ -277,8 +283,10 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
-            /** @description The surprising effects and the collisions. Absent if there are none. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings?: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes?: components["schemas"]["WarningCode"][];
             /** @description Whether nothing was changed. */
             dry_run?: boolean;
         };
@@ -340,6 +348,7 @@ export interface components {
             /** @description Why it is being built, held back or unavailable. Null otherwise. */
             reason: string | null;
         };
+        /** @description A response that has the members `warnings` and `warning_codes` unless they are empty. */
         AutomergeUrl: {
             /** @description The ID by which to revoke it. */
             id: string;
@@ -353,8 +362,10 @@ export interface components {
             submit?: string | null;
             /** @description What anyone with the URL can read. */
             reveals: string;
-            /** @description Names the URL that this one has replaced. Absent otherwise. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings?: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes?: components["schemas"]["WarningCode"][];
         };
         /** @description The status of scheduled backups. */
         BackupStatus: {
@@ -386,8 +397,10 @@ export interface components {
             entry: components["schemas"]["Id"];
             /** @description The event's new entity tag, without quotes. */
             etag: string;
-            /** @description Probable mistakes in the request, which was applied regardless. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings?: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes?: components["schemas"]["WarningCode"][];
             /** @description Whether the event is approved and now differs from that version. Calendars show the change once it is approved. */
             pending?: boolean;
             /** @description Whether this is the result of an earlier request with the same idempotency key. */
@@ -399,7 +412,7 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
-            /** @description The result for each field of a saved event, a write-back, or a publication with a time or an ETag. Absent for other writes. */
+            /** @description The result for each field of a saved event, a write-back, an outdated resend, or a publication with a time or an ETag. Absent for other writes. */
             outcomes?: components["schemas"]["FieldOutcome"][];
             /** @description Whether nothing was changed. Then `entry` is all zeros, and `etag` is the current one or empty. */
             dry_run?: boolean;
@@ -468,8 +481,10 @@ export interface components {
         /** @description An event's bookings after a change. */
         BookingList: {
             bookings: components["schemas"]["Booking"][];
-            /** @description The event's collisions, and warnings about its calendar's name and its time zone. Absent if there are none. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings?: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes?: components["schemas"]["WarningCode"][];
             /** @description Whether nothing was changed. Then the IDs of new bookings mean nothing. */
             dry_run?: boolean;
         };
@@ -1504,8 +1519,10 @@ export interface components {
             shared_ticket: boolean;
             /** @description The actions that the caller may take now. Absent if the request has no user. */
             may?: components["schemas"]["Action"][];
-            /** @description Messages to show to the user. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
         };
         /** @description A user of this node. */
         EditedUser: {
@@ -1558,8 +1575,10 @@ export interface components {
              */
             signed_on: number | null;
             revoked: components["schemas"]["UserCredential"][];
-            /** @description Messages to show to the operator. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
             /** @description After disabling or removal: the tokens, subscriptions and users that the user set up. They keep working. */
             set_up: components["schemas"]["SetUp"][];
         };
@@ -1748,8 +1767,10 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
-            /** @description Names the policies that go out of force, the discarded changes, and the subscriptions that can keep erased data. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings?: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes?: components["schemas"]["WarningCode"][];
         };
         /**
          * @description The progress of an erasure.
@@ -1803,8 +1824,10 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
-            /** @description Names the policies that go out of force, the discarded changes, and the subscriptions that can keep erased data. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings?: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes?: components["schemas"]["WarningCode"][];
         };
         /** @description An event or task in JSCalendar (RFC 8984). Only common properties are listed. Custom properties need a prefix, as in `example.org:budget`. */
         Event: {
@@ -1919,6 +1942,10 @@ export interface components {
             next: string | null;
             /** @description Only with `omit_private=false`: the UIDs of this page's private and confidential events. Absent if there are none. */
             private?: string[];
+            /** @description Only with `export`: the number of private and confidential events that this page leaves out, by calendar ID. */
+            omitted_private?: {
+                [key: string]: number;
+            };
         };
         /** @description A JSON Merge Patch (RFC 7396) for an event. Null removes a property. */
         EventPatch: {
@@ -2120,13 +2147,16 @@ export interface components {
             /** @description Why the event was kept. */
             reason: string | null;
         };
+        /** @description A response with the members `warnings` and `warning_codes`. */
         HandedOver: {
             /** @description The new organizer's address. */
             to: string;
             /** @description Sorted by UID. */
             events: components["schemas"]["HandedEvent"][];
-            /** @description Messages to show to the operator. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
         };
         HeldChanges: {
             /** @description The UIDs of the events that were held. */
@@ -2283,6 +2313,12 @@ export interface components {
             } | null;
             /** @description The keys of the source's rows that the file no longer has. An exported row is the JSON `[policy ID, day or null]`. */
             missing?: string[];
+            /**
+             * Format: int64
+             * @description The number of items that the file has. Canceling many in comparison needs a confirmation.
+             * @default 0
+             */
+            found: number;
         };
         /** @description One event or policy from a file. */
         ImportItem: {
@@ -2351,6 +2387,8 @@ export interface components {
             item?: string | null;
             /** @description The message. */
             reason: string;
+            /** @description For a warning: its code, as in `warning_codes`. */
+            code?: components["schemas"]["WarningCode"] | null;
         };
         /** @description The result of an import. A dry run predicts it. */
         ImportResult: {
@@ -2388,6 +2426,8 @@ export interface components {
             problems: components["schemas"]["ImportMessage"][];
             /** @description Guesses and decisions to check. */
             warnings: components["schemas"]["ImportMessage"][];
+            /** @description The effects that need a confirmation. A preview counts their items as if they were confirmed. */
+            unconfirmed?: components["schemas"]["ImportMessage"][];
             /** @description The changed fields of existing items. */
             changes: components["schemas"]["ImportMessage"][];
             /** @description The items from the same source that the file no longer has. */
@@ -2558,6 +2598,7 @@ export interface components {
          * @enum {string}
          */
         ImportSubject: "events" | "policies";
+        /** @description A response with the members `warnings` and `warning_codes`. */
         Invitation: {
             /** @description The argument for `fasti join`. */
             ticket: string;
@@ -2566,8 +2607,10 @@ export interface components {
              * @description The expiration time (Unix milliseconds).
              */
             expires: number;
-            /** @description Messages to show to the user. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
         };
         InviteBody: {
             /** @description The new office's name: 1 to 200 bytes without control characters. */
@@ -3397,8 +3440,10 @@ export interface components {
             other_offices: string[];
             /** @description Describes the user of this office whom `person` matched, if any. */
             matched: string | null;
-            /** @description Messages to show to the operator. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
             /** @description The request to the other offices. */
             request?: components["schemas"]["PersonErasure"];
             /** @description The last erasure of event history that this request started. */
@@ -3424,7 +3469,7 @@ export interface components {
                 [key: string]: unknown;
             };
         };
-        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
+        /** @description A response with the members `warnings` and `warning_codes`. */
         PersonRecords: {
             /** @description Oldest first within a page. Pages follow the order of arrival at this node. */
             records: components["schemas"]["PersonRecord"][];
@@ -3434,8 +3479,10 @@ export interface components {
             other_offices: string[];
             /** @description Describes the user of this office whom `person` matched, if any. */
             matched: string | null;
-            /** @description Messages to show to the operator. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
@@ -3652,14 +3699,34 @@ export interface components {
              * @example 2024-04-01
              */
             start_date?: string | null;
-            /** @description The last day. Required for `policy_end`. An empty string or 9999-12-31 means no end. */
+            /** @description The last day. Required for `policy_end`. Null, an empty string or 9999-12-31 means no end. */
             end_date?: string | null;
-            /** @description The title in calendars. */
+            /** @description The title in calendars. Null restores the default, which is the ID. */
             title?: string | null;
             /** @description The offices that the policy applies to. Null or empty means all. */
             "fasti:offices"?: components["schemas"]["PolicyOffice"][] | null;
-            /** @description A recurring meeting between the first and last day. Null removes it. */
-            "fasti:meeting"?: components["schemas"]["PolicyMeeting"] | null;
+            /** @description A recurring meeting between the first and last day. Omitted members stay, and null removes one or the meeting. */
+            "fasti:meeting"?: {
+                /** @description The default is the policy's title. */
+                title?: string | null;
+                /** @example 09:00 */
+                time?: string | null;
+                /** @example America/Denver */
+                timeZone?: string | null;
+                /** @example PT1H */
+                duration?: string | null;
+                /**
+                 * @description An RRULE (RFC 5545).
+                 * @example FREQ=WEEKLY;BYDAY=MO
+                 */
+                rule?: string | null;
+                /** @description Days without a meeting. */
+                except?: string[] | null;
+                room?: (string | {
+                    id: string;
+                    name?: string;
+                }) | null;
+            } | null;
             /** @description Days by name. Names that are not listed stay, and null removes one or all. */
             "fasti:deadlines"?: {
                 [key: string]: string | null;
@@ -3671,8 +3738,10 @@ export interface components {
             "fasti:implement_by"?: string | null;
             /** @description All of the policy's documents, as `POST /v1/documents` returned them. Null or empty removes them. */
             "fasti:documents"?: components["schemas"]["PolicyDocument"][] | null;
-            /** @description A stay for all offices or the listed ones, from today by default. False ends it. */
-            "fasti:suspended"?: (boolean | components["schemas"]["PolicyOffice"][]) | null;
+            /** @description A stay for all offices or the listed ones, from today by default. `{"add": [...]}` keeps the offices that are suspended. False ends it. */
+            "fasti:suspended"?: boolean | components["schemas"]["PolicyOffice"][] | {
+                add: components["schemas"]["PolicyOffice"][];
+            } | null;
             /** @description New local start times, by the meeting's regular day. Null moves one or all back. */
             "fasti:moved_meetings"?: {
                 [key: string]: string | null;
@@ -3891,7 +3960,7 @@ export interface components {
          */
         PrivateHandOver: "keep" | "transfer" | "cancel";
         /**
-         * @description Who sees the details of a user's private events at their own office. The node's token always does.
+         * @description Who sees the details of a user's private events at their own office. The node's token can always ask for them.
          *
          *     - `office`: All users and subscriptions. Nodes that were upgraded from release 0.1 begin with this.
          *     - `user`: The user, and the users whom the event invites. New nodes begin with this.
@@ -3916,6 +3985,10 @@ export interface components {
             path?: string;
             /** @description For `precondition-failed`: the event's current entity tag. */
             etag?: string;
+            /** @description For `needs-confirmation`: the effects that the request does not name. */
+            warnings?: string[];
+            /** @description The kind of each of them, in the same order. */
+            warning_codes?: string[];
         };
         Publication: {
             type: components["schemas"]["PolicyType"];
@@ -4047,8 +4120,10 @@ export interface components {
             name: string;
             id: string;
             revoked: components["schemas"]["UserCredential"][];
-            /** @description Messages to show to the operator. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
             /** @description After disabling or removal: the tokens, subscriptions and users that the user set up. They keep working. */
             set_up: components["schemas"]["SetUp"][];
         };
@@ -4165,8 +4240,10 @@ export interface components {
             time_zone?: string;
             /** @description Its free times, if a range was requested. */
             free?: components["schemas"]["Free"][];
-            /** @description After an edit: warnings about the events that no longer fit. Absent if there are none. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings?: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes?: components["schemas"]["WarningCode"][];
         };
         /**
          * @description The kind of a resource.
@@ -4220,8 +4297,10 @@ export interface components {
             held: number;
             /** @description The reasons of the legal holds that the change ends. */
             released: string[];
-            /** @description Explains a name that matched nothing, or that has several holds. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
         };
         RetractSignOffBody: {
             /** @description The reason, up to 2,000 bytes. All offices can read it. */
@@ -4230,14 +4309,19 @@ export interface components {
         /** @description The credentials that a request ended. */
         Revocations: {
             revoked: components["schemas"]["UserCredential"][];
-            /** @description Messages to show to the operator. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
         };
+        /** @description A response with the members `warnings` and `warning_codes`. */
         RevokedTicket: {
             /** @description The invited office's name. */
             name: string;
-            /** @description Messages to show to the operator. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
         };
         /**
          * @description A role of a member office.
@@ -4285,8 +4369,10 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
-            /** @description The surprising effects and the collisions. Absent if there are none. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings?: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes?: components["schemas"]["WarningCode"][];
         };
         /** @description The caller's identity. An anonymous caller gets only `role`, `office_name` and `sign_on`. */
         Session: {
@@ -4346,8 +4432,10 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
-            /** @description Messages to show to the approver. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
             /** @description Whether nothing was changed. */
             dry_run?: boolean;
         };
@@ -4369,11 +4457,10 @@ export interface components {
             answered: components["schemas"]["SignOffRequest"][];
             /** @description The requests that this office has not answered. */
             open: components["schemas"]["SignOffRequest"][];
-            /**
-             * @description Names the earlier, missed requests that it answers without naming them, and the version's documents that this office
-             *     does not have.
-             */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings?: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes?: components["schemas"]["WarningCode"][];
             /** @description Whether nothing was changed. Then a new sign-off's `entry` is all zeros. */
             dry_run?: boolean;
         };
@@ -4604,8 +4691,10 @@ export interface components {
              *     the policy lacks.
              */
             outcomes: components["schemas"]["DraftOutcome"][];
-            /** @description Surprising effects and probable mistakes. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes: components["schemas"]["WarningCode"][];
             /**
              * @description The heads that this office serves after the write, in hex. A copy that contains them shows the result. Absent while
              *     changes are held back, or if the office cannot serve the document.
@@ -4687,8 +4776,10 @@ export interface components {
              * @description After a rotation: the expiration time of the previous secret (Unix milliseconds).
              */
             old_secret_until?: number;
-            /** @description After creation or an edit: a name in the filter that matches nothing, or is ambiguous. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings?: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes?: components["schemas"]["WarningCode"][];
         };
         /**
          * @description The purpose of an HTTP URL.
@@ -4967,8 +5058,10 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
-            /** @description The surprising effects, and the kinds of changes that cannot be undone. Absent if there are none. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings?: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes?: components["schemas"]["WarningCode"][];
             /** @description If there was nothing to undo: the other offices at which the given `person` edited in the period. Absent if there are none. */
             other_offices?: string[];
         };
@@ -5178,6 +5271,7 @@ export interface components {
              */
             overdue: number;
         };
+        WarningCode: string;
         /**
          * @description The two acts that share the decision `withdrawn`.
          *
@@ -5194,8 +5288,10 @@ export interface components {
             entry: components["schemas"]["Id"];
             /** @description The event's new entity tag, without quotes. */
             etag: string;
-            /** @description Probable mistakes in the request, which was applied regardless. */
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings?: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes?: components["schemas"]["WarningCode"][];
             /** @description Whether the event is approved and now differs from that version. Calendars show the change once it is approved. */
             pending?: boolean;
             /** @description Whether this is the result of an earlier request with the same idempotency key. */
@@ -5207,7 +5303,7 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
-            /** @description The result for each field of a saved event, a write-back, or a publication with a time or an ETag. Absent for other writes. */
+            /** @description The result for each field of a saved event, a write-back, an outdated resend, or a publication with a time or an ETag. Absent for other writes. */
             outcomes?: components["schemas"]["FieldOutcome"][];
             /** @description Whether nothing was changed. Then `entry` is all zeros, and `etag` is the current one or empty. */
             dry_run?: boolean;
@@ -5536,6 +5632,7 @@ export type UserErasurePlan = components['schemas']['UserErasurePlan'];
 export type UserList = components['schemas']['UserList'];
 export type VersionReport = components['schemas']['VersionReport'];
 export type VersionTotals = components['schemas']['VersionTotals'];
+export type WarningCode = components['schemas']['WarningCode'];
 export type Withdrawal = components['schemas']['Withdrawal'];
 export type Written = components['schemas']['Written'];
 export type $defs = Record<string, never>;
