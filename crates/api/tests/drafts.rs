@@ -1043,7 +1043,7 @@ fn a_new_policy_that_is_proposed_again_has_exactly_the_drafts_values() {
         let outcomes = Draft::new(&ann).set(second).submit();
         assert!(outcomes.as_object().unwrap().values().all(|kind| kind == "pending"), "{outcomes}");
         assert_eq!(field_conflicts(&office), 0, "{ending}");
-        office.add("sam", "approver").ok("POST /v1/policies/N/approve", json!({}));
+        office.add("sam", "approver").ok("POST /v1/policies/N/approve?confirm=true", json!({}));
 
         for (day, fee) in [("2021-01-01", 4), ("2095-01-01", 5)] {
             let now = office.get(&format!("/v1/policies/N/terms?on={day}"));

@@ -316,7 +316,7 @@ fn a_discard_stays_listed_while_others_work_and_each_author_reinstates_their_own
     discard_change(bob);
     let id = ann.first()["id"].clone();
     amend(bob, "2023-01-01");
-    kim.ok("POST /v1/policies/P/approve", json!({}));
+    kim.ok("POST /v1/policies/P/approve?confirm=true", json!({}));
     assert_eq!(users.each_ref().map(User::duties), ["revise P", "revise P", ""]);
     assert_eq!(ann.first()["id"], id);
 

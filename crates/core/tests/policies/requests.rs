@@ -156,7 +156,10 @@ fn an_edit_that_arrives_after_the_review_is_not_signed_unseen() {
         // `If-Match: *` names no version.
         for condition in [Condition::Always, Condition::Exists] {
             let question = offices.question(approval(condition), WarningKind::UnseenChanges);
-            assert!(question.contains("budget: 999999"), "{question}");
+            assert!(
+                question.contains("budget: 999999") && !question.contains("@type"),
+                "{question}"
+            );
         }
         let stale = offices.world.ask(offices.headquarters, approval(reviewed));
         assert!(matches!(stale, Err(CommandError::Precondition { .. })), "{stale:?}");

@@ -4,7 +4,9 @@
 
 use fasti_base::error::Object;
 use fasti_base::warning::{Warning, WarningKind};
+use fasti_events::place::CALENDAR;
 use fasti_model::ChangedTerm;
+use fasti_policy::POLICIES;
 use fasti_query::views::terms;
 use fasti_state::rules::record::{PolicyRecord, approval};
 
@@ -17,7 +19,7 @@ const VALUE_CHARS_MAX: usize = 2000;
 pub(super) fn changes(record: &PolicyRecord<'_>, version: &Object) -> Vec<Warning> {
     let id = &record.view().policy;
     let approved = record.lifecycle.separate_content().filter(|_| record.lifecycle.was_approved());
-    let changes = terms::changes(record.scope, approved.unwrap_or(&Object::new()), version);
+    let changes = terms::changes(record.scope, approved.unwrap_or(&defaults_in(version)), version);
     if changes.is_empty() && !record.view().changed {
         return Vec::new();
     }
@@ -40,6 +42,19 @@ pub(super) fn retraction(record: &PolicyRecord<'_>) -> Option<Warning> {
     let user = by.person.unwrap_or(by.name);
     let text = format!("this approves a change to {id:?} whose request {user} had retracted");
     Some(Warning::new(WarningKind::RetractedRequest, text))
+}
+
+/// The members that every published policy has. A first approval signs them too, but they tell the approver nothing.
+fn defaults_in(version: &Object) -> Object {
+    let mut defaults = version.clone();
+    defaults.retain(|name, value| match name.as_str() {
+        "@type" => *value == "Event",
+        "status" => *value == "confirmed",
+        "showWithoutTime" => *value == true,
+        CALENDAR => *value == POLICIES,
+        _ => false,
+    });
+    defaults
 }
 
 /// Such as `it signs budget: 999 (approved: 100)`.
