@@ -286,7 +286,7 @@ test('a policy’s text outlives a reload, and takes the place of nobody’s', a
 test('an approver previews everything that a signature covers, can cancel, and signs no later change', async () => {
   const { page } = core;
   await publish('FEES', { description: 'Fees stay.', text: 'Fees double.', budget: 250_000 });
-  await core.patch('policy-FEES', { locations: { 1: { '@type': 'Location', name: 'East side alone' } }, 'fasti:policy': { end: 'when we say so' } });
+  await core.patch('policy-FEES', { locations: { 1: { '@type': 'Location', name: 'East side alone' } }, 'fasti:policy': { payload: { until: 'when we say so' } } });
   await core.calendar('Week');
   await page.getByLabel('Add an event').fill('For nobody else');
   await signOut(page, 'Administrator');

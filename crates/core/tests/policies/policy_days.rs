@@ -161,19 +161,28 @@ fn impossible_days_are_refused() {
 }
 
 #[test]
-fn text_in_place_of_a_day_leaves_the_schedule_alone() {
+fn text_in_place_of_a_day_is_refused() {
     let mut policy = Policy::new(Some("2030-04-30"));
-    policy.patch(json!({"fasti:policy": {"end": "to be decided"}})).unwrap();
-    assert_eq!(
-        policy.schedule(),
-        json!(["2030-04-03", "to be decided", "2030-04-03T00:00:00", "P28D"])
-    );
+    let before = policy.schedule();
+
+    for member in ["start", "end"] {
+        let refusal = policy.patch(json!({"fasti:policy": {member: "to be decided"}})).unwrap_err();
+
+        assert!(refusal.to_string().contains("is not a day"), "{refusal}");
+        assert_eq!(policy.schedule(), before);
+    }
 }
 
 #[test]
 fn publishing_keeps_a_meeting_and_the_last_day_ends_it() {
     let mut policy = Policy::weekly(None, json!({}));
-    policy.publish("policy_update", json!({"title": "Weekly meeting", "start_date": "2030-04-03"}));
+    // The publisher has seen that the series moved the first day, and moves it back.
+    let seen = policy.world.event(policy.denver, UID).unwrap().etag;
+    let payload =
+        json!({"policy_id": "YSP", "title": "Weekly meeting", "start_date": "2030-04-03"});
+    let update = PolicyEvent::from_json(json!({"type": "policy_update", "payload": payload}));
+    let update = PolicyEvent { condition: Condition::Matches(vec![seen]), ..update.unwrap() };
+    policy.world.ask(policy.denver, update).unwrap();
     assert_eq!(policy.schedule(), json!(["2030-04-03", null, "2030-04-08T09:00:00", "PT1H"]));
     // April 8, 15, 22 and 29.
     policy.publish("policy_end", json!({"end_date": "2030-04-29"}));

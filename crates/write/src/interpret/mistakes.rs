@@ -9,7 +9,8 @@ use fasti_events::status::Status;
 use fasti_policy::fields::{CUSTOM, END, Kind, MOVES, START, TERMS, Term};
 use fasti_policy::mistakes::{self, BASIC_TERMS};
 use fasti_policy::{
-    NO_END, PolicyEvent, PolicyKind, STATUS, Standing, amendments, carry, marks, parse_day, paths,
+    NO_END, PolicyEvent, PolicyKind, STATUS, Standing, amendments, carry, dating, marks, parse_day,
+    paths,
 };
 use fasti_state::State;
 use fasti_state::rules::record::PolicyRecord;
@@ -89,8 +90,8 @@ fn basic_terms_in(event: &Object) -> Vec<&'static str> {
     present.map(|term| term.name).collect()
 }
 
-/// Refuses a value in a part of `fasti:policy` that nothing reads, such as `fasti:policy/end_date`. Only an edit of the event
-/// can write one.
+/// Refuses a value in a part of `fasti:policy` that nothing reads, such as `fasti:policy/end_date`, and a first or last day
+/// that is no date. Only an edit of the event can write those.
 fn check_member(path: &str, leaf: &Leaf) -> Result<(), CommandError> {
     let in_policy = path.strip_prefix(Policy::FIELD).and_then(|rest| rest.strip_prefix('/'));
     let Some(in_policy) = in_policy else { return Ok(()) };
@@ -107,6 +108,10 @@ fn check_member(path: &str, leaf: &Leaf) -> Result<(), CommandError> {
     }
 
     let member = paths::name(in_policy);
+    if [START.member, END.member].contains(&member.as_str()) {
+        return dating::day(path, &leaf.to_json()).map(drop);
+    }
+
     let is_known =
         OTHER_MEMBERS.contains(&member.as_str()) || TERMS.iter().any(|term| term.member == member);
     if is_known || marks::is_mark(path) {
