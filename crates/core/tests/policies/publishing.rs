@@ -68,7 +68,8 @@ fn malformed_values_of_an_earlier_release_can_be_repeated_or_cleared_but_not_cha
         update(json!({name: null})).unwrap();
 
         let event = world.event(offices[0], "policy-A").unwrap().event;
-        assert_eq!(event["fasti:policy"]["payload"], json!({"limit": 1}), "{name}");
+        let payload = &event["fasti:policy"]["payload"];
+        assert_eq!(json!([payload[name], payload["limit"]]), json!([null, 1]), "{name}");
     }
 }
 

@@ -359,13 +359,13 @@ fn an_undated_stay_that_equals_the_present_state_outlasts_a_backdated_one() {
 }
 
 #[test]
-fn a_whole_record_that_repeats_a_stay_writes_nothing_and_warns() {
+fn a_whole_record_that_repeats_a_stay_writes_nothing() {
     let mut network = Network::new(json!({}));
     let stayed = network.update(json!({"fasti:from": "2023-11-03", "fasti:suspended": true}));
     let mut record = network.terms("2023-11-14").1;
     let echo = network.update_at_branch(record.clone()).unwrap();
     assert_eq!(echo.etag, stayed.etag);
-    assert!(echo.warnings.texts().concat().contains("was not recorded"), "{echo:?}");
+    assert_eq!(echo.warnings, []);
     record["fasti:amendments"] = json!({"2023-11-03": null});
     network.update(record);
     assert_eq!(network.terms("2023-11-14").0, Standing::Suspended);
@@ -578,14 +578,12 @@ fn a_rejection_does_not_make_the_approver_the_author_of_the_restored_terms() {
 }
 
 #[test]
-fn a_delay_warns_of_the_dates_that_it_passes() {
+fn a_delay_past_a_due_date_and_an_amendment_gets_no_warning() {
     let mut network = Network::new(json!({"fasti:implement_by": "2023-11-20"}));
     network.update(json!({"fasti:from": "2023-12-15", "title": "Second"}));
-    let warnings = network.update(json!({"start_date": "2023-11-20"})).warnings.texts().concat();
-    assert!(!warnings.contains("first day"), "{warnings}");
-    let warnings = network.update(json!({"start_date": "2024-01-01"})).warnings.texts().concat();
-    assert!(
-        warnings.contains("due on 2023-11-20") && warnings.contains("from 2023-12-15"),
-        "{warnings}"
-    );
+
+    let written = network.update(json!({"start_date": "2024-01-01"}));
+
+    assert_eq!(written.warnings, []);
+    assert_eq!(network.terms("2024-01-01").1["title"], "Second");
 }

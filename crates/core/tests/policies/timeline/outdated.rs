@@ -236,12 +236,12 @@ fn a_change_or_a_removal_reaches_a_later_amendment_without_a_warning() {
             |parts| if field == "description" { json!(text(parts)) } else { documents(parts) };
         let from = |day, parts| json!({"fasti:from": day, field: value(parts)});
         let removal = json!({"fasti:amendments": {MAY: null}});
-        let listed = json!({"fasti:amendments": {MAY: null, JULY: {field: value("x m b n z")}}});
+        let listed = json!({"fasti:amendments": {MAY: null, JULY: {field: value("x m b n w")}}});
         for (change, expected) in [
             (json!({field: value("a m y n c")}), "x m y n z"),
             (from("2024-06-01", "x m y n c"), "x m y n z"),
             (removal, "a m b n z"),
-            (listed, "x m b n z"),
+            (listed, "x m b n w"),
         ] {
             let mut network = Network::new(json!({field: value("a m b n c")}));
             network.update(from(MAY, "x m b n c"));
