@@ -11,6 +11,7 @@ use fasti_model::command::{
     AgendaQuery, Approve, DeleteObject, ImportEdit, Patch, PolicyState, Reject, Revoke, Version,
 };
 use fasti_model::systems::DeliveryState;
+use fasti_policy::PolicyEvent;
 use fasti_query::{News, Reader};
 use fasti_replication::notice::systems::Filter;
 use serde_json::json;
@@ -137,7 +138,12 @@ fn newly_published_text_replaces_text_that_was_edited_in_an_app() {
     offices.publish("policy_update", json!({"description": "First"})).unwrap();
     offices.upload(&[("DESCRIPTION:First", "DESCRIPTION:Second")]).unwrap();
     assert_eq!(offices.shown()["description"], "Second");
-    offices.publish("policy_update", json!({"description": "First"})).unwrap();
+
+    // The publisher means to return to its text.
+    let payload = json!({"policy_id": "YSP", "description": "First"});
+    let revert = PolicyEvent::from_json(json!({"type": "policy_update", "payload": payload}));
+    offices.world.confirm(offices.all[1], revert.unwrap()).unwrap();
+    offices.world.settle();
     assert_eq!(offices.shown()["description"], "First");
 }
 

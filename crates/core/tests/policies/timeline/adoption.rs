@@ -144,7 +144,12 @@ fn rejecting_a_change_does_not_make_the_approver_an_author() {
     let approve =
         Approve { policy: "A".into(), supersedes: Vec::new(), condition: Condition::Always };
     for command in [Command::from(reject), approve.into()] {
-        network.update_at_branch(json!({"limit": 75, "fasti:review": "proposal"})).unwrap();
+        // The second proposal repeats the rejected one on purpose.
+        let payload = json!({"policy_id": "A", "limit": 75, "fasti:review": "proposal"});
+        let proposal = PolicyEvent::from_json(json!({"type": "policy_update", "payload": payload}));
+        network.world.confirm(network.branch, proposal.unwrap()).unwrap();
+        network.world.settle_for(2);
+
         let person = Person { name: "ann".into(), role: PersonRole::Approver };
         network.world.call(network.core, Call::by(person, command)).unwrap();
         network.world.settle_for(2);
