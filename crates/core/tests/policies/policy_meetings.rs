@@ -101,6 +101,15 @@ impl Meeting {
         self.save_as(&self.uid.clone(), &self.edited(replacements))
     }
 
+    /// Saves through the API, with a confirmation.
+    fn put_confirmed(&mut self, replacements: &[(&str, &str)]) {
+        let mut event = read(&self.edited(replacements));
+        event.insert("fasti:calendar".into(), json!("policies"));
+        let put = Put { uid: self.uid.clone(), event, condition: Condition::Always };
+        self.offices.world.confirm(self.offices.all[1], put).unwrap();
+        self.offices.world.settle();
+    }
+
     fn save_as(&mut self, uid: &str, text: &str) -> String {
         let office = self.offices.all[1];
         let command = match self.route {
@@ -406,7 +415,15 @@ fn an_edit_of_an_approved_meeting_awaits_approval() {
         assert!(told.contains("approv"), "{route:?}: {told}");
         let exception = meeting.exception(&denver("1127T09"), &denver("1128T16"));
         let told = meeting.save(&[(END, &exception)]);
-        assert!(told.contains("in place of") || told.contains("replaces"), "{route:?}: {told}");
+        if route == Route::Api {
+            assert!(
+                told.contains("needs a confirmation: this replaces a pending change"),
+                "{told}"
+            );
+            meeting.put_confirmed(&[(END, &exception)]);
+        } else {
+            assert!(told.contains("in place of"), "{route:?}: {told}");
+        }
         assert_eq!(meeting.starts(), MONDAYS);
         meeting.offices.approve("YSP", &[]);
         assert_eq!(meeting.starts()[3], "11-28 16");

@@ -1,9 +1,11 @@
 //! Meetings, deadlines and audiences of policies.
 #![allow(clippy::unwrap_used)]
 
-use fasti_base::person::PersonRole;
+use fasti_base::person::{Person, PersonRole};
 use fasti_booking::BookingState;
-use fasti_model::command::{AgendaQuery, BookingsQuery, Erase, NewResource, Version};
+use fasti_model::command::{
+    AgendaQuery, Approve, BookingsQuery, Call, Erase, NewResource, Version,
+};
 use fasti_model::systems::DeliveryState;
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use fasti_replication::notice::systems::Filter;
@@ -96,7 +98,11 @@ fn a_successor_ends_the_meetings_and_cancels_later_deadlines() {
     offices
         .publish("policy_start", json!({"policy_id": "NEW", "start_date": "2030-04-09"}))
         .unwrap();
-    offices.approve("NEW", &["YSP"]);
+    let condition = offices.world.reviewed(offices.all[0], "NEW");
+    let approve = Approve { policy: "NEW".into(), supersedes: vec!["YSP".into()], condition };
+    let ann = Person { name: "ann".into(), role: PersonRole::Approver };
+    offices.world.call(offices.all[0], Call::by(ann, approve).confirmed()).unwrap();
+    offices.world.settle();
     assert_eq!(parts(&offices, 2), [PLANNED[0], "05-15T00:00 Report due: Youth sports cancelled"]);
 }
 

@@ -75,6 +75,14 @@ impl Network {
         self.publish(self.core, "policy_update", payload).unwrap()
     }
 
+    /// Sets the audience for all days, including the past ones.
+    fn correct_audience(&mut self, offices: Value) {
+        let payload = json!({"policy_id": "A", "fasti:offices": offices});
+        let update = PolicyEvent::from_json(json!({"type": "policy_update", "payload": payload}));
+        self.world.confirm(self.core, update.unwrap()).unwrap();
+        self.world.settle_for(2);
+    }
+
     fn update_at_branch(&mut self, payload: Value) -> Result<Written, CommandError> {
         self.publish(self.branch, "policy_update", payload)
     }
@@ -483,7 +491,7 @@ fn an_added_office_gets_30_days_once() {
     network.update(json!({"fasti:offices": null}));
     network.go_to("2023-12-14T12:00:00Z");
     assert_eq!(network.duties(), [DutyState::Open]);
-    network.update(json!({"fasti:offices": ["Core"]}));
+    network.correct_audience(json!(["Core"]));
     network.update(json!({"fasti:offices": null}));
     network.go_to("2023-12-15T12:00:00Z");
     assert_eq!(network.duties(), [DutyState::Overdue]);
@@ -546,7 +554,7 @@ fn the_30_days_of_a_new_office_start_when_a_narrowed_audience_adds_it() {
     network.update(json!({"fasti:offices": ["Core"]}));
     network.branch = network.world.join(network.core, 3, "Waco");
     network.go_to("2024-03-01T12:00:00Z");
-    network.update(json!({"fasti:offices": ["Core", "Waco"]}));
+    network.correct_audience(json!(["Core", "Waco"]));
     assert_eq!(network.duties(), [DutyState::Open]);
 }
 
