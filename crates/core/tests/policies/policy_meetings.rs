@@ -397,10 +397,11 @@ fn other_edits_are_refused_or_undone_with_a_reason() {
             assert_eq!(told.starts_with("refused"), is_refused, "{route:?} {new}: {told}");
             assert_eq!(meeting.terms(), terms);
         }
-        // The rest of an edit applies.
+        // The rest of a calendar's edit applies. A program's applies whole or not at all.
         let exception = meeting.exception(&denver("1127T09"), &denver("1128T14"));
         let told = meeting.save(&[("SUMMARY:Sync", "SUMMARY:Mine"), (END, &exception)]);
-        assert!(told.contains("only the time") && meeting.starts()[3] == "11-28 14", "{told}");
+        let fourth = if route == Route::Api { "11-27 09" } else { "11-28 14" };
+        assert!(told.contains("only the time") && meeting.starts()[3] == fourth, "{told}");
     }
 }
 

@@ -206,6 +206,7 @@ fn release(calendar: &str, reason: &str) -> ReleaseHold {
 fn an_event_stays_until_its_last_hold_is_released() {
     let (mut world, [admin, other, boston]) = network();
     world.put(boston, "bid", old("Evidence", "bids", "public"));
+    world.settle();
     set(&mut world, admin, hold("bids", Some("A")));
     isolate(&mut world, other);
     set(&mut world, admin, hold("bids", Some("B")));

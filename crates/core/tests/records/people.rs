@@ -20,7 +20,7 @@ use serde_json::{Value, json};
 
 use crate::common::World;
 use crate::common::records::{
-    approve, erase_person, heal, hold, isolate, network, old, set, stores,
+    approve, erase_person, heal, hold, isolate, network, old, set, set_unmatched, stores,
 };
 use crate::common::systems::{confirm_all, sent};
 
@@ -249,7 +249,7 @@ fn a_users_office_destroys_their_appointments_except_held_and_later_ones() {
     erase_person(&mut world, admin, USER, &[], false);
     assert_eq!(stored(&world), [true, true, true, false]);
 
-    set(&mut world, admin, hold("cases", Some("case 12")));
+    set_unmatched(&mut world, admin, hold("cases", Some("case 12")));
     isolate(&mut world, boston);
     let request = || RequestPersonErasure::with_account([USER.into()].into(), &[USER.into()]);
     world.ask(admin, request()).unwrap();
@@ -287,7 +287,7 @@ fn a_user_without_an_account_is_erased_by_an_unambiguous_address_and_otherwise_r
         let person = Person { name: name.into(), role: PersonRole::Editor };
         world.call(boston, Call::by(person, command)).unwrap();
     }
-    set(&mut world, admin, hold("cases", Some("case 12")));
+    set_unmatched(&mut world, admin, hold("cases", Some("case 12")));
     for (person, left, remaining) in [
         ("gone", "abcdefg", Some(2)),
         // The request alone leaves the shared entry that the user wrote.

@@ -33,9 +33,9 @@ fn private_events_expire_only_at_the_request_of_their_office() {
     world.patch(admin, "rewritten", json!({"description": "a local note"}));
     world.patch(admin, "annotated", json!({"description": "a local note"}));
     world.patch(admin, "relabeled", json!({"privacy": "public"}));
-    for edit in [hold("legal", Some("case 12")), period("legal", 1), period("default", 1)] {
-        set(&mut world, admin, edit);
-    }
+    set_unmatched(&mut world, admin, hold("legal", Some("case 12")));
+    set_unmatched(&mut world, admin, period("legal", 1));
+    set(&mut world, admin, period("default", 1));
     pass_days(&mut world, 40);
     assert!(world.event(admin, "own").is_none());
     world.settle();
@@ -160,7 +160,7 @@ fn editors_cannot_end_a_hold() {
     assert!(world.ask(boston, discard("secret")).is_err());
     world.ask(boston, discard("private")).unwrap();
     set(&mut world, admin, period("default", 1));
-    set(&mut world, admin, period("legal", 1));
+    set_unmatched(&mut world, admin, period("legal", 1));
     pass_days(&mut world, 40);
     assert!(world.event(boston, "left-earlier").is_none());
     for uid in ["public", "private", "secret"] {
