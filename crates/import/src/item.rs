@@ -115,10 +115,16 @@ impl Item {
         }
     }
 
-    /// The event's UID or the policy's ID. Items with different keys never affect each other.
+    /// The event's UID or the policy's ID.
     pub fn key(&self, subject: Subject) -> &str {
         let name = if subject == Subject::Policies { "policy_id" } else { "uid" };
         self.content.get(name).and_then(|key| key.as_str()).unwrap_or_default()
+    }
+
+    /// Equal for the items that a dry run must see together. A new policy is checked against the other spellings of its ID.
+    pub fn group_key(&self, subject: Subject) -> String {
+        let key = self.key(subject);
+        if subject == Subject::Policies { key.to_lowercase() } else { key.to_owned() }
     }
 }
 

@@ -96,9 +96,12 @@ impl Recognition {
 
     /// Equal for the items that can affect each other: those with one key, and those that may be one stored item.
     pub(crate) fn group(&self, item: &Item) -> String {
-        let key = item.key(self.options.subject);
-        // The line break keeps a group's number apart from the keys.
-        self.namesakes.group(key).map_or_else(|| key.to_owned(), |number| format!("\n{number}"))
+        let subject = self.options.subject;
+        match self.namesakes.group(item.key(subject)) {
+            // The line break keeps a group's number apart from the keys.
+            Some(number) => format!("\n{number}"),
+            None => item.group_key(subject),
+        }
     }
 
     /// Adds the result to the summary of the real reading.

@@ -331,7 +331,7 @@ fn group(items: Vec<Item>, query: &ItemsQuery) -> Vec<Vec<Item>> {
     }
     let mut groups: BTreeMap<String, Vec<Item>> = BTreeMap::new();
     for item in items {
-        groups.entry(item.key(query.subject).to_owned()).or_default().push(item);
+        groups.entry(item.group_key(query.subject)).or_default().push(item);
     }
     groups.into_values().collect()
 }

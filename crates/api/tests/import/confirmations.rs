@@ -103,6 +103,10 @@ fn an_id_in_another_letter_case_stops_the_whole_file() {
     for (ids, existing) in [("NEW sÉ-1A", "\"Sé-1a\""), ("T-1 t-1", "\"T-1\"")] {
         assert_asks(&node, route, &file(ids), "duplicate_name", existing);
     }
+    // These two rows are in different batches.
+    let others: Vec<String> = (0..250).map(|row| format!("N-{row}")).collect();
+    let far_apart = file(&format!("U-1 {} u-1", others.join(" ")));
+    assert_asks(&node, route, &far_apart, "duplicate_name", "\"U-1\"");
     assert_eq!(messages(&import(&node, route, &file("s-2"))), [""; 0]);
 
     import(&node, "policies?confirm=true", &file("T-1 t-1"));

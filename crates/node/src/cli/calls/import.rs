@@ -444,7 +444,7 @@ impl Job<'_> {
     /// Where to split a batch of several items, if possible without separating those about one UID.
     fn middle(&self, batch: &[Item]) -> usize {
         let half = batch.len() / 2;
-        let key = |at: usize| batch[at].key(self.options.subject);
+        let key = |at: usize| batch[at].group_key(self.options.subject);
         let boundaries = (1..batch.len()).filter(|at| key(at - 1) != key(*at));
         boundaries.min_by_key(|at| at.abs_diff(half)).unwrap_or(half)
     }
