@@ -107,7 +107,7 @@ fn a_follower_gets_a_change_to_a_policy_only_when_it_is_approved() {
     add(&node, "mark", "Before the approval");
     let mut titles = std::iter::repeat_with(|| next_title(&mut by_default));
     assert_eq!(titles.find(|title| title != "Adopted").unwrap(), "Before the approval");
-    office.ok("POST /v1/policies/A/approve", json!({}));
+    office.add("kim", "approver").ok("POST /v1/policies/A/approve", json!({}));
     assert_eq!(titles.next().unwrap(), "Pending");
 }
 

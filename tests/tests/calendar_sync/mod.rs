@@ -111,3 +111,11 @@ fn text_of(uid: &str, title: &str, start: Timestamp, lines: &str) -> String {
 fn hour(after: i64, hour: i8) -> Timestamp {
     TimeZone::UTC.to_timestamp(day(after).at(hour, 0, 0, 0)).unwrap()
 }
+
+/// A list of events, including those that are private to a user or a calendar.
+fn list_with_private(node: &Node, query: &str) -> Value {
+    let path = format!("/v1/events?{query}");
+    // Releases up to 0.8 list them by default, and refuse the parameter.
+    let with_private = node.api().get(&format!("{path}&include_private=true"));
+    with_private.or_else(|_| node.api().get(&path)).unwrap()
+}

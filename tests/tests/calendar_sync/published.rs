@@ -105,7 +105,7 @@ fn tag(text: &[u8]) -> String {
 
 fn titles(node: &Node) -> Vec<String> {
     let range = "expand=true&from=2036-07-01T00:00:00&to=2036-07-31T00:00:00&zone=UTC";
-    let answer = node.api().get(&format!("/v1/events?{range}")).unwrap();
+    let answer = super::list_with_private(node, range);
     let events = answer["events"].as_array().unwrap().iter();
     let is_on = |it: &&Value| it["event"]["status"] != "cancelled";
     let mut titles: Vec<String> = events

@@ -8,7 +8,7 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ToSpan as _};
 use serde_json::{Value, json};
 
-use super::{day, event, text_of};
+use super::{day, event, list_with_private, text_of};
 
 /// Occurrences of a series, which is daily.
 pub(crate) const COUNT: i64 = 6;
@@ -66,10 +66,7 @@ pub(crate) fn starts(first: Timestamp, is_series: bool) -> BTreeSet<Timestamp> {
 
 impl Side for Node {
     fn titles(&self) -> Vec<(String, String)> {
-        // Releases up to 0.8 list private events by default, and refuse the parameter.
-        let path = "/v1/events?limit=1000&version=working";
-        let with_private = self.api().get(&format!("{path}&include_private=true"));
-        let page = with_private.or_else(|_| self.api().get(path)).unwrap();
+        let page = list_with_private(self, "limit=1000&version=working");
         assert!(page["next"].is_null());
         let all = page["events"].as_array().unwrap().iter().map(|it| &it["event"]);
         all.filter(|it| it["status"] != "cancelled")

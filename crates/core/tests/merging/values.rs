@@ -141,6 +141,7 @@ impl Network {
     }
 
     fn approve(&mut self, only: &[&str]) -> Result<(), CommandError> {
+        self.world.settle_for(2);
         let approve = Approve {
             policy: "A".into(),
             supersedes: vec![],

@@ -54,6 +54,7 @@ impl Network {
     }
 
     fn is_barred(&mut self, user: &str) -> bool {
+        self.world.settle_for(2);
         let approve = Approve {
             policy: "A".into(),
             supersedes: vec![],

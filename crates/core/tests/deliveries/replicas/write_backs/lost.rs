@@ -169,7 +169,9 @@ fn an_echo_of_any_lost_delivery_writes_nothing() {
         let mut all = network.run([update(json!({"budget": 2, "fasti:from": "2022-01-01"}))]);
         all.extend(network.run([publish("policy_cancel", json!({}))]));
         all.extend(network.run([publish("policy_start", json!({"end_date": ""}))]));
-        all.extend(network.run([approve()]));
+        let condition = network.world.reviewed(network.core, "A");
+        let approval = Approve { policy: "A".into(), supersedes: Vec::new(), condition };
+        all.extend(network.run([approval.into()]));
         all.extend(network.run([update(json!({"budget": 3}))]));
         all.extend(network.run(supersede("2090-07-01")));
         network.restore(backup);
