@@ -2,7 +2,7 @@
 
 use fasti_base::error::CommandError;
 use fasti_base::warning::WarningList as _;
-use fasti_model::command::{EditSubscription, Erase, Unsubscribe};
+use fasti_model::command::{Approve, EditSubscription, Erase, Unsubscribe};
 use fasti_model::systems::{Delivery, SubscriptionEdit, Target};
 use fasti_policy::PolicyEvent;
 use fasti_replication::notice::systems::Filter;
@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use super::times::{HOUR, outcomes};
-use super::{Network, TWO_WAY, WEBHOOK, approve, delivered, publish, supersede, update};
+use super::{Network, TWO_WAY, WEBHOOK, delivered, publish, supersede, update};
 use crate::common::Disk;
 use crate::common::records::{heal, isolate, stores};
 
