@@ -312,7 +312,7 @@ fn a_plan_promises_no_hold_that_another_office_decides() {
         bob.save(uid, &event("alone", uid, "PRIVATE"));
     }
     network.sync();
-    run(denver, "retention hr --hold case");
+    run(denver, "retention hr --hold case --yes");
     run(denver, "retention --event held --hold case");
     let erase = ["event", "erase", "--person", BOB, "--yes"];
     let output = fasti().says(denver.dir(), &erase).unwrap().out;
