@@ -245,7 +245,7 @@ fn importing_the_same_file_does_not_undo_an_erasure() {
         assert_eq!(report.to_string().matches("skipped: it was erased").count(), 2, "{report}");
         assert!(!listed().to_string().contains("Zanzibar"));
 
-        assert_eq!(revise(&cluster, 0, subject, list, &["--overwrite"])["created"], 2);
+        assert_eq!(revise(&cluster, 0, subject, list, &["--overwrite", "--yes"])["created"], 2);
     }
 }
 

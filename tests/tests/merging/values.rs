@@ -103,7 +103,7 @@ fn a_rejected_passage_does_not_come_into_force_with_a_later_amendment() {
     cluster.wait_until_equal().unwrap();
     hub.call(&["policy", "reject", "A", "--only", "2090-02-01", "--reason", "Over budget"])
         .unwrap();
-    hub.call(&["policy", "approve", "A"]).unwrap();
+    hub.call(&["policy", "approve", "A", "--yes"]).unwrap();
     cluster.wait_until_equal().unwrap();
     assert_eq!(terms(boston, "2090-03-01")["description"], "Meals: $50. Mileage: 70 cents.");
 }
