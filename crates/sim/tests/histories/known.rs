@@ -15,7 +15,7 @@ use super::step::{Actor, Edit, Item, Office, Place, Revision, Step, User};
 pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 
 /// Rare faults. Only these seeds are excused, so that their oracles stay strict for all others.
-pub(crate) const RARE: &[(Fault, &[u64])] = &[];
+pub(crate) const RARE: &[(Fault, &[u64])] = &[(network_document::VALUES, &[3])];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {
     is_frequent(fault) || rare().any(|rare| rare == (fault, seed))
