@@ -9,8 +9,7 @@ use fasti_events::status::Status;
 use fasti_policy::fields::{CUSTOM, END, Kind, MOVES, START, TERMS, Term};
 use fasti_policy::mistakes::{self, BASIC_TERMS};
 use fasti_policy::{
-    NO_END, PolicyEvent, PolicyKind, STATUS, Standing, amendments, carry, dating, marks, parse_day,
-    paths,
+    NO_END, PolicyEvent, PolicyKind, STATUS, Standing, amendments, dating, marks, parse_day, paths,
 };
 use fasti_state::State;
 use fasti_state::rules::record::PolicyRecord;
@@ -80,7 +79,9 @@ impl<'a> Checks<'a> {
         let Some(problem) = mistakes::find(name, leaf, &self.stated) else { return Ok(()) };
 
         // A whole record with `fasti:from` repeats the stored values in a new amendment.
-        let is_stored = carry::periods(stored, name).values().any(|old| old.means(leaf));
+        let is_same_field =
+            |path: &str| amendments::locate(path).is_some_and(|(_, other)| other == name);
+        let is_stored = stored.iter().any(|(path, old)| is_same_field(path) && old.means(leaf));
         if is_stored { Ok(()) } else { Err(invalid(&paths::name(name), problem)) }
     }
 }

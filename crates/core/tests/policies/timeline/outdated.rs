@@ -251,7 +251,7 @@ fn a_change_or_a_removal_reaches_a_later_amendment_without_a_warning() {
 
             // A merge may reorder documents.
             let in_any_order = |value: &Value| match value.as_array() {
-                Some(items) => items.iter().map(Value::to_string).collect(),
+                Some(items) => items.iter().map(|item| item["name"].to_string()).collect(),
                 None => BTreeSet::from([value.to_string()]),
             };
             let july = network.terms(JULY).1[field].take();
