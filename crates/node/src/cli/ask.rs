@@ -5,7 +5,7 @@ use std::io::{self, IsTerminal as _, Write as _};
 use anstream::adapter::strip_str;
 use anyhow::{Context as _, bail};
 
-use crate::cli::print::composed;
+use crate::cli::lines::composed;
 
 /// Asks a question on the terminal, and succeeds if the user answers yes.
 ///

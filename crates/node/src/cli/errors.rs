@@ -6,7 +6,8 @@ use clap::error::ErrorKind;
 use serde_json::{Value, json};
 
 use crate::cli::client::Refused;
-use crate::cli::print::{BOLD_RED, composed, escaped};
+use crate::cli::lines::composed;
+use crate::cli::print::{BOLD_RED, escaped};
 
 /// Prints the error, and returns the exit status: 2 for a usage error, or else 1.
 pub(crate) fn report(error: &anyhow::Error, as_json: bool) -> ExitCode {

@@ -220,11 +220,6 @@ pub(crate) fn clean_lines(text: &str) -> String {
     printable(text)
 }
 
-/// Like [`clean`], for output that already has its lines: only line feeds end them.
-pub(crate) fn composed(text: &str) -> String {
-    printable(&text.replace("\r\n", "\n").replace(is_other_line_break, " "))
-}
-
 /// A time (milliseconds since 1970) in UTC.
 pub(crate) fn time(milliseconds: i64) -> String {
     Timestamp::from_millisecond(milliseconds)

@@ -15,7 +15,8 @@ use serde_json::json;
 use crate::args::ReplaceKeyArgs;
 use crate::cli::ask;
 use crate::cli::client::{Client, read};
-use crate::cli::print::{ago, cell, clean, composed, pretty, table};
+use crate::cli::lines::composed;
+use crate::cli::print::{ago, cell, clean, pretty, table};
 
 /// `GET /v1/members`, or the same list of former members.
 #[derive(Deserialize)]

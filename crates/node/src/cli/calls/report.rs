@@ -13,7 +13,8 @@ use crate::args::{AsOf, ReportArgs, ReportFormat};
 use crate::cli::calls::office;
 use crate::cli::calls::room_zone::Resources;
 use crate::cli::client::{Client, parameters, read};
-use crate::cli::print::{BOLD, clean, composed, pretty, signer, time, warning, warnings};
+use crate::cli::lines::composed;
+use crate::cli::print::{BOLD, clean, pretty, signer, time, warning, warnings};
 
 const DOCUMENTS_NOTE: &str = "Attached documents were not searched.";
 const EDITS_NOTE: &str = "Edits of policies are listed whether or not they were adopted.";

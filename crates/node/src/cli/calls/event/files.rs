@@ -15,7 +15,7 @@ use crate::cli::calls::member::counted;
 use crate::cli::calls::{calendar, conflicts};
 use crate::cli::client::{Client, parameters};
 use crate::cli::response::{EventFields, ListedEvent};
-use crate::cli::{print, streams};
+use crate::cli::{lines, print, streams};
 
 pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::Result<String> {
     let Selected { events, private, omitted, reviewed } = select(client, args)?;
@@ -38,7 +38,7 @@ pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::
             eprint!("{}", omission(omitted));
         }
         if args.format == ExportFormat::Ics && std::io::stdout().is_terminal() {
-            return Ok(print::composed(&String::from_utf8_lossy(&bytes)));
+            return Ok(lines::composed(&String::from_utf8_lossy(&bytes)));
         }
         streams::write_binary("an Automerge document", bytes.as_slice())?;
         return Ok(String::new());
