@@ -64,7 +64,7 @@ fn a_deadline_that_a_successor_cancels_is_behind_where_a_filter_leaves_that_out(
     shows(core, "subscription deliveries", "all deliveries are confirmed");
 
     publish(core, "policy_start", "New", json!({"start_date": "2090-07-01"}));
-    does(core, "policy approve New --supersedes Old");
+    does(core, "policy approve New --supersedes Old --yes");
     shows(core, "subscription deliveries", "behind");
 }
 

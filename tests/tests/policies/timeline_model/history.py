@@ -128,13 +128,23 @@ class History:
     def write(self, kind: str, fields: Terms) -> None:
         self.log.append(f"{self.network.today} {kind} {fields}")
         body = {"type": kind, "payload": {"policy_id": self.id, **fields}}
-        if self.network.send("Core", "POST /v1/publish", body).get("pending"):
+        if self.insist("Core", "POST /v1/publish", body).get("pending"):
             assert self.is_approved, f"a change to the published policy {self.id} is pending"
             self.decide("Core", "approve", {})
 
     def decide(self, office: str, action: str, body: Terms) -> None:
         self.log.append(f"{self.network.today} {action} at {office}")
-        self.network.send(office, f"POST /v1/policies/{self.id}/{action}", body)
+        self.insist(office, f"POST /v1/policies/{self.id}/{action}", body)
+
+    def insist(self, office: str, request: str, body: Terms) -> Any:
+        """The generated acts rewrite the past on purpose, so they confirm the effects that a refusal lists."""
+        try:
+            return self.network.send(office, request, body)
+        except RuntimeError as refusal:
+            if "urn:fasti:problem:needs-confirmation" not in str(refusal):
+                raise
+        self.log.append("confirmed")
+        return self.network.send(office, f"{request}?confirm=true", body)
 
     def some_fields(self) -> Terms:
         names = ["title", "description", "limit", "limit", OFFICES, MEETING, DUE, DUE]

@@ -68,6 +68,8 @@ class Network:
     def send(self, office: str, request: str, body: object = None) -> Any:
         (method, path), (url, token) = request.split(), self.offices[office]
         headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
+        # A user who enters an earlier value again means it, unlike a program that resends a record.
+        headers["X-Requested-With"] = "fasti"
         data = None if body is None else json.dumps(body).encode()
         if isinstance(body, str):
             data, headers = body.encode(), headers | {"Content-Type": "application/xml", "Depth": "1"}
