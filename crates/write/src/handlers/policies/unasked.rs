@@ -5,6 +5,7 @@
 use fasti_base::error::Object;
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::place::CALENDAR;
+use fasti_events::policy_terms::Policy;
 use fasti_model::ChangedTerm;
 use fasti_policy::POLICIES;
 use fasti_query::views::terms;
@@ -54,6 +55,8 @@ fn defaults_in(version: &Object) -> Object {
         CALENDAR => *value == POLICIES,
         _ => false,
     });
+    // Only in a policy do these members have the same labels.
+    defaults.insert(Policy::FIELD.into(), Object::new().into());
     defaults
 }
 
