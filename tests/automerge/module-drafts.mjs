@@ -357,20 +357,17 @@ async function reverts(ohio, texas) {
 }
 
 async function confirmation(ohio) {
-  await ohio.create('A', { 'fasti:deadlines': { Audit: '2090-01-18' } });
+  await ohio.create('A', {});
   const calendar = await connect(await editorUrls('A', ohio));
-  const audit = async () => (await ohio.terms('A'))['fasti:deadlines'].Audit;
 
-  // The amendment from February would also remove January's audit.
-  const draft = draftOf(calendar, 'A', ({ terms }) => {
-    Object.assign(terms, { 'fasti:from': '2090-02-01', fee: 3 });
-    terms['fasti:deadlines'].Audit = '2091-01-18';
-  });
-  await rejects(draft.submit('Act 12'), ({ code, effects }) => code === 'needs-confirmation' && effects[0].includes('"Audit"'));
-  deepStrictEqual([draft.state, await audit()], ['open', '2090-01-18']);
+  // The new ID differs from the first only in letter case.
+  const draft = calendar.draft();
+  draft.change(({ policies }) => (policies.a = { terms: { start_date: '2090-01-01' } }));
+  await rejects(draft.submit('Act 12'), ({ code, effects }) => code === 'needs-confirmation' && effects[0].includes('a second policy'));
+  deepStrictEqual([draft.state, 'a' in calendar.policies], ['open', false]);
 
   await draft.submit('Act 12', { confirm: true });
-  deepStrictEqual([draft.state, await audit()], ['closed', '2091-01-18']);
+  deepStrictEqual([draft.state, 'a' in calendar.policies], ['closed', true]);
 }
 
 await main({ ownWrites, confirmation, reverts, pendingDraft, decisions, checksInPartition, sharedStorage, resultNeverArrives, retries, damagedStorage, replacement, keptConflicts, wholeStrings });
