@@ -493,7 +493,9 @@ fn measure_time_of_effects_with_500_amendments_and_100_offices() {
             match round % 2 {
                 0 => drop(world.call(core, Call::new(request).confirmed()).unwrap()),
                 _ => {
-                    drop(world.call(core, Call::write(request, WriteOptions::confirmed())).unwrap())
+                    drop(
+                        world.call(core, Call::write(request, WriteOptions::confirmed())).unwrap(),
+                    );
                 }
             }
             times[round as usize % 2].push(start.elapsed());

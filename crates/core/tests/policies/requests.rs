@@ -1,4 +1,5 @@
 //! An approval signs only what was asked for or shown.
+#![allow(clippy::unwrap_used)]
 
 use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::OfficeId;

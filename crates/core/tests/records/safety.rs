@@ -129,7 +129,9 @@ fn run(seed: u64) -> (usize, usize) {
             }
             7 => drop(world.ask(editor, Discard { uid, condition: Default::default() })),
             8 => {
-                drop(world.confirm(admin, Erase { uids: [uid].into(), keep: random.below(2) == 0 }))
+                drop(
+                    world.confirm(admin, Erase { uids: [uid].into(), keep: random.below(2) == 0 }),
+                );
             }
             9 => drop(erase_person(&mut world, admin, "Kim Lee", &[], false)),
             10 => isolate(&mut world, ids[office]),

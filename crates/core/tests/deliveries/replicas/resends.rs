@@ -45,7 +45,7 @@ impl Network {
         let update = publication("policy_update", json!({"policy_id": "A", "budget": budget}));
         match self.world.ask(self.branch, update) {
             Err(CommandError::NeedsConfirmation(effects)) => {
-                assert_eq!(effects.codes(), ["resend"])
+                assert_eq!(effects.codes(), ["resend"]);
             }
             other => panic!("{other:?}"),
         }

@@ -174,7 +174,7 @@ pub(crate) fn check(
                 findings.add(REVERTED, format!("{name}: {:?} -> {:?}", values[0], values[1]));
             }
             Novelty::Edit if is_left_out => {
-                findings.add(IGNORED, format!("{name}: {}", response.json))
+                findings.add(IGNORED, format!("{name}: {}", response.json));
             }
             _ => {}
         }

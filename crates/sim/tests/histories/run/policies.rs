@@ -438,7 +438,7 @@ impl Run {
             let yesterday = self.yesterday.get(&by.0);
             let act = Act { policy, yesterday, before: &before, after: &after };
             surprises::unless_confirmed(&response, &mut self.findings, |found| {
-                act.check_marks(found)
+                act.check_marks(found);
             });
         }
         if read_back::is_undo_complete(&response)

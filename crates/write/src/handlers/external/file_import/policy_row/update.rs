@@ -87,7 +87,7 @@ pub(super) fn prepare(
                 return Ok(None);
             }
             Some(Offer::Warn(text)) => {
-                notes.warnings.push(Warning::new(WarningKind::PastChanged, text))
+                notes.warnings.push(Warning::new(WarningKind::PastChanged, text));
             }
             None => {}
         }
