@@ -144,6 +144,7 @@ pub(crate) struct ApproveSideBody {
     reason: Option<String>,
 }
 
+/// The result of approving a conflict's side.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct SideApproval {
     #[serde(flatten)]

@@ -73,6 +73,7 @@ pub(crate) struct FeedList {
     next: Next,
 }
 
+/// A new feed, with its secret path.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct AddedFeed {
     id: String,

@@ -47,6 +47,7 @@ pub(crate) struct HandOverBody {
     dry_run: bool,
 }
 
+/// The result of handing over a user's events.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct HandedOver {
     /// The new organizer's address.

@@ -83,6 +83,7 @@ pub(crate) struct MemberChange {
     approver: Option<bool>,
 }
 
+/// An office after an edit.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct EditedMember {
     #[serde(flatten)]
@@ -283,6 +284,7 @@ pub(crate) struct InviteBody {
     ttl_s: u64,
 }
 
+/// A ticket with which an office can join.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct Invitation {
     /// The argument for `fasti join`.

@@ -59,6 +59,7 @@ pub(crate) struct ErasePersonBody {
     dry_run: bool,
 }
 
+/// The plan or result of erasing a person.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct PersonOutcome {
     /// The name and addresses that were searched for.

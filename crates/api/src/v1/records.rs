@@ -40,6 +40,7 @@ pub(crate) struct RecordsQuery {
     after: Option<String>,
 }
 
+/// A page of the records about a person.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct PersonRecords {
     /// Oldest first within a page. Pages follow the order of arrival at this node.

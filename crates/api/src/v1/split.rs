@@ -35,6 +35,7 @@ pub(crate) struct SplitEventBody {
     dry_run: bool,
 }
 
+/// The two series that result from a split.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct SeriesParts {
     preceding: EventView,

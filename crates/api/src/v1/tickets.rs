@@ -49,6 +49,7 @@ pub(crate) async fn list(app: AppState, paging: Paging) -> Result<Json<TicketLis
     Ok(Json(TicketList { tickets: tickets.into_iter().map(summary).collect(), next }))
 }
 
+/// A ticket that was revoked.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct RevokedTicket {
     /// The invited office's name.

@@ -40,6 +40,7 @@ pub(crate) struct UndoBody {
     reason: Option<String>,
 }
 
+/// The result of an undo, or its preview.
 #[derive(Default, Serialize, JsonSchema)]
 pub(crate) struct UndoResult {
     events: Vec<UndoOutcome>,

@@ -141,6 +141,7 @@ pub(crate) struct AddUserBody {
     expires: Option<i64>,
 }
 
+/// A user with a new password.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct AddedUser {
     id: String,

@@ -26,6 +26,7 @@ use crate::v1::feeds::{self, Stored};
 const NAME_BYTES_MAX: usize = 100;
 const REVEALS: &str = "every adopted policy for all audiences, its earlier versions, and the names and reasons of the users who changed or approved it";
 
+/// A new URL for Automerge clients.
 #[derive(Serialize, JsonSchema)]
 pub(crate) struct AutomergeUrl {
     /// The ID by which to revoke it.
