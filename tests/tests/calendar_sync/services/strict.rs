@@ -30,7 +30,7 @@ const SCHEDULES: [&str; 12] = [
     "DTSTART:20360311T160000Z",
 ];
 
-const DETAILS: [&str; 9] = [
+const DETAILS: [&str; 10] = [
     "SUMMARY:Again",
     "URL:https://example.org/a\nURL:https://example.org/b",
     "DTSTAMP:20360310",
@@ -40,6 +40,7 @@ const DETAILS: [&str; 9] = [
     "RECURRENCE-ID:none",
     "BEGIN:VALARM\nACTION:DISPLAY\nTRIGGER:soon\nEND:VALARM",
     "RDATE;VALUE=PERIOD:20360401T160000Z/PT2H",
+    "RRULE:FREQ=WEEKLY;BYMONTH=5L",
 ];
 
 /// JSCalendar that RFC 8984 or Fasti allows.
@@ -55,7 +56,6 @@ fn patches() -> Vec<Value> {
     vec![
         rule(json!({ "frequency": "weekly", "until": "2036-03-01T00:00:00" })),
         rule(json!({ "frequency": "weekly", "count": 2, "rscale": "gregorian", "skip": "omit" })),
-        rule(json!({ "frequency": "weekly", "byMonth": ["5L"] })),
         exception("17", json!({ "duration": "PT2H" })),
         exception("19", json!({ "duration": "PT2H" })),
         exception("17", json!({ "duration": "long", "title": "Longer" })),
