@@ -247,7 +247,7 @@ fn any_office_moves_the_weekly_meeting_and_all_follow() {
     );
 
     // With approval required, a move waits, and the editor's copy says so.
-    network.run(CORE, "policy approve A");
+    network.run(CORE, "policy approve A --yes");
     network.run(CORE, "policy require-approval on");
     network.assert_all_follow(&meetings, &terms);
     network.move_one(BOSTON, at(30, 10), at(37, 10), at(38, 15));
