@@ -124,7 +124,7 @@ test('an approver approves a side in the review, but not after an unseen edit @s
   await look(paul.page, 'conflict-review', true);
 
   // Another passage changes after the click. The approval must neither undo nor adopt that.
-  await paul.page.route(/approve\?dry_run/, async (route) => {
+  await paul.page.route(/approve\?.*dry_run/, async (route) => {
     const response = await route.fetch();
     await update(core, 'CHOSEN', { description: rates(70, 65) });
     await route.fulfill({ response });

@@ -298,11 +298,9 @@ test('an approver previews everything that a signature covers, can cancel, and s
   for (const part of ['Fees stay.', 'Fees double.', '250,000', 'East side alone', 'when we say so']) await expect(page.locator('article')).toContainText(part);
   const sign = page.getByRole('button', { name: 'Approve', exact: true });
   // The text changes between the click and the approval.
-  await page.route(/approve\?dry_run/, async (route) => {
-    // Firefox does not show Playwright the request's body.
-    const response = await route.fetch({ postData: {} });
+  await page.route(/\/approve$/, async (route) => {
     await core.patch('policy-FEES', { description: 'Fees triple.' });
-    await route.fulfill({ response });
+    await route.continue();
   });
   await sign.click();
   await expect(page.getByRole('log')).toContainText('Review it again');

@@ -61,16 +61,16 @@ export async function signOut(page: Page, name: string) {
 /** The routes that can change a policy's terms or standing. */
 const POLICY_WRITE = /^\/v1\/(publish$|conflicts\/[^/]+\/approve$|events\/(policy|fasti-part)-[^/]+(\/split|\/restore)?$|policies\/[^/]+\/(?!sign-off))/;
 
-/** Complains of each write to a policy that the page has not tried as a dry run. */
-function requireDryRuns(page: Page, complain: (text: string) => void) {
-  const tried = new Set<string>();
+/** Complains of each write to a policy that the page confirms, although the node has not refused it and so named no effects. */
+function requireRefusals(page: Page, complain: (text: string) => void) {
+  const refused = new Set<string>();
+  page.on('response', (response) => {
+    if (response.status() === 409) refused.add(new URL(response.url()).pathname);
+  });
   page.on('request', (request) => {
     const { pathname, searchParams } = new URL(request.url());
-    if (request.method() === 'GET' || !POLICY_WRITE.test(pathname)) return;
-    // A dialog asks for the reason, and about other changes, after the dry run.
-    const write = `${request.method()} ${pathname} ${JSON.stringify({ ...request.postDataJSON(), reason: undefined, with_others: undefined })}`;
-    if (searchParams.has('dry_run')) tried.add(write);
-    else if (!tried.has(write) && !write.includes('"dry_run":true')) complain(`No dry run before ${write}`);
+    const isConfirmedWrite = POLICY_WRITE.test(pathname) && searchParams.has('confirm') && !searchParams.has('dry_run');
+    if (isConfirmedWrite && !refused.delete(pathname)) complain(`No refusal before the confirmed ${request.method()} ${pathname}`);
   });
 }
 
@@ -105,7 +105,7 @@ export class Office {
     };
     // Whoever is asked whether to leave the page does.
     page.on('dialog', (dialog) => void dialog.accept().catch(() => {}));
-    requireDryRuns(page, complain);
+    requireRefusals(page, complain);
     page.on('pageerror', (error) => complain(String(error)));
     page.on('console', (message) => {
       if (message.type() === 'error') complain(message.text());

@@ -21,14 +21,12 @@ test.afterAll(() => Promise.all([core, ana, ben].map((office) => office.close())
 const decision = ({ page }: Office) => page.getByRole('region', { name: 'Decision' });
 const dutiesOf = async (name: string, policy: string) => (await core.get(`/v1/duties?user=${name}`)).duties.filter(({ subject }: { subject: string }) => subject === policy);
 
-/** Proposes a new policy or a change, with the user's session. Every write from a page needs a dry run first. */
+/** Proposes a new policy or a change, with the user's session. */
 async function propose({ page }: Office, policy_id: string, fields: object) {
   const type = 'start_date' in fields ? 'policy_start' : 'policy_update';
   const body = JSON.stringify({ type, payload: { policy_id, ...fields, 'fasti:review': 'proposal' } });
-  for (const path of ['/v1/publish?dry_run=true', '/v1/publish']) {
-    const isAccepted = await page.evaluate(async ({ path, body }) => (await fetch(path, { method: 'POST', headers: { 'content-type': 'application/json' }, body })).ok, { path, body });
-    expect(isAccepted).toBe(true);
-  }
+  const isAccepted = await page.evaluate(async (body) => (await fetch('/v1/publish', { method: 'POST', headers: { 'content-type': 'application/json' }, body })).ok, body);
+  expect(isAccepted).toBe(true);
 }
 
 async function adopt(policy_id: string) {
