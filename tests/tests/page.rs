@@ -172,12 +172,6 @@ fn tasks_with_a_map_of_100_offices() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
-fn changes_are_carried_into_later_amendments() {
-    run_with_nodes(&mut tests("carry"), &["Core"]);
-}
-
-#[test]
-#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn conflicts_are_shown_and_forms_merged() {
     run_fast_tests("conflicts", &["Core", "Denver"]);
 }

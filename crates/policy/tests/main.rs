@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod amendments;
+mod carrying;
 mod duties;
 mod last_sent;
 mod meetings;
