@@ -65,7 +65,9 @@ async function tarball(ohio) {
 async function readmes(ohio) {
   const urls = ohio.cli('feed', 'automerge', '--edit');
   for (const page of ['README.md', 'examples/javascript/README.md']) {
-    await ohio.create('YSP-2024', { start_date: '2024-04-01' });
+    // The second page starts from the first day again, which is a deliberate revert.
+    const payload = { policy_id: 'YSP-2024', start_date: '2024-04-01' };
+    await ohio.request('POST', '/v1/publish?confirm=true', { type: 'policy_start', payload });
     await becomes(async () => (await ohio.get('/v1/status')).automerge.state, 'current');
     await runCodeOf(page, urls);
     strictEqual((await ohio.terms('YSP-2024')).start_date, '2024-05-01');

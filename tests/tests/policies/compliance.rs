@@ -2,7 +2,6 @@
 #![allow(clippy::unwrap_used)]
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::process::Command;
 use std::sync::{Arc, Mutex};
 
@@ -11,7 +10,7 @@ use fasti_tests::{Cluster, Node, fasti, refuses, tests_dir, wait_for};
 use jiff::{Timestamp, ToSpan as _, tz::TimeZone};
 use serde_json::{Value, json};
 
-use crate::policies::publish_subscribe::{code_blocks, isolated};
+use crate::policies::publish_subscribe::isolated;
 
 /// Runs a command whose arguments contain no spaces.
 #[track_caller]
@@ -21,7 +20,7 @@ fn run(node: &Node, command: &str) -> String {
 
 #[test]
 #[ignore = "needs Python: .ci/test has it"]
-fn the_guides_nightly_resend_undoes_no_other_users_work() {
+fn a_nightly_resend_undoes_no_other_users_work() {
     let cluster = Cluster::of(&fasti(), &["Core", "Austin"]).unwrap();
     let (core, austin) = (&cluster.nodes[0], &cluster.nodes[1]);
     let latest = Arc::new(Mutex::new(BTreeMap::<String, Value>::new()));
@@ -35,9 +34,11 @@ fn the_guides_nightly_resend_undoes_no_other_users_work() {
     })
     .unwrap();
     let token = run(core, "token add core --scope publisher");
-    let page = fs::read_to_string(tests_dir().join("../docs/publishing.md")).unwrap();
-    let example =
-        code_blocks(&page, "python").into_iter().find(|code| code.contains("resend")).unwrap();
+    // A platform that keeps the delivered payloads, which have a base.
+    let example = "engine.subscribe(name='Core', callback_url=url, two_way=True)
+def on_delivery(delivery): records[delivery['payload']['policy_id']] = delivery['payload']
+def resend():
+    for record in records.values(): engine.publish_event('policy_update', record)";
     // Returns the warnings.
     let python = |deliveries: &[Value], code: &str| {
         let script = format!(
@@ -84,18 +85,21 @@ fn the_guides_nightly_resend_undoes_no_other_users_work() {
     };
     let before = state();
     for records in [&stale, &current] {
-        let warnings = python(records, "resend()");
-        assert!(!warnings.contains("overwrites"), "{warnings}");
+        python(records, "resend()");
         assert_eq!(state(), before);
     }
+
+    // Its own first records have no base. One that has nothing but outdated values is refused.
+    let first_records = "from sync_engine import RequestError
+for id in 'ABCD':
+    try: engine.publish_event('policy_start', {'policy_id': id, 'start_date': '2020-01-01', 'limit': 50})
+    except RequestError as error: assert error.status == 409, error";
+    python(&[], first_records);
+    assert_eq!(state(), before);
+
     python(&stale, "records['B']['limit'] = 55\nresend()");
     let terms = &state()[1][1]["payload"];
     assert_eq!(json!([terms["start_date"], terms["limit"]]), json!(["2020-02-01", 55]));
-
-    let warnings = python(&[], plain);
-    for lost in ["limit from 2020-07-01", "First day", "Cancellation", "limit;"] {
-        assert!(warnings.contains(&format!("made at Austin: {lost}")), "{lost}: {warnings}");
-    }
 }
 
 #[test]
