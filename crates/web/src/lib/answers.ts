@@ -86,7 +86,7 @@ export interface components {
              */
             expires?: number | null;
         };
-        /** @description A response that has the members `warnings` and `warning_codes` unless they are empty. */
+        /** @description A new feed, with its secret path. */
         AddedFeed: {
             id: string;
             calendar: string;
@@ -125,7 +125,7 @@ export interface components {
             /** @description The secret for `Authorization: Bearer`. */
             token: string;
         };
-        /** @description A response with the members `warnings` and `warning_codes`. */
+        /** @description A user with a new password. */
         AddedUser: {
             id: string;
             name: string;
@@ -348,7 +348,7 @@ export interface components {
             /** @description Why it is being built, held back or unavailable. Null otherwise. */
             reason: string | null;
         };
-        /** @description A response that has the members `warnings` and `warning_codes` unless they are empty. */
+        /** @description A new URL for Automerge clients. */
         AutomergeUrl: {
             /** @description The ID by which to revoke it. */
             id: string;
@@ -1466,7 +1466,7 @@ export interface components {
             /** @description Whether the user is responsible for the office's sign-offs. Requires at least the role editor. */
             responsible?: boolean | null;
         };
-        /** @description A member office, as seen from this node. */
+        /** @description An office after an edit. */
         EditedMember: {
             /** @description The office's public key. */
             office: components["schemas"]["Id"];
@@ -2147,7 +2147,7 @@ export interface components {
             /** @description Why the event was kept. */
             reason: string | null;
         };
-        /** @description A response with the members `warnings` and `warning_codes`. */
+        /** @description The result of handing over a user's events. */
         HandedOver: {
             /** @description The new organizer's address. */
             to: string;
@@ -2598,7 +2598,7 @@ export interface components {
          * @enum {string}
          */
         ImportSubject: "events" | "policies";
-        /** @description A response with the members `warnings` and `warning_codes`. */
+        /** @description A ticket with which an office can join. */
         Invitation: {
             /** @description The argument for `fasti join`. */
             ticket: string;
@@ -3419,7 +3419,7 @@ export interface components {
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
-        /** @description A bounded list of effects. */
+        /** @description The plan or result of erasing a person. */
         PersonOutcome: {
             /** @description The name and addresses that were searched for. */
             names: string[];
@@ -3469,7 +3469,7 @@ export interface components {
                 [key: string]: unknown;
             };
         };
-        /** @description A response with the members `warnings` and `warning_codes`. */
+        /** @description A page of the records about a person. */
         PersonRecords: {
             /** @description Oldest first within a page. Pages follow the order of arrival at this node. */
             records: components["schemas"]["PersonRecord"][];
@@ -4314,7 +4314,7 @@ export interface components {
             /** @description The code of each warning, in the same order. */
             warning_codes: components["schemas"]["WarningCode"][];
         };
-        /** @description A response with the members `warnings` and `warning_codes`. */
+        /** @description A ticket that was revoked. */
         RevokedTicket: {
             /** @description The invited office's name. */
             name: string;
@@ -4358,7 +4358,7 @@ export interface components {
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
-        /** @description A bounded list of effects. */
+        /** @description The two series that result from a split. */
         SeriesParts: {
             preceding: components["schemas"]["EventView"];
             following: components["schemas"]["EventView"];
@@ -4415,7 +4415,7 @@ export interface components {
          * @enum {string}
          */
         Side: "fasti" | "remote";
-        /** @description The result of approving one side of a conflict. */
+        /** @description The result of approving a conflict's side. */
         SideApproval: {
             /** @description The policy's event. */
             uid: string;
@@ -5048,7 +5048,7 @@ export interface components {
             /** @description For policies: the reason, in up to 2,000 bytes. All offices can read it. */
             reason?: string | null;
         };
-        /** @description A bounded list of effects. */
+        /** @description The result of an undo, or its preview. */
         UndoResult: {
             events: components["schemas"]["Undone"][];
             /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
