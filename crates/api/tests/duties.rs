@@ -280,7 +280,7 @@ fn authors_learn_of_ended_work_and_either_user_can_undo_the_ending() {
         let again = ann.send(&format!("POST /v1/policies/{id}/reinstate"), json!({}));
         assert!(again.status >= 400 && again.text.contains("has no draft"), "{}", again.text);
         // Only the next case has a pending change.
-        post(&kim, "approve");
+        post(&kim, "approve?confirm=true");
     }
 }
 
