@@ -174,7 +174,7 @@ fn a_publisher_leaves_drafts_proposals_and_withdrawals_to_approvers() {
     let (core, ann) = (operator.token("core", "publisher", None), operator.user("ann"));
     operator.publish(json!({ "start_date": "2024-04-01", "fasti:review": "draft" }));
     assert_eq!(core.publish(json!({ "limit": 1 }))["pending"], true);
-    ann.call(APPROVE);
+    ann.call(&format!("{APPROVE}?confirm=true"));
     assert_eq!(core.publish(json!({ "limit": 2, "fasti:review": "proposal" }))["pending"], true);
     assert_eq!(operator.status(APPROVE), 403);
     ann.call("POST /v1/policies/P/revoke");
