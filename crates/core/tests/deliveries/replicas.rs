@@ -86,6 +86,11 @@ impl Network {
         self.deliveries_after(commands.map(Call::new))
     }
 
+    /// Like [`Self::run`], for an approval of several writes, which its approver confirms.
+    fn approve_all(&mut self) -> Vec<Delivery> {
+        self.deliveries_after([Call::new(approve()).confirmed()])
+    }
+
     /// Like [`Self::run`], for requests with a user.
     fn deliveries_after<const N: usize>(&mut self, calls: [Call; N]) -> Vec<Delivery> {
         self.write_calls(calls);

@@ -145,7 +145,7 @@ fn a_calendar_is_private_with_all_that_is_in_it() {
         patch: Some(object(patch)),
     };
     let about = json!({ "title": "Doctors", "privacy": "secret" });
-    world.ask(denver, edit("doctors", about.clone())).unwrap();
+    world.ask(denver, edit("doctors", about)).unwrap();
     put(&mut world, denver, "a", json!({ "fasti:calendar": "doctors" })).unwrap();
     world.settle();
     assert!(!knows(&world, boston, WORD) && !knows(&world, boston, "octors"));
@@ -159,7 +159,7 @@ fn a_calendar_is_private_with_all_that_is_in_it() {
     put(&mut world, boston, "b", json!({ "fasti:calendar": "staff" })).unwrap();
     world.settle();
     for calendar in ["staff", "default", "policies"] {
-        let refused = world.ask(denver, edit(calendar, about.clone()));
+        let refused = world.ask(denver, edit(calendar, json!({ "privacy": "secret" })));
         assert!(matches!(refused, Err(CommandError::Invalid { .. })), "{calendar}: {refused:?}");
     }
 

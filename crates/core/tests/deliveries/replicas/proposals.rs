@@ -32,7 +32,7 @@ fn a_first_proposal_arrives_only_when_it_is_approved() {
             assert_eq!(replay(&mut network, Replayed::Event("policy-A".into())), json!([]));
             assert_eq!(replay(&mut network, Replayed::Since(i64::MIN)), json!([]));
 
-            let all = network.run([approve()]);
+            let all = network.approve_all();
             let (own, parts): (Vec<_>, Vec<_>) = all.iter().partition(|one| one.uid == "policy-A");
             assert_eq!(json!([[own[0].kind, own[0].payload]]), call("policy_start", terms.clone()));
             assert_eq!(!parts.is_empty(), has_parts, "{options}");

@@ -78,9 +78,10 @@ fn an_echo_of_any_delivery_writes_nothing() {
     assert_eq!(network.stored()["status"], "cancelled");
     all.extend(network.run([publish("policy_start", json!({"budget": 1}))]));
     all.extend(network.run([update(json!({"fasti:offices": ["Core"]}))]));
-    all.extend(network.run([update(json!({"fasti:offices": null})), approve()]));
+    all.extend(network.run([update(json!({"fasti:offices": null}))]));
+    all.extend(network.approve_all());
     all.extend(network.run([revoke()]));
-    all.extend(network.run([approve()]));
+    all.extend(network.approve_all());
     all.extend(network.run(supersede("2090-07-01")));
     network.world.settle();
     let entries = network.world.status(network.branch).entries;
@@ -287,7 +288,7 @@ fn a_system_corrects_its_own_pending_value_without_a_conflict() {
         let warnings = network.write_back(&base, json!({ name: second })).warnings.texts().concat();
         assert!(warnings.contains("same system") && !warnings.contains("conflict"), "{warnings}");
         assert_eq!(network.stored()[name], second);
-        let base = network.run([approve()]).pop().unwrap();
+        let base = network.approve_all().pop().unwrap();
         assert_eq!(network.disputed(), json!([]));
 
         // The same token's publication need not come from the system.

@@ -68,7 +68,7 @@ fn a_correction_of_a_systems_own_pending_value_is_no_conflict() {
             base = network.run([]).pop().unwrap();
         }
         assert_eq!(network.stored()["start_date"], "2020-06-07");
-        network.run([approve()]);
+        network.approve_all();
         assert_eq!(network.disputed(), json!([]), "{name:?}");
     }
 }
