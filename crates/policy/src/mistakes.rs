@@ -29,7 +29,7 @@ pub fn find(path: &str, leaf: &Leaf, stated: &[&str]) -> Option<String> {
         return None;
     }
     let is_whole_value = !path.contains('/');
-    let whole_text = leaf.as_str().filter(|_| is_whole_value);
+    let whole_text = if is_whole_value { leaf.as_str() } else { None };
 
     if name == text::FIELD && whole_text.is_none() {
         return Some("expected a string; put structured data in another field".into());

@@ -50,9 +50,14 @@ impl Copies {
             // A CloudEvent has `event` in its data. A plain delivery has both copies in its envelope.
             let is_in_data = name == "event" && data.contains_key(PAYLOAD);
             let copy = if is_in_data { data.get(name)? } else { data.get(ENVELOPE)?.get(name)? };
-            (!copy.is_null() && salt.digest_value(copy) != delivered).then(|| Warning::new(WarningKind::NotApplied, format!(
+            if copy.is_null() || salt.digest_value(copy) == delivered {
+                return None;
+            }
+
+            let text = format!(
                 "the changes to {name:?} were not written, because it is a read-only copy; edit the payload, and use fasti:amendments there for amendments"
-            )))
+            );
+            Some(Warning::new(WarningKind::NotApplied, text))
         };
         NAMES.into_iter().zip(self.0).filter_map(warning).collect()
     }

@@ -19,7 +19,8 @@ const VALUE_CHARS_MAX: usize = 2000;
 /// The terms that approving `version` would newly sign. Before the first approval, those are all of them.
 pub(super) fn changes(record: &PolicyRecord<'_>, version: &Object) -> Vec<Warning> {
     let id = &record.view().policy;
-    let approved = record.lifecycle.separate_content().filter(|_| record.lifecycle.was_approved());
+    let lifecycle = &record.lifecycle;
+    let approved = if lifecycle.was_approved() { lifecycle.separate_content() } else { None };
     let changes = terms::changes(record.scope, approved.unwrap_or(&defaults_in(version)), version);
     if changes.is_empty() && !record.view().changed {
         return Vec::new();
