@@ -22,7 +22,7 @@ impl Level {
     /// The lowest level at which users write. A network below it is read-only, apart from its membership.
     pub const FLOOR: Self = Self(5);
     /// The highest level that this release supports.
-    pub const NEWEST: Self = Self(5);
+    pub const NEWEST: Self = Self(6);
 
     /// Appends this level to a program version. Notices and report bundles have no field for it, and their formats
     /// are fixed.

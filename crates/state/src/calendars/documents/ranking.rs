@@ -85,6 +85,11 @@ impl Rules<'_> {
         self.has_level(at, ANNOTATIONS.level)
     }
 
+    /// Whether an entry was written at level 6 or above.
+    pub fn is_level_6(self, at: Index) -> bool {
+        self.has_level(at, Level(6))
+    }
+
     /// The lowest level at which one of these entries was written, which selects the rules for merging them.
     pub fn lowest_level(self, entries: impl IntoIterator<Item = Index>) -> Level {
         entries.into_iter().map(|at| self.level_of(at)).min().unwrap_or(Level::BASE)
