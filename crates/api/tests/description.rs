@@ -400,7 +400,7 @@ fn members(tour: &mut Tour) {
         &format!("DELETE /v1/tickets/{}", unused["tickets"][0]["id"].as_str().unwrap()),
         Value::Null,
     );
-    tour.ask("PUT /v1/level", json!({ "level": 5 }));
+    tour.ask("PUT /v1/level", json!({ "level": fasti_base::level::Level::NEWEST }));
     tour.get("/v1/automerge/network");
     let url = tour.ask("POST /v1/automerge/urls", Value::Null).json();
     tour.get("/v1/feeds");

@@ -44,6 +44,7 @@ pub(crate) fn does(node: &Node, line: &str) -> String {
 }
 
 /// Upgrades all nodes of a network below level 5, and activates that level at the first, so that users can write again.
+/// The newest level follows by itself.
 pub(crate) fn upgrade_to_level_5(cluster: &mut Cluster) {
     for node in &mut cluster.nodes {
         node.stop().unwrap();
@@ -56,7 +57,7 @@ pub(crate) fn upgrade_to_level_5(cluster: &mut Cluster) {
     cluster.wait_until_equal().unwrap();
 
     does(admin, "member activate-level 5");
-    let is_active = |node: &Node| level(node)["active"].as_u64() >= Some(5);
+    let is_active = |node: &Node| level(node)["active"] == level(admin)["supported"];
     wait_for("the activation", || Ok(cluster.nodes.iter().all(is_active))).unwrap();
     cluster.wait_until_equal().unwrap();
 }
@@ -275,7 +276,13 @@ fn rolling_upgrade(original: &Fasti, corrected: &[&str]) {
         }
         days
     };
+    let level = |node: &Node| node.api().get("/v1/status").unwrap()["level"].take();
+    let original_level = level(&cluster.nodes[0])["active"].take();
     for at in [1, 0, 2] {
+        // An office that has not upgraded holds the level back.
+        for node in &cluster.nodes {
+            assert_eq!(level(node)["active"], original_level, "at {}", node.name);
+        }
         cluster.nodes[at].stop().unwrap();
         all_work(&cluster);
         cluster.nodes[at].upgrade_to(&fasti());
@@ -290,7 +297,6 @@ fn rolling_upgrade(original: &Fasti, corrected: &[&str]) {
             wait_for("all that old and new nodes wrote", has_all).unwrap();
         }
     }
-    let level = |node: &Node| node.api().get("/v1/status").unwrap()["level"].take();
     let admin = &cluster.nodes[0];
     wait_for("all advertisements", || Ok(level(admin)["waiting_for"] == json!([]))).unwrap();
     let is_at_newest_level = |node: &Node| level(node)["active"] == level(admin)["supported"];

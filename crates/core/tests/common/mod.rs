@@ -224,7 +224,8 @@ impl World {
             rules: RULES,
             level: Level::NEWEST,
             floor: level.min(Level::FLOOR),
-            automatic_from: Level::FLOOR,
+            // The network stays at its level until a test activates another.
+            automatic_from: Level::NEWEST,
             token_expiries: BTreeMap::new(),
         };
         let disk = Disk::default();

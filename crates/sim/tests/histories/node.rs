@@ -70,6 +70,8 @@ fn config(network: NetworkId, office: Office, starts: u8) -> Config {
     // The core combines the seed's words by XOR, so repeated bytes would give all nodes the same random IDs.
     let seed = Sha256::digest([starts]).into();
     let mut config = Config::new(network, signer(office), seed);
+    // A history at an older level activates the next one at a step of its own choice.
+    config.automatic_from = config.level;
     config.version = Presence::tag_zone(&config.version, office.zone());
     if office != Office::Core {
         config.bootstrap.insert(office_id(Office::Core), Vec::new());
