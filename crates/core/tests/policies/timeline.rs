@@ -220,6 +220,21 @@ fn an_amendment_is_delivered_when_its_day_begins_in_the_networks_zone_despite_a_
 }
 
 #[test]
+fn a_policy_that_was_canceled_on_its_first_day_appears_from_its_reinstatement() {
+    let mut network = Network::new(json!({"end_date": "2023-12-31"}));
+    let start = json!({"start_date": "2023-11-14"});
+    network.update(start.clone());
+    network.publish(network.core, "policy_cancel", json!({})).unwrap();
+
+    network.go_to("2023-11-24T12:00:00Z");
+    network.publish(network.core, "policy_start", start).unwrap();
+
+    assert_eq!(network.terms("2023-11-23").0, Standing::Cancelled);
+    assert_eq!(network.terms("2023-11-24").0, Standing::InForce);
+    assert_eq!(network.days("policy-A"), ["11-24"]);
+}
+
+#[test]
 fn a_correction_changes_the_period_that_supplies_each_field() {
     let mut network = Network::new(
         json!({"title": "Meels", "limit": 50, "rates": {"day": 1, "night": 2}, "cap": 9}),

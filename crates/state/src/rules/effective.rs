@@ -186,7 +186,7 @@ fn differs_from_adopted(record: &PolicyRecord<'_>) -> bool {
 fn for_today<'r>(record: &'r PolicyRecord<'_>, office: &OfficeIdentity) -> Cow<'r, Object> {
     let timeline = record.shown_timeline();
     let event = unlabeled(record);
-    if timeline.amendments.is_empty() && timeline.successors.is_empty() {
+    if timeline.amendments.is_empty() && timeline.successors.is_empty() && !has_gap(record) {
         return event;
     }
 
@@ -195,6 +195,14 @@ fn for_today<'r>(record: &'r PolicyRecord<'_>, office: &OfficeIdentity) -> Cow<'
         policy::fit_span(&mut event, &timeline.periods(office));
     }
     Cow::Owned(event)
+}
+
+/// Whether a policy was canceled and later reinstated. An ordinary event that is approved again keeps its time.
+fn has_gap(record: &PolicyRecord<'_>) -> bool {
+    let timeline = record.shown_timeline();
+    let was_canceled = timeline.cancellations.values().any(|is_canceled| *is_canceled);
+    let is_policy = record.working().event.policy().is_some();
+    is_policy && was_canceled && !timeline.is_canceled(record.today)
 }
 
 /// The prefix for the titles of the policy and its parts.

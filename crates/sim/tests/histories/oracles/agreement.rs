@@ -219,11 +219,6 @@ impl Subject {
     fn check_span(&self, snapshot: &Snapshot, findings: &mut Findings) {
         let (uid, in_force) = (policy_uid(self.id), self.periods.in_force());
         let shown = snapshot.agenda.occurrences.iter().find(|occurrence| occurrence.uid == uid);
-        let is_canceled = self
-            .periods
-            .0
-            .iter()
-            .any(|(first, _, standing)| standing == "cancelled" && *first <= self.today);
         if self.standing() == "in_force" {
             let title = shown.map(|shown| without_label(&shown.title));
             let expected = self.terms["payload"]["title"].as_str().unwrap_or(self.id);
@@ -234,8 +229,7 @@ impl Subject {
                 title,
             );
         }
-        if ["in_force", "upcoming", "suspended", "ended"].contains(&self.standing()) && !is_canceled
-        {
+        if ["in_force", "upcoming", "suspended", "ended"].contains(&self.standing()) {
             // A policy without an end appears on its first day only.
             let last_period = self.periods.0.iter().rfind(|period| period.2 == "in_force");
             let span = in_force.first().zip(last_period).map(|(first, (_, last, _))| {

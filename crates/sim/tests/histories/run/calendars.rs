@@ -104,7 +104,7 @@ impl Run {
         }
         let moves_policy = matches!((item, edit), (Item::Policy(_), Edit::Reschedule(_)));
         if let (Item::Policy(policy), true) = (item, moves_policy)
-            && self.starts_in_a_stay(place.office(), policy, &saved[0])
+            && self.starts_out_of_force(place.office(), policy, &saved[0])
         {
             return;
         }
@@ -319,18 +319,16 @@ impl Run {
         self.record(response).is_success()
     }
 
-    /// Whether the saved start is now the policy's first day, on which it is suspended. The edit then reads back in the
-    /// terms, because a policy's event spans only the days on which it binds the office.
-    fn starts_in_a_stay(&mut self, office: Office, policy: &str, saved: &Calendar) -> bool {
+    /// Whether the saved start is now the policy's first day, on which it is suspended or canceled. The edit then reads back
+    /// in the terms, because a policy's event spans only the days on which it binds the office.
+    fn starts_out_of_force(&mut self, office: Office, policy: &str, saved: &Calendar) -> bool {
         let Some(start) = saved.occurrences().first().map(|first| first.start.date()) else {
             return false;
         };
         let terms = views::terms(&mut self.world, office, policy, start);
         let periods = Periods::parse(&terms["timeline"]);
-        periods
-            .0
-            .first()
-            .is_some_and(|(first, _, standing)| *first == start && standing == "suspended")
+        let Some((first, _, standing)) = periods.0.first() else { return false };
+        *first == start && ["suspended", "cancelled"].contains(&standing.as_str())
     }
 
     fn conflicts(&mut self, office: Office) -> usize {
