@@ -526,6 +526,7 @@ impl NodeLog<'_> {
             place: signed.place,
             parents: signed.parents.iter().map(position).collect(),
             policy: signed.edit.as_ref().map(|(policy, _)| (*policy).to_owned()),
+            superseded: Vec::new(),
         }
     }
 }

@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use fasti_base::disk::Disk;
 use fasti_base::error::CommandError;
+use fasti_base::level::Level;
 use fasti_model::network_document::NetworkPlan;
 use fasti_policy as policy;
 use fasti_query::views::adopted::{AdoptedPolicy, adopted};
@@ -27,6 +28,9 @@ use fasti_state::rules::record::{PolicyRecord, approval};
 
 pub use self::generation::Generation;
 use crate::opened::open;
+
+/// From this level on, an approval is also an entry about each policy that it supersedes. Documents keep the changes of older entries.
+const SUPERSESSIONS_LEVEL: Level = Level(6);
 
 /// One snapshot of the log.
 #[derive(Clone, Copy)]
@@ -104,6 +108,27 @@ impl NetworkLog<'_> {
             approval.uid().to_owned()
         };
         policy::candidate_id(&uid).map(str::to_owned)
+    }
+
+    /// The IDs of the policies that a policy's accepted approval supersedes, in ascending order.
+    pub fn superseded_by(self, at: Index) -> Vec<String> {
+        let log = self.state.log;
+        if [EDIT, RECEIPT].contains(&self.node(at).kind) || !log.is_accepted(at) {
+            return Vec::new();
+        }
+        if log.levels().at(log.graph(), &[at]) < SUPERSESSIONS_LEVEL {
+            return Vec::new();
+        }
+
+        let Some(Statement::Approval(Approval::Approve(approval))) = log.statement(at) else {
+            return Vec::new();
+        };
+        // Erasing an ordinary event starts no new document, so no change may depend on its entries.
+        if policy::candidate_id(&approval.uid).is_none() {
+            return Vec::new();
+        }
+        let ids = approval.supersedes.iter().filter_map(|uid| policy::candidate_id(uid));
+        ids.map(str::to_owned).collect()
     }
 
     /// The author of an entry about a policy.

@@ -22,6 +22,7 @@ impl SnapshotLog<'_> {
             place: Place { branch: node.branch, nth: node.nth },
             parents: node.parents.to_vec(),
             policy: self.0.policy_of(at),
+            superseded: self.0.superseded_by(at),
         }
     }
 }

@@ -190,6 +190,7 @@ impl Round<'_> {
 
                 let mut needed = joined.clone();
                 needed.extend(entry.policy.clone());
+                needed.extend(entry.superseded.clone());
                 if !needed.is_subset(self.planned) {
                     return Ok(needed);
                 }
@@ -208,8 +209,9 @@ impl Round<'_> {
         mut policies: BTreeSet<String>,
         position: Position,
     ) -> BTreeSet<String> {
-        let upcoming =
-            (position..self.window_end(position)).filter_map(|at| self.log.0.policy_of(at));
+        let log = self.log.0;
+        let upcoming = (position..self.window_end(position))
+            .flat_map(|at| log.policy_of(at).into_iter().chain(log.superseded_by(at)));
         for policy in upcoming.take(ROUND_POLICY_ENTRIES_MAX) {
             if policies.len() >= PLANNED_POLICIES_MAX {
                 break;

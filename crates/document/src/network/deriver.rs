@@ -5,7 +5,8 @@
 //!
 //! - An edit change, if it alters a policy's adopted content.
 //! - A merge change, if it is the first to *join* (descend from) concurrent revisions of a policy, which `history` lists. This
-//!   replaces Automerge's mix of their edits with Fasti's result.
+//!   replaces Automerge's mix of their edits with Fasti's result. An approval also yields one for each policy that it supersedes,
+//!   if it alters that policy's adopted content.
 //!
 //! Denver and Boston edit one policy during a partition, and each entry yields an edit change. A node that has both *holds back*
 //! its new changes, because clients would see the mix. The next entry that descends from both yields the merge change, and the node
@@ -171,7 +172,7 @@ impl<'a> Deriver<'a> {
         History::exists(&mut self.rows, subject)
     }
 
-    /// The policies whose concurrent edits an entry may join. With its own policy, these are all that [`Self::add`] reads.
+    /// The policies whose concurrent edits an entry may join. [`Self::add`] reads only these, and those that the entry names.
     ///
     /// # Errors
     /// If a row cannot be read.
@@ -212,6 +213,11 @@ impl<'a> Deriver<'a> {
                     return Ok(());
                 }
                 deriver.add_merge(policy, history, &source)
+            })?;
+        }
+        for policy in &entry.superseded {
+            self.with_history(policy, &source, |deriver, history| {
+                deriver.add_supersession(policy, history, &source)
             })?;
         }
         if let Some(policy) = &entry.policy {
@@ -327,6 +333,25 @@ impl<'a> Deriver<'a> {
             self.progress.edit_changes.add(&mut self.rows, source.place, marker)?;
         }
         self.note_concurrency(policy, source, &added)
+    }
+
+    /// Adds a successor's approval to its predecessor's history. It ends that policy's proposals and decisions, so a policy that was
+    /// published and then proposed is published again.
+    ///
+    /// An entry has only one edit change, which is about its own policy. So the predecessor gets a merge change.
+    fn add_supersession(
+        &mut self,
+        policy: &str,
+        history: &mut History,
+        source: &NewEntry,
+    ) -> Result<(), Error> {
+        let entry = EntryRef { at: source.at, hash: self.log.authorship(source.at).hash };
+        let seen = history.state_at(&source.clock);
+        let added =
+            history.add(RevisionKind::Entry(entry), source.place, &source.clock, seen, None);
+        self.note_concurrency(policy, source, &added)?;
+
+        self.add_merge(policy, history, source)
     }
 
     /// Adds the merge of the policy's revisions that an entry sees, unless Automerge's own result is right.

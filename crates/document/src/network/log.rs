@@ -35,6 +35,8 @@ pub struct Entry {
     pub parents: Vec<Position>,
     /// The ID of the policy that it edits, proposes or decides on, if it is accepted.
     pub policy: Option<String>,
+    /// The IDs of the policies that it supersedes, whose adopted content it can change too.
+    pub superseded: Vec<String>,
 }
 
 /// Who wrote an entry, when and why. All of it is the same on every node.

@@ -4,18 +4,18 @@
 use serde_json::json;
 
 use super::long_text;
-use super::oracles::{Fault, merges, network_document};
+use super::oracles::{Fault, merges};
 use super::passages::TEXT;
 use super::prose::Operation;
 use super::run::run;
-use super::sample::{approve, bob, decide, publish, update};
-use super::step::{Actor, Edit, Item, Office, Place, Revision, Step, User};
+use super::sample::{approve, publish, update};
+use super::step::{Edit, Item, Office, Place, Revision, Step};
 
 /// Frequent faults, which any seed may show.
 pub(crate) const KNOWN: &[(Fault, u64)] = &[];
 
 /// Rare faults. Only these seeds are excused, so that their oracles stay strict for all others.
-pub(crate) const RARE: &[(Fault, &[u64])] = &[(network_document::VALUES, &[3])];
+pub(crate) const RARE: &[(Fault, &[u64])] = &[];
 
 pub(crate) fn is_known(fault: Fault, seed: u64) -> bool {
     is_frequent(fault) || rare().any(|rare| rare == (fault, seed))
@@ -67,24 +67,6 @@ fn a_new_texts_row_lands_in_an_old_table_with_the_same_header() {
         &long_text::lengthen(pending, "zqs1701qz"),
         Revision::Prose { operation: Operation::InsertBlock, seed: 738_959, last_marker: 1800 },
     );
-}
-
-/// A successor's approval ends its predecessor's first proposal, so the predecessor is published again until the successor starts.
-/// The network's document changes a policy only for an entry about that policy, so it still lacks the predecessor.
-#[test]
-fn the_document_lacks_a_predecessor_whose_first_proposal_has_ended() {
-    let fields = json!({ "start_date": "2090-04-22" }).as_object().unwrap().clone();
-    let by = Actor(Office::Core, User::Ann);
-    let history = [
-        Step::FourEyes(false),
-        publish("policy_start", &json!({ "start_date": "2090-03-06" })),
-        decide(bob(Office::Core), "propose"),
-        Step::Publish { by, policy: "B", kind: "policy_start", fields },
-        Step::Decide { by, policy: "B", action: "approve", body: json!({ "supersedes": ["A"] }) },
-    ];
-    let fault = network_document::VALUES;
-    let findings = run(&history, Some(fault)).findings;
-    assert!(findings.get(fault).is_some(), "it passes now, so move it to regressions.rs");
 }
 
 /// One user proposes a whole new text, while another edits the approved one in a calendar.

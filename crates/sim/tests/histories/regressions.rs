@@ -878,6 +878,43 @@ fn cut_and_paste_in_a_shared_calendar_is_submitted_by_the_office_whose_meeting_i
     ]);
 }
 
+/// A successor's approval ends its predecessor's first proposal, so the predecessor is published again until the successor starts.
+#[test]
+fn the_document_has_a_predecessor_whose_first_proposal_has_ended() {
+    let proposal = [
+        Step::FourEyes(false),
+        publish("policy_start", &json!({ "start_date": "2090-03-06" })),
+        decide(bob(Core), "propose"),
+    ];
+    assert_passes(&[&proposal[..], &succession()].concat());
+}
+
+/// Core's approval ends with the supersession, so Denver's applies. Each limit is on each side once, because digests break ties.
+#[test]
+fn the_document_has_the_approval_that_is_concurrent_with_a_supersession() {
+    for [at_core, at_denver] in [[2, 3], [3, 2]] {
+        let approvals = [
+            start(),
+            Step::Isolate(Denver),
+            update(&json!({ "limit": at_core })),
+            Step::AfterReading(Box::new(decide(Actor(Core, User::Ann), "approve"))),
+            edit_by(bob(Denver), json!({ "limit": at_denver })),
+            approve(),
+        ];
+        assert_passes(&[&[Step::FourEyes(false)], &approvals[..], &succession()].concat());
+    }
+}
+
+/// Ann at Core publishes policy B, and approves it in place of A.
+fn succession() -> [Step; 2] {
+    let by = Actor(Core, User::Ann);
+    let fields = json!({ "start_date": "2090-04-22" }).as_object().unwrap().clone();
+    [
+        Step::Publish { by, policy: "B", kind: "policy_start", fields },
+        Step::Decide { by, policy: "B", action: "approve", body: json!({ "supersedes": ["A"] }) },
+    ]
+}
+
 fn hour(start: &str) -> serde_json::Value {
     json!({ "title": "Event", "start": start, "timeZone": ZONE, "duration": "PT1H" })
 }
