@@ -4,6 +4,7 @@ use serde_json::{Value, json};
 
 use super::icalendar::Calendar;
 use super::listener::{Listener, NAIVE};
+use super::oracles::conflicts::{self, Open};
 use super::oracles::copies::{self, Originals};
 use super::oracles::documents::{self, Unadopted};
 use super::oracles::erasure::Texts;
@@ -172,6 +173,25 @@ fn only_a_confirmation_of_its_kind_excuses_a_rewritten_past() {
 }
 
 #[test]
+fn only_a_confirmation_of_its_kind_excuses_an_ended_conflict() {
+    let check = |request: Value, response: Response, findings: &mut Findings| {
+        let mut world = with_conflict_in_limit();
+        let open = Open::before(&mut world, Core, "POST /v1/publish");
+        publish(&mut world, &json!({ "limit": 4 }));
+        open.check(&mut world, Core, &json!({ "payload": request }), &response, findings);
+    };
+
+    assert_finds(conflicts::UNNAMED, ["change_discarded", "past_changed"], |code, findings| {
+        let response = Response { confirmed: vec![code.to_owned()], ..success(Value::Null) };
+        check(json!({ "title": "Trips" }), response, findings);
+    });
+    assert_finds(conflicts::UNNOTICED, ["conflict", "name"], |code, findings| {
+        let warned = json!({ "warnings": ["a conflict"], "warning_codes": [code] });
+        check(json!({ "limit": 4 }), success(warned), findings);
+    });
+}
+
+#[test]
 fn a_change_of_an_unnamed_field_is_found() {
     let mut world = start();
     let before = world.get(BOB, "/v1/policies/A");
@@ -305,6 +325,18 @@ fn start() -> World {
         json!({ "policy_id": "A", "title": "Travel", "start_date": "2090-03-01", "limit": 1 });
     let body = json!({ "type": "policy_start", "payload": payload });
     world.expect(Core.operator(), "POST /v1/publish", &body);
+    world.settle();
+    world
+}
+
+/// Boston and Core have changed the limit of policy A during a partition.
+fn with_conflict_in_limit() -> World {
+    let mut world = start();
+    Office::ALL.into_iter().for_each(|other| world.network.cut(Boston, other));
+    let body = json!({ "type": "policy_update", "payload": { "policy_id": "A", "limit": 2 } });
+    world.expect(Boston.operator(), "POST /v1/publish", &body);
+    publish(&mut world, &json!({ "limit": 3 }));
+    world.reconnect();
     world.settle();
     world
 }

@@ -429,6 +429,11 @@ impl Response {
         !self.confirmed.is_empty()
     }
 
+    /// Whether the writer was asked about this kind of effect, and confirmed it.
+    pub(crate) fn has_confirmed(&self, code: &str) -> bool {
+        self.confirmed.iter().any(|confirmed| confirmed == code)
+    }
+
     /// Whether the write succeeded, and its outcomes name no field that it left out.
     pub(crate) fn is_complete(&self) -> bool {
         let is_left_out = |outcome: &Value| outcome["outcome"] == "not_applied";

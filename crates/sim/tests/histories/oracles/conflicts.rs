@@ -10,8 +10,11 @@ use crate::histories::stored::{AMENDMENTS, FROM, STATUS, conflict_fields};
 use crate::histories::views;
 use crate::histories::world::{Response, World, day, items, text};
 
-const UNNAMED: Fault = Fault(Rule::NothingElseChanges, "another field's conflict ends");
-const UNNOTICED: Fault = Fault(Rule::NothingElseChanges, "a conflict ends unnoticed");
+/// The code of a question about ending a conflict.
+pub(super) const DISCARDED: &str = "change_discarded";
+
+pub(crate) const UNNAMED: Fault = Fault(Rule::NothingElseChanges, "another field's conflict ends");
+pub(crate) const UNNOTICED: Fault = Fault(Rule::NothingElseChanges, "a conflict ends unnoticed");
 const UNDECIDED: Fault = Fault(Rule::RejectedTextStaysOut, "it is adopted before its decision");
 
 /// The conflicts between edits that an office listed before a request.
@@ -33,7 +36,7 @@ impl Open {
         response: &Response,
         findings: &mut Findings,
     ) {
-        if self.0.is_empty() || response.is_confirmed() {
+        if self.0.is_empty() || response.has_confirmed(DISCARDED) {
             return;
         }
         let after = between_edits(world, office);
@@ -44,11 +47,16 @@ impl Open {
                     new["id"] == old["id"] || new["uid"] == old["uid"] && new["kind"] != "field"
                 })
         };
+        // A deletion returns the event, and has its warnings in a header, without codes.
+        let is_reported = match request {
+            Value::Null => !response.warnings().is_empty(),
+            _ => response.warning_codes().contains(&"conflict"),
+        };
         for ended in self.0.iter().filter(|old| !is_settled(old)) {
             if !names_field(request, ended) {
                 findings.add(UNNAMED, ended.to_string());
             }
-            if !response.warnings().contains("conflict") {
+            if !is_reported {
                 findings.add(UNNOTICED, ended.to_string());
             }
         }

@@ -152,7 +152,7 @@ pub(crate) fn check(
 ) {
     let changed = Terms::of(&before["content"]).differences(&Terms::of(&after["content"]));
     let is_adopted = ["published", "approved"].contains(&text(&before["stage"]));
-    let is_deliberate = response.confirmed.iter().any(|code| code == "resend");
+    let is_deliberate = response.has_confirmed("resend");
 
     for (name, novelty) in novelties {
         // A new day is left out too if it would cross the other day, which stays.

@@ -46,8 +46,8 @@ pub(crate) fn unless_confirmed(
     check(&mut surprises);
 
     for surprise in surprises.found {
-        let codes = codes_of(surprise.fault);
-        if !response.confirmed.iter().any(|code| codes.contains(&code.as_str())) {
+        let is_confirmed = codes_of(surprise.fault).iter().any(|code| response.has_confirmed(code));
+        if !is_confirmed {
             let evidence = format!("{}\n  confirmed {:?}", surprise.evidence, response.confirmed);
             findings.add(surprise.fault, evidence);
         }

@@ -3,6 +3,7 @@
 use jiff::civil::Date;
 use serde_json::Value;
 
+use super::conflicts::DISCARDED;
 use super::merges::is_about_amendment;
 use super::{Fault, Findings, Rule};
 use crate::histories::passages::{Field, WorkingCopies};
@@ -52,7 +53,7 @@ impl Waiting {
         self.field.clone_from(after);
         // Keeping a removed amendment keeps its values. Choosing a value is an edit, which can end a conflict if its writer confirms that.
         let is_decided = text(&resolved["path"]).ends_with("removed")
-            || !is_about_amendment(resolved) && response.is_confirmed();
+            || !is_about_amendment(resolved) && response.has_confirmed(DISCARDED);
         let is_offered = after.on(self.day).contains(&self.passage)
             || after.rivals().any(|rival| rival.contains(&self.passage));
         if is_decided || is_offered || !self.is_in_earlier_period() {

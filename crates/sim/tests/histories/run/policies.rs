@@ -362,7 +362,7 @@ impl Run {
         if !response.is_success() {
             return read_back::refusal(body, &response, &mut self.findings);
         }
-        if is_unseen && !response.is_confirmed() {
+        if is_unseen && !response.has_confirmed("unseen_changes") {
             self.findings.add(requests::UNSEEN, response.text());
         }
         let after = Snapshot::take(&mut self.world, by.0);
