@@ -173,6 +173,36 @@ fn only_a_confirmation_of_its_kind_excuses_a_rewritten_past() {
 }
 
 #[test]
+fn a_moved_day_excuses_no_effect_of_another_term() {
+    let meeting = |time: &str| json!({ "time": time, "timeZone": ZONE, "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=TU" });
+    let cases = [
+        (surprises::PAST_MEETING, "fasti:meeting", [meeting("09:00"), meeting("13:00")]),
+        (surprises::MARK, "fasti:implement_by", [json!("2090-03-10"), json!("2090-08-01")]),
+    ];
+
+    for (fault, name, values) in cases {
+        assert_finds(fault, values.each_ref(), |value, findings| {
+            let mut world = start();
+            publish(&mut world, &json!({ name: values[0] }));
+            let yesterday = Snapshot::take(&mut world, Core);
+            world.skip_days(1);
+            world.settle();
+            let before = Snapshot::take(&mut world, Core);
+
+            let payload = json!({ "policy_id": "A", "end_date": "2090-12-31", name: value });
+            let body = json!({ "type": "policy_update", "payload": payload });
+            world.expect(Core.operator(), "POST /v1/publish?confirm=true", &body);
+            let after = Snapshot::take(&mut world, Core);
+
+            let act =
+                Act { policy: "A", yesterday: Some(&yesterday), before: &before, after: &after };
+            let fields = payload.as_object().unwrap();
+            Write { act, fields, old_terms: &Fields::new() }.check(findings);
+        });
+    }
+}
+
+#[test]
 fn only_a_confirmation_of_its_kind_excuses_an_ended_conflict() {
     let check = |request: Value, response: Response, findings: &mut Findings| {
         let mut world = with_conflict_in_limit();

@@ -16,6 +16,8 @@ pub(crate) const STATUS: &str = "fasti:status";
 pub(crate) const AMENDMENTS: &str = "fasti:amendments";
 pub(crate) const STAY: &str = "fasti:suspended";
 pub(crate) const MEETING: &str = "fasti:meeting";
+pub(crate) const AUDIENCE: &str = "fasti:offices";
+pub(crate) const DUE: &str = "fasti:implement_by";
 
 /// The members of `fasti:policy`, and their names in a payload.
 const MEMBERS: [(&str, &str); 9] = [

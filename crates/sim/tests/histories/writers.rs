@@ -17,6 +17,9 @@ fn a_surprise_waits_for_its_confirmation_except_on_the_day_of_adoption() {
         update(&json!({ "fasti:meeting": meeting })),
         update(&json!({ "fasti:implement_by": "2090-08-01" })),
         decide(bob(Core), "propose"),
+        // A new day names only its own effects.
+        update(&json!({ "start_date": "2090-03-02", "fasti:meeting": meeting })),
+        update(&json!({ "end_date": "2090-12-31", "fasti:implement_by": "2090-08-01" })),
     ];
     let overdue = [start(), update(&json!({ "fasti:implement_by": "2090-03-10" }))];
 

@@ -14,14 +14,14 @@ use super::resends::Publication;
 use super::{Fault, Findings, Rule};
 use crate::histories::icalendar::Occurrence;
 use crate::histories::step::{Fields, Office};
-use crate::histories::stored::{AMENDMENTS, DAYS, STATUS, STAY, Terms};
+use crate::histories::stored::{AMENDMENTS, AUDIENCE, DAYS, DUE, MEETING, STATUS, STAY, Terms};
 use crate::histories::views::{Agenda, Snapshot, plain};
 use crate::histories::world::{Response, day, items, text};
 
 pub(crate) const PAST_STANDING: Fault = fault("a past standing changes");
-const PAST_MEETING: Fault = fault("a past meeting changes");
+pub(crate) const PAST_MEETING: Fault = fault("a past meeting changes");
 const OUT_OF_FORCE: Fault = fault("a running policy goes out of force");
-const MARK: Fault = fault("a mark is cleared");
+pub(crate) const MARK: Fault = fault("a mark is cleared");
 pub(crate) const OTHER_FIELD: Fault = fault("a field that the request lacks changes");
 const PAST_DEADLINE: Fault = fault("a past deadline changes");
 const EARLIER_DEADLINE: Fault = fault("a dated write changes earlier deadlines");
@@ -111,7 +111,7 @@ impl Act<'_> {
     pub(crate) fn check_marks(&self, findings: &mut Findings) {
         let Self { policy, before, after, .. } = *self;
         let Some(yesterday) = self.settled() else { return };
-        if self.moves_days() {
+        if self.moves_days_but_keeps(&[DUE, AUDIENCE, STAY]) {
             return;
         }
         let is_marked =
@@ -170,7 +170,15 @@ impl Act<'_> {
         }
     }
 
-    /// A new first or last day names all that follows from it, also when it is approved or undone.
+    /// A new first or last day names all that follows from it, also when it is approved or undone. It does not name what follows from
+    /// another term, such as a mark that a new due date clears.
+    fn moves_days_but_keeps(&self, terms: &[&str]) -> bool {
+        let [old, new] = [self.before, self.after].map(|snapshot| {
+            Terms::adopted(snapshot.policies.get(self.policy).unwrap_or(&Value::Null))
+        });
+        self.moves_days() && terms.iter().all(|name| old.values(name) == new.values(name))
+    }
+
     fn moves_days(&self) -> bool {
         let [old, new] = [self.before, self.after].map(|snapshot| {
             let report = snapshot.policies.get(self.policy).unwrap_or(&Value::Null);
@@ -205,12 +213,23 @@ impl Write<'_> {
 
         let Some(yesterday) = self.act.settled() else { return };
         self.check_past_standings(findings);
-        let names_days = DAYS.into_iter().any(|name| self.changes(name));
-        if !names_days || !self.act.moves_days() {
-            self.check_past_calendar(&yesterday.agenda, findings);
+        self.check_past_calendar(&yesterday.agenda, findings);
+        self.act.check_marks(findings);
+        if !self.postpones() {
             self.act.check_in_force(findings);
-            self.act.check_marks(findings);
         }
+    }
+
+    /// Whether the policy stays adopted, with a future first day that the request names.
+    fn postpones(&self) -> bool {
+        let Act { policy, after, .. } = self.act;
+        self.new_day("start_date") > Some(after.today) && after.is_adopted(policy)
+    }
+
+    /// The request's value for the first or the last day, if it is another day than before.
+    fn new_day(&self, name: &str) -> Option<Date> {
+        let sent = day(self.fields.get(name)?)?;
+        self.changes(name).then_some(sent)
     }
 
     fn changes(&self, name: &str) -> bool {
@@ -260,8 +279,7 @@ impl Write<'_> {
             findings.add(IGNORED_STATUS, format!("{:?}", self.fields));
         }
 
-        let last_day = self.fields.get("end_date").and_then(day);
-        let has_later_last_day = self.changes("end_date") && last_day > Some(before.today);
+        let has_later_last_day = self.new_day("end_date") > Some(before.today);
         if has_later_last_day && is_canceled && !was_canceled {
             findings.add(EARLY_CANCELLATION, format!("{:?}", self.fields));
         }
@@ -273,8 +291,15 @@ impl Write<'_> {
         let meetings = agendas.map(|agenda| self.unnamed_starts(agenda.meetings(policy)));
         let deadlines = agendas.map(|agenda| self.unnamed_starts(agenda.deadlines(policy)));
 
-        for (fault, [earlier, old, new]) in [(PAST_MEETING, meetings), (PAST_DEADLINE, deadlines)] {
-            if earlier == old {
+        // The first day anchors a meeting's rule, and its standing decides about the deadlines before it.
+        let names_days = DAYS.into_iter().any(|name| self.changes(name));
+        let kinds = [
+            (PAST_MEETING, meetings, &[MEETING, AUDIENCE, STAY][..]),
+            (PAST_DEADLINE, deadlines, &[AUDIENCE, STAY][..]),
+        ];
+        for (fault, [earlier, old, new], terms) in kinds {
+            let follows_from_move = names_days && self.act.moves_days_but_keeps(terms);
+            if earlier == old && !follows_from_move {
                 findings.compare_sets(fault, policy, &old, &new);
             }
         }
