@@ -237,6 +237,23 @@ fn a_change_of_an_unnamed_field_is_found() {
 }
 
 #[test]
+fn an_import_excuses_only_the_row_that_it_skips_or_refuses() {
+    let mut world = start();
+    let policy = world.get(BOB, "/v1/policies/A");
+    let terms = world.get(BOB, "/v1/policies/A/terms");
+    let cells = Fields::from_iter([("title".to_owned(), json!("Trips"))]);
+
+    for list in ["warnings", "problems"] {
+        assert_finds(read_back::fault("an import"), ["A", "B"], |item, findings| {
+            let message = json!({ "item": item, "code": "row_skipped" });
+            let report = success(json!({ "skipped": 1, list: [message] }));
+            let applied = read_back::imported(&mut world, BOB, "A", [&policy; 2], &cells, &report);
+            read_back::terms("an import", &applied, &terms, findings);
+        });
+    }
+}
+
+#[test]
 fn a_refusal_that_writes_is_found() {
     let mut world = start();
     let refusal = Response { status: 409, ..success(Value::Null) };

@@ -48,29 +48,30 @@ pub(crate) fn is_undo_complete(response: &Response) -> bool {
     response.is_success() && items(&response.json["events"]).iter().all(is_undone)
 }
 
-/// The changed cells of an imported row that must read back. An import has counts and `problems` in place of outcomes.
+/// The changed cells of an imported row that must read back. An import has messages about its rows in place of outcomes.
 ///
 /// `before` and `after` are the policy's resource.
 pub(crate) fn imported(
     world: &mut World,
     by: Actor,
+    policy: &str,
     [before, after]: [&Value; 2],
     cells: &Fields,
     report: &Response,
 ) -> Fields {
     // A row is refused whole, for example if its policy was erased or belongs to another source.
-    let has_refusal = counts(report, "skipped") || !items(&report.json["problems"]).is_empty();
-    if has_refusal && before["etag"] == after["etag"] {
+    if is_row_refused(policy, report) && before["etag"] == after["etag"] {
         return Fields::new();
     }
 
     // A value that the policy had earlier comes from an outdated file. Only a day can recur, because texts are unique.
     let path = format!("/v1/events/{}/history?limit=1000", text(&after["uid"]));
     let history = world.find(by.0.operator(), &path).to_string();
+    let keeps_edits = counts(report, "kept") && has_row_message(policy, "value_kept", report);
     let mut cells = cells.clone();
     cells.retain(|name, value| {
         let is_outdated = name == "start_date" && history.contains(text(value));
-        !(is_outdated && counts(report, "kept"))
+        !(is_outdated && keeps_edits)
     });
     cells
 }
@@ -79,6 +80,20 @@ pub(crate) fn imported(
 pub(crate) fn is_row_pending(policy: &Value, report: &Response) -> bool {
     let is_unadopted = ["draft", "proposed", "rejected"].contains(&text(&policy["stage"]));
     counts(report, "pending") && (is_unadopted || policy["changed"] == true)
+}
+
+/// Whether an import lists a policy's row among its problems, or counts it as skipped.
+fn is_row_refused(policy: &str, report: &Response) -> bool {
+    let has_problem =
+        items(&report.json["problems"]).iter().any(|problem| problem["item"] == policy);
+    let is_skipped = counts(report, "skipped") && has_row_message(policy, "row_skipped", report);
+    has_problem || is_skipped
+}
+
+/// A count does not say which rows it includes, so it needs a message with the row's ID.
+fn has_row_message(policy: &str, code: &str, report: &Response) -> bool {
+    let mut messages = items(&report.json["warnings"]).iter();
+    messages.any(|message| message["item"] == policy && message["code"] == code)
 }
 
 fn counts(report: &Response, name: &str) -> bool {
@@ -154,9 +169,9 @@ pub(crate) fn edition(
             .map_or("draft", |report| text(&report["compliance"]["standing"]))
     });
     let stated = response.json["standings"].as_object().and_then(|counts| counts.keys().next());
-    let is_held = ["pending", "skipped", "kept"].into_iter().any(|name| counts(response, name));
-    let is_applied =
-        response.is_success() && !is_held && items(&response.json["problems"]).is_empty();
+    // The file has only this row.
+    let is_held = ["pending", "kept"].into_iter().any(|name| counts(response, name));
+    let is_applied = response.is_success() && !is_held && !is_row_refused(policy, response);
     let is_kept_in_force = status == "Repealed" && after == "in_force" && is_applied;
     if stated.is_some_and(|stated| stated != after)
         || status != "Active" && before == "draft" && after == "in_force"

@@ -576,6 +576,7 @@ impl Run {
             IMPORT => read_back::imported(
                 &mut self.world,
                 change.by,
+                policy,
                 [&old_resource, &resource],
                 fields,
                 &response,
