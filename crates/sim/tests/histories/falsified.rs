@@ -11,7 +11,7 @@ use super::oracles::erasure::Texts;
 use super::oracles::evidence::{self, Audits};
 use super::oracles::invitations::{self, InviteeEdit, Responses};
 use super::oracles::network_document::Served;
-use super::oracles::outcomes::{Sent, SentTimes};
+use super::oracles::outcomes::{self, Sent, SentTimes};
 use super::oracles::refusals::{self, Untouched};
 use super::oracles::resends::Publication;
 use super::oracles::rooms::{self, Locations};
@@ -147,6 +147,21 @@ fn a_newer_change_of_one_field_excuses_no_other() {
         let sent = Sent { by: BOB, policy: "A", fields, time, has_base: false, entries };
         SentTimes::default().check(&sent, &response, &terms, findings);
     });
+}
+
+#[test]
+fn a_pending_outcome_for_a_dropped_or_adopted_value_is_found() {
+    let mut world = start();
+    publish(&mut world, &json!({ "limit": 2, "fasti:review": "proposal" }));
+    let outcome = json!({ "field": "limit", "outcome": "pending", "reason": "It awaits approval" });
+    let response = success(json!({ "outcomes": [outcome] }));
+
+    for wrong in [1, 3] {
+        assert_finds(outcomes::NOT_PENDING, [2, wrong], |limit, findings| {
+            let fields = Fields::from_iter([("limit".to_owned(), json!(limit))]);
+            outcomes::still_pending(&mut world, BOB, "A", &fields, &response, findings);
+        });
+    }
 }
 
 #[test]

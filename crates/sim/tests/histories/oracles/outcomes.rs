@@ -5,10 +5,15 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::{Findings, read_back};
+use super::{Fault, Findings, read_back};
 use crate::histories::step::{Actor, FIRST_DAY, Fields, Office, User};
-use crate::histories::stored::{AMENDMENTS, DAYS, STATUS, field_name};
-use crate::histories::world::{Response, items, text};
+use crate::histories::stored::{AMENDMENTS, DAYS, FROM, STATUS, field_name};
+use crate::histories::views;
+use crate::histories::world::{Response, World, items, text};
+
+pub(crate) const NOT_PENDING: Fault = read_back::fault(PENDING);
+
+const PENDING: &str = "a pending outcome";
 
 /// A request that has outcomes.
 pub(crate) struct Sent<'a> {
@@ -75,8 +80,8 @@ impl SentTimes {
             let is_right = match outcome {
                 "not_applied" => has_base || is_late && overtaken.contains(&name),
                 _ if is_superseded => false,
-                // An applied write can repeat the value of a pending change.
-                "pending" => response.is_pending() || !response.reason(name).is_empty(),
+                // `still_pending` checks it, unless the whole write is pending.
+                "pending" => true,
                 // Beside a pending change, a publication can repeat a term that is in force.
                 "applied" => !(has_base && response.is_pending()),
                 "conflict" => has_base && !is_ancient,
@@ -124,6 +129,36 @@ impl SentTimes {
 
 fn millisecond(value: &Value) -> Option<Timestamp> {
     Timestamp::from_millisecond(value.as_i64()?).ok()
+}
+
+/// A write that took effect can repeat the value of a pending change. Only such a field is `pending`: the working copy has its value,
+/// and the adopted terms do not.
+pub(crate) fn still_pending(
+    world: &mut World,
+    by: Actor,
+    policy: &str,
+    fields: &Fields,
+    response: &Response,
+    findings: &mut Findings,
+) {
+    let day = read_back::day_of(fields, world.today());
+    let is_pending = |(name, _): &(&String, &Value)| {
+        let mut outcomes = read_back::outcomes_of(name, response);
+        outcomes.any(|outcome| outcome == "pending")
+    };
+
+    for (name, value) in fields.iter().filter(is_pending) {
+        let mut field = Fields::from_iter([(name.clone(), value.clone())]);
+        field.extend(fields.get(FROM).map(|from| (FROM.to_owned(), from.clone())));
+        read_back::working_copy(world, by, policy, PENDING, &field, findings);
+
+        let mut differences = Findings::default();
+        let adopted = views::terms(world, by.0, policy, day);
+        read_back::terms(PENDING, &field, &adopted, &mut differences);
+        if differences.found.is_empty() {
+            findings.add(NOT_PENDING, format!("{name} is {value} already: {}", response.json));
+        }
+    }
 }
 
 /// Each text that a user changed in an existing event has an outcome, which reading the event confirms. Generated

@@ -31,15 +31,19 @@ pub(crate) fn applied(fields: &Fields, response: &Response) -> Fields {
 
 /// Whether an outcome says that a field or one of its members was not written, or awaits approval although the write does not.
 pub(crate) fn is_held_back(name: &str, response: &Response) -> bool {
-    items(&response.json["outcomes"]).iter().any(|outcome| {
-        let is_about_field = text(&outcome["field"]).split('/').next() == Some(name);
-        let is_held = match text(&outcome["outcome"]) {
-            "not_applied" => true,
-            "pending" => !response.is_pending(),
-            _ => false,
-        };
-        is_about_field && is_held
+    outcomes_of(name, response).any(|outcome| match outcome {
+        "not_applied" => true,
+        "pending" => !response.is_pending(),
+        _ => false,
     })
+}
+
+/// The outcomes of a field and of its members.
+pub(crate) fn outcomes_of<'a>(name: &str, response: &'a Response) -> impl Iterator<Item = &'a str> {
+    let is_about_field =
+        move |outcome: &&Value| text(&outcome["field"]).split('/').next() == Some(name);
+    let all = items(&response.json["outcomes"]).iter();
+    all.filter(is_about_field).map(|outcome| text(&outcome["outcome"]))
 }
 
 /// Whether an undo succeeded, and names no field that it kept and no event at which it failed.

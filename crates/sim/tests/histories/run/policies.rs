@@ -11,7 +11,7 @@ use crate::histories::oracles::adopted::{self, Outputs};
 use crate::histories::oracles::conflicts;
 use crate::histories::oracles::filters::{self, Publication};
 use crate::histories::oracles::merges::Save;
-use crate::histories::oracles::outcomes::Sent;
+use crate::histories::oracles::outcomes::{self, Sent};
 use crate::histories::oracles::reasons::Reasoned;
 use crate::histories::oracles::surprises::Act;
 use crate::histories::oracles::times::LEAD_MAX;
@@ -599,6 +599,8 @@ impl Run {
             Outputs::compare(sides, policy, &mut self.findings);
             return None;
         }
+        let findings = &mut self.findings;
+        outcomes::still_pending(&mut self.world, change.by, policy, fields, &response, findings);
         let new = read(self);
 
         // An upcoming policy shows the terms of its first day. A value for an earlier period reads back only there.
