@@ -188,6 +188,50 @@ fn only_a_confirmation_of_its_kind_excuses_a_rewritten_past() {
 }
 
 #[test]
+fn new_days_for_a_policy_that_stays_canceled_are_found() {
+    assert_finds(surprises::STAYS_CANCELED, ["policy_start", "policy_update"], |kind, findings| {
+        let mut world = start();
+        world.expect(Core.operator(), "DELETE /v1/events/policy-A", &Value::Null);
+        let before = Snapshot::take(&mut world, Core);
+
+        let payload = json!({ "policy_id": "A", "start_date": "2090-05-01" });
+        let body = json!({ "type": kind, "payload": payload });
+        world.expect(Core.operator(), "POST /v1/publish?confirm=true", &body);
+        let after = Snapshot::take(&mut world, Core);
+
+        let act = Act { policy: "A", yesterday: None, before: &before, after: &after };
+        let fields = payload.as_object().unwrap();
+        Write { act, fields, old_terms: &Fields::new() }.check(findings);
+    });
+}
+
+#[test]
+fn a_revoked_successor_that_leaves_no_policy_in_force_is_found() {
+    // The predecessor applies until its successor starts.
+    assert_finds(
+        surprises::NEITHER_IN_FORCE,
+        ["2090-05-01", "2090-03-10"],
+        |first_day, findings| {
+            let mut world = start();
+            let payload = json!({ "policy_id": "B", "start_date": first_day });
+            world.expect(
+                BOB,
+                "POST /v1/publish",
+                &json!({ "type": "policy_start", "payload": payload }),
+            );
+            let approver = Actor(Core, User::Ann);
+            world.expect(approver, "POST /v1/policies/B/approve", &json!({ "supersedes": ["A"] }));
+            let before = Snapshot::take(&mut world, Core);
+
+            world.expect(approver, "POST /v1/policies/B/revoke?confirm=true", &json!({}));
+            let after = Snapshot::take(&mut world, Core);
+            Act { policy: "B", yesterday: None, before: &before, after: &after }
+                .check_succession(findings);
+        },
+    );
+}
+
+#[test]
 fn a_moved_day_excuses_no_effect_of_another_term() {
     let meeting = |time: &str| json!({ "time": time, "timeZone": ZONE, "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=TU" });
     let cases = [

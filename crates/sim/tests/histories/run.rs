@@ -510,11 +510,13 @@ impl Run {
     }
 
     fn cancel_event(&mut self, by: Actor, uid: &str) {
+        let before = Snapshot::take(&mut self.world, by.0);
         let response = self.write(by, &format!("DELETE /v1/events/{uid}"), &Value::Null);
         if !response.is_success() || response.is_pending() {
             return;
         }
         let after = Snapshot::take(&mut self.world, by.0);
+        self.check_surprises(by.0, &response, [&before, &after]);
         if let Some(shown) = after.agenda.occurrences.iter().find(|shown| shown.uid == uid) {
             self.findings
                 .add(read_back::fault("a deletion"), format!("The agenda still has {shown:?}"));

@@ -11,7 +11,7 @@ use jiff::civil::{Date, DateTime};
 use serde_json::Value;
 
 use super::resends::Publication;
-use super::{Fault, Findings, Rule};
+use super::{Fault, Findings, Rule, read_back};
 use crate::histories::icalendar::Occurrence;
 use crate::histories::step::{Fields, Office};
 use crate::histories::stored::{AMENDMENTS, AUDIENCE, DAYS, DUE, MEETING, STATUS, STAY, Terms};
@@ -30,6 +30,9 @@ const SIGN_OFF: Fault = fault("a sign-off stops counting");
 const BOTH_IN_FORCE: Fault = fault("both a policy and its successor are in force");
 const OTHER_DEADLINE: Fault = fault("another policy's deadline is canceled");
 const EARLY_CANCELLATION: Fault = fault("a cancellation does not wait for its last day");
+pub(crate) const STAYS_CANCELED: Fault = fault("a policy with new days stays canceled");
+pub(crate) const NEITHER_IN_FORCE: Fault =
+    fault("neither a policy nor its predecessor is in force");
 const IGNORED_STATUS: Fault = Fault(Rule::WritesReadBack, "a status is ignored");
 
 const fn fault(effect: &'static str) -> Fault {
@@ -47,7 +50,10 @@ pub(crate) fn unless_confirmed(
 
     for surprise in surprises.found {
         let is_confirmed = codes_of(surprise.fault).iter().any(|code| response.has_confirmed(code));
-        if !is_confirmed {
+        // A late `policy_start` can lose against the cancellation, while its days apply.
+        let has_outcome =
+            surprise.fault == STAYS_CANCELED && read_back::is_held_back(STATUS, response);
+        if !is_confirmed && !has_outcome {
             let evidence = format!("{}\n  confirmed {:?}", surprise.evidence, response.confirmed);
             findings.add(surprise.fault, evidence);
         }
@@ -65,6 +71,8 @@ fn codes_of(surprise: Fault) -> &'static [&'static str] {
         STAY_LIFTED => &["stay_lifted"],
         MARK | SIGN_OFF => &["duty_cleared"],
         BOTH_IN_FORCE => &["both_in_force"],
+        NEITHER_IN_FORCE => &["neither_in_force"],
+        STAYS_CANCELED => &["stays_canceled"],
         EARLIER_DEADLINE | OTHER_DEADLINE => &["deadline_canceled"],
         _ => &[],
     }
@@ -139,8 +147,35 @@ impl Act<'_> {
         }
     }
 
-    /// A superseded policy does not return beside its successor.
+    /// An act on a policy leaves exactly one of it and its predecessor or successor in force.
     pub(crate) fn check_succession(&self, findings: &mut Findings) {
+        self.check_predecessors(findings);
+        self.check_successor(findings);
+    }
+
+    /// A running successor does not end while its predecessor stays superseded, unless another successor applies.
+    fn check_predecessors(&self, findings: &mut Findings) {
+        let Self { policy, before, after, .. } = *self;
+        let is_predecessor = |(_, report): &(&String, &Value)| report["superseded_by"] == policy;
+
+        for (predecessor, _) in before.policies.iter().filter(is_predecessor) {
+            for office in Office::ALL {
+                let is = |id: &str, standing: &str| after.row(id, office)["standing"] == standing;
+                let was_in_force = before.row(policy, office)["standing"] == "in_force";
+                let has_ended = was_in_force && is(policy, "cancelled");
+
+                // The report names only one successor, so any other policy may be a second one.
+                let is_any_in_force = after.policies.keys().any(|id| is(id, "in_force"));
+                if has_ended && is(predecessor, "superseded") && !is_any_in_force {
+                    findings
+                        .add(NEITHER_IN_FORCE, format!("{policy} and {predecessor} at {office}"));
+                }
+            }
+        }
+    }
+
+    /// A superseded policy does not return beside its successor.
+    fn check_successor(&self, findings: &mut Findings) {
         let Self { policy, before, after, .. } = *self;
         let Some(report) = before.policies.get(policy) else { return };
         let Some(successor) = report["superseded_by"].as_str() else { return };
@@ -266,7 +301,7 @@ impl Write<'_> {
         }
     }
 
-    /// A request that names a last day or a status expects it to count.
+    /// A request that names days or a status expects them to count.
     fn check_cancellation(&self, findings: &mut Findings) {
         let Act { policy, before, after, .. } = self.act;
         let [was_canceled, is_canceled] = [before, after].map(|snapshot| {
@@ -282,6 +317,11 @@ impl Write<'_> {
         let has_later_last_day = self.new_day("end_date") > Some(before.today);
         if has_later_last_day && is_canceled && !was_canceled {
             findings.add(EARLY_CANCELLATION, format!("{:?}", self.fields));
+        }
+
+        let has_coming_day = DAYS.into_iter().any(|name| self.new_day(name) >= Some(before.today));
+        if has_coming_day && self.act.moves_days() && is_canceled && was_canceled {
+            findings.add(STAYS_CANCELED, format!("{:?}", self.fields));
         }
     }
 

@@ -292,6 +292,7 @@ impl Run {
         });
         let (response, after) = (self.record(response), Snapshot::take(&mut self.world, by.0));
         read_back::edition(row.policy, status, &response, [&before, &after], &mut self.findings);
+        self.check_surprises(by.0, &response, [&before, &after]);
         quiet::echo(&mut self.world, "an unchanged reimport", &file, &mut self.findings, |world| {
             world.request(by, &line, &headers, file.clone());
         });
@@ -416,6 +417,7 @@ impl Run {
         }
         let after = Snapshot::take(&mut self.world, by.0);
         effects::check(&mut self.world, &response.json, [&before, &after], &mut self.findings);
+        self.check_surprises(by.0, &response, [&before, &after]);
         let adopted = conflicts::undecided(&mut self.world, by.0, policy, &name);
         conflicts::check_order(&undecided, &adopted, &mut self.findings);
         names.remove(&name);
@@ -434,19 +436,30 @@ impl Run {
         let response = self.write(by, "POST /v1/undo", &body);
         let after = Snapshot::take(&mut self.world, by.0);
         effects::check(&mut self.world, &response.json, [&before, &after], &mut self.findings);
-        for policy in POLICIES {
-            let yesterday = self.yesterday.get(&by.0);
-            let act = Act { policy, yesterday, before: &before, after: &after };
-            surprises::unless_confirmed(&response, &mut self.findings, |found| {
-                act.check_marks(found);
-            });
-        }
+        self.check_surprises(by.0, &response, [&before, &after]);
         if read_back::is_undo_complete(&response)
             && let Some((step, author, original)) = self.undoable.take()
             && (step, author, steps) == (first + 1, by, 1)
         {
             read_back::undo(&original, &after, &mut self.findings);
         }
+    }
+
+    /// Looks for the surprises of an act that has no fields, such as an undo or the approval of one change.
+    pub(super) fn check_surprises(
+        &mut self,
+        office: Office,
+        response: &Response,
+        [before, after]: [&Snapshot; 2],
+    ) {
+        let yesterday = self.yesterday.get(&office);
+        surprises::unless_confirmed(response, &mut self.findings, |found| {
+            for policy in POLICIES {
+                let act = Act { policy, yesterday, before, after };
+                act.check_succession(found);
+                act.check_marks(found);
+            }
+        });
     }
 
     /// `period` is that of the only change that the decision names.

@@ -25,6 +25,7 @@ impl Run {
         let response = self.write(by, &line, &body);
         let after = Snapshot::take(&mut self.world, by.0);
         effects::check(&mut self.world, &response.json, [&before, &after], &mut self.findings);
+        self.check_surprises(by.0, &response, [&before, &after]);
 
         let fault = read_back::fault("an approved side");
         let has_ended = self.open_conflicts(by).iter().all(|open| open["id"] != conflict["id"]);
