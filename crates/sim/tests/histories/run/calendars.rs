@@ -79,7 +79,9 @@ impl Run {
         let is_repeat = self.last_edits.insert(format!("{place:?} {item:?}"), kind) == Some(kind);
         self.settle();
         let is_down = matches!(place, Place::Synced(office) if self.world.systems.borrow().down.contains(&office));
-        if is_down || self.lists_a_problem(place) {
+        let mut names = Vec::from_iter(original.into_iter().chain(&saved).map(Calendar::uid));
+        names.extend(found.map(|(path, _)| path.as_str()));
+        if is_down || self.is_held_or_refused(place, &names) {
             return;
         }
         // Invitations get no note, so this replaces reading back.
@@ -335,11 +337,20 @@ impl Run {
         items(&self.world.get(office.operator(), "/v1/conflicts")["conflicts"]).len()
     }
 
-    /// An edit that was undone also needs a note in its copy, so that warning excuses nothing.
-    fn lists_a_problem(&mut self, place: Place) -> bool {
+    /// Whether a synced calendar's subscription lists an item, by one of its UIDs or its path, as held or refused.
+    ///
+    /// No other warning there excuses an edit. One that was undone needs a note in its copy.
+    fn is_held_or_refused(&mut self, place: Place, names: &[&str]) -> bool {
         let Place::Synced(office) = place else { return false };
         let subscription =
             self.world.get(office.operator(), &format!("/v1/subscriptions/{SYNCED}"));
-        subscription["problem"].as_str().is_some_and(|problem| !problem.starts_with("an edit of"))
+        let problem = subscription["problem"].as_str().unwrap_or_default();
+
+        let is_left_out =
+            problem.contains("held for a decision") || problem.contains("cannot import");
+        // Only the first refused item is named.
+        let is_listed =
+            problem.ends_with(" more)") || names.iter().any(|name| problem.contains(name));
+        is_left_out && is_listed
     }
 }
