@@ -1,7 +1,8 @@
-//! Feature levels 4 and 5 between offices: values merge by their parts, and the author's time decides.
+//! Feature levels 4 to 6 between offices: values merge by their parts, and the author's time decides.
 #![allow(clippy::unwrap_used)]
 
 mod annotations;
+mod any_field;
 mod authors;
 mod cards;
 mod carry;
@@ -11,6 +12,7 @@ mod copies;
 mod corrections;
 mod generated;
 mod lasting;
+mod level_six;
 mod orders;
 mod partial;
 mod prose;
@@ -194,7 +196,11 @@ impl Network {
     /// The values of each conflict.
     fn disputed(&mut self) -> Value {
         self.terms();
-        let conflicts = self.conflicts_at(self.core).into_iter();
+        self.disputed_at(self.core)
+    }
+
+    fn disputed_at(&mut self, office: OfficeId) -> Value {
+        let conflicts = self.conflicts_at(office).into_iter();
         let values =
             |one: ConflictView| Value::from_iter(one.values.into_iter().map(|side| side.value));
         conflicts.map(values).collect()

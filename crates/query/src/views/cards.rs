@@ -111,7 +111,8 @@ fn name_field(scope: Scope<'_>, uid: &str, path: &str, card: &mut ConflictCard) 
         card.field = paths::of_stored(path).map(|name| paths::split(&name).1.to_owned());
     }
 
-    card.value_and_object = nested::is_listed(scope.state.calendars, uid, path);
+    let reason = nested::listed(scope, uid, path).map(|found| found.reason());
+    card.value_and_object = reason == Some(nested::Reason::ValueAndObject);
     card.amendment = match locate(path) {
         Some((day, _)) if day != ORIGINAL => Some(day.to_string()),
         _ => None,

@@ -61,7 +61,7 @@ pub enum ConflictHint {
     Overwritten(String),
     /// The amendment's field at this path undoes a concurrent change to an earlier period.
     Outdated(String),
-    /// The field at this path has both a plain value and the members of an object.
+    /// The value at this path has versions that conflict whole, such as a plain value and an object.
     Nested(String),
     /// The event was canceled and edited concurrently.
     Canceled,

@@ -12,11 +12,13 @@
 //! 1. `ranking` picks each field's winner, such as the later of two titles.
 //! 2. `reconcile` combines values instead where it can, such as edits of two paragraphs of one text. The result is [`Merged`].
 //! 3. `newest` hides the values that would make a schedule that no office wrote, such as Boston's start in Denver's time zone.
+//!    It also hides those that lost to a newer removal (`clears`), or to another form of the same value (`wholes`).
 //!
 //! To merge only some edits, as for a past state, `edits` reapplies them without a document. Policies have long histories, so two
 //! indexes spare reading them: a [`Listing`] has an event's entries by kind, and [`Footprints`] have the fields that each writes.
 
 mod ancestry;
+pub(crate) mod clears;
 mod edit_set;
 pub(crate) mod edits;
 pub mod footprints;
@@ -25,12 +27,13 @@ mod newest;
 mod open;
 mod past;
 pub mod ranking;
-mod reconcile;
+pub(crate) mod reconcile;
 pub(crate) mod sign_off_entries;
 #[cfg(test)]
 mod tests;
 pub(crate) mod times;
 pub mod undecided;
+pub(crate) mod wholes;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;
@@ -42,6 +45,7 @@ use fasti_base::level::Level;
 use fasti_events::document::{Author, Document, Written};
 use fasti_events::event::FieldEdits;
 use fasti_events::overwrite;
+use fasti_events::privacy::Privacy;
 use fasti_events::time_fields::START;
 use fasti_model::policy_index::Extent;
 use fasti_policy as policy;
@@ -57,7 +61,7 @@ use self::listings::{LentListings, Listing, Listings};
 use self::newest::Newest;
 use self::open::{Open, Row};
 use self::ranking::{AuthorshipCache, Rules};
-use self::reconcile::{AcceptedEdits, Merged, RemovedGuest};
+use self::reconcile::{AcceptedEdits, HiddenDetails, Merged, RemovedGuest};
 use self::times::ScheduleWrites;
 use crate::caching::is_caching;
 
@@ -335,6 +339,7 @@ impl Documents {
             if !newest.is_empty() {
                 disputed.insert(START.to_owned());
             }
+            disputed.extend(newest.whole_paths().cloned());
             newest.apply(&mut merged.fields);
         }
         Some((merged.fields, disputed))
@@ -518,10 +523,46 @@ impl Documents {
         })
     }
 
-    /// Makes a new edit of a schedule in conflict write the whole schedule that its author saw. See [`Newest::complete`].
+    /// Whether an edit of level 6 may conflict with a concurrent one by a removal, or by the form of a value.
+    pub(crate) fn may_have_replaced_values(&self, graph: &Graph, uid: &str) -> bool {
+        self.rules(graph).has_level_6()
+            && self.read_document(graph, uid, |open| {
+                self.newest(graph, open, None).is_some_and(|newest| newest.has_clash)
+            })
+    }
+
+    /// `None` unless an edit of level 6 made the event private.
+    pub fn hidden_details(&self, graph: &Graph, uid: &str) -> Option<HiddenDetails> {
+        self.read_document(graph, uid, |open| {
+            let settings = open.document.as_ref().ok()?.values(Privacy::FIELD);
+            if !settings.iter().any(|setting| Privacy::is_restricted(Some(&setting.leaf))) {
+                return None;
+            }
+            self.merged(graph, open).hidden_details
+        })
+    }
+
+    /// Like [`Self::complete_edit`], for the whole values in an edit of the earlier version at `parents`.
+    pub fn complete_earlier_edit(
+        &self,
+        graph: &Graph,
+        uid: &str,
+        parents: &[Index],
+        edits: &mut FieldEdits,
+    ) {
+        if !self.rules(graph).has_level_6() {
+            return;
+        }
+        let known = self.edits(graph, uid).only(move |at| graph.is_ancestor(at, parents));
+        if let Some(merged) = known.merge() {
+            Newest::find(&merged, || known).complete_wholes(edits);
+        }
+    }
+
+    /// Makes a new edit of a schedule or a whole value in conflict write all that its author saw of it. See [`Newest::complete`].
     ///
     /// Opens the event, which is about to be edited.
-    pub fn complete_schedule(&mut self, graph: &Graph, uid: &str, edits: &mut FieldEdits) {
+    pub fn complete_edit(&mut self, graph: &Graph, uid: &str, edits: &mut FieldEdits) {
         self.open(graph, uid);
         self.read_document(graph, uid, |open| {
             if let Some(newest) = self.newest(graph, open, None) {
@@ -618,6 +659,13 @@ impl Documents {
         if self.rows.len() > OPEN_MAX {
             self.rows.clear();
         }
+    }
+}
+
+impl Changed {
+    /// Whether the event's privacy was edited, which can hide or uncover any of its details.
+    pub(crate) fn has_privacy(&self) -> bool {
+        self.paths.contains(Privacy::FIELD)
     }
 }
 

@@ -17,6 +17,7 @@ pub mod moved;
 pub mod nested;
 pub mod outdated;
 pub mod overruled;
+pub mod private_details;
 pub mod rejected;
 pub mod schedules;
 pub mod sides;
@@ -132,6 +133,7 @@ fn is_covered(calendars: &CalendarState, uid: &str, hint: &ConflictHint) -> bool
         ConflictHint::Field(path)
         | ConflictHint::Overwritten(path)
         | ConflictHint::Outdated(path)
+        | ConflictHint::Guest(path)
             if is_in_nested(calendars, uid, path) =>
         {
             true
@@ -176,6 +178,7 @@ impl EventHints<'_> {
     fn has_existence_conflict(&self, id: &str) -> bool {
         self.has(ConflictHint::Orphan(id.to_owned()))
             || self.has(ConflictHint::Dropped(id.to_owned()))
+            || self.has(ConflictHint::Nested(format!("{}/{id}", overrides::OVERRIDES)))
     }
 
     /// Whether a wider conflict covers the concurrent values of one field.
@@ -194,7 +197,7 @@ impl EventHints<'_> {
     }
 }
 
-/// Whether a path is, or is a member of, a field whose plain value conflicts with an object.
+/// Whether a path is, or is a member of, a value whose versions conflict whole.
 fn is_in_nested(calendars: &CalendarState, uid: &str, path: &str) -> bool {
     let parents = path.match_indices('/').map(|(end, _)| &path[..end]);
     parents.chain([path]).any(|outer| nested::is_listed(calendars, uid, outer))

@@ -18,6 +18,7 @@ use fasti_events::status::Status;
 use fasti_policy::{self as policy, POLICIES};
 use fasti_state::State;
 use fasti_state::calendars::private::Overlay;
+use fasti_state::rules::conflicts::private_details::is_decided_here;
 use fasti_state::rules::privacy::{changes_privacy, effective, has_private_part};
 use fasti_state::rules::{holds, policies};
 
@@ -99,10 +100,43 @@ pub(super) fn divide(
     };
 
     let mut shared_edits = event::replace(&shared, &new_shared);
+    for path in replaced_hidden_paths(state, uid, &edits, privacy) {
+        let value = new_shared.get(&path).cloned();
+        shared_edits.insert(path, value);
+    }
     // Resolving a conflict writes a value even if it is the winner already.
     edits.retain(|path, leaf| leaf.is_some() && new_shared.get(path) == leaf.as_ref());
     shared_edits.extend(edits);
     Ok((shared_edits, Some(update)))
+}
+
+/// The fields in which the edits replace values that the log has, but that a merge hides. `privacy` is the event's new one.
+fn replaced_hidden_paths(
+    state: State<'_>,
+    uid: &str,
+    edits: &FieldEdits,
+    privacy: Privacy,
+) -> Vec<String> {
+    let graph = state.log.graph();
+    let documents = state.calendars.documents();
+    let details = documents.hidden_details(graph, uid).map(|hidden| hidden.values);
+    let mut paths: Vec<String> = details.unwrap_or_default().into_keys().collect();
+
+    match privacy {
+        Privacy::Secret => return Vec::new(),
+        // The event is published as its owner has it.
+        Privacy::Public => {}
+        Privacy::Private => {
+            paths.retain(|path| edits.contains_key(path) && is_decided_here(state, uid));
+        }
+    }
+
+    // Choosing a clear removes the value that it hides.
+    let removed = edits.iter().filter(|(_, leaf)| leaf.is_none()).map(|(path, _)| path);
+    let is_live =
+        |path: &&String| is_shared(path) && !documents.values(graph, uid, path).is_empty();
+    paths.extend(removed.filter(is_live).cloned());
+    paths
 }
 
 /// Gives a public series the privacy of its private or secret occurrences, and returns a warning if it did. Fails if the

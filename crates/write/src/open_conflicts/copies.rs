@@ -78,7 +78,9 @@ pub(super) fn fields_to_mark(
 
     // An event that becomes private must lose its public details, and a mark would keep them readable as a side.
     if effect.has_private_details {
-        paths.retain(|path| is_public_in_private_event(path) && edits[path].is_some());
+        paths.retain(|path| {
+            is_public_in_private_event(path) && edits.get(path).is_some_and(Option::is_some)
+        });
     }
     paths
 }
@@ -156,9 +158,16 @@ impl CopyEdit<'_> {
     fn losses_in_field(&self, path: &str) -> Vec<String> {
         let NewEdit { scope, uid, .. } = self.new;
 
-        // A plain value conflicts with an object, as in `budget` and `budget/amount`. Each path of either holds a side.
         if nested::is_listed(scope.state.calendars, uid, path) {
-            return self.edits.keys().filter(|edited| covers(path, edited)).cloned().collect();
+            let mut edited = self.edits.keys().filter(|edited| covers(path, edited));
+            // A location or the like was removed and changed. One mark keeps the whole conflict.
+            if nested::is_entry(path) {
+                let is_changed = edited.any(|edited| !responses::is_response(edited));
+                let needs_mark = is_changed && self.differs_from_hidden_entry(path);
+                return if needs_mark { vec![path.to_owned()] } else { Vec::new() };
+            }
+            // A plain value conflicts with an object, as in `budget` and `budget/amount`. Each path of either holds a side.
+            return edited.cloned().collect();
         }
         // A policy's amendment conflicts with its earlier terms. Those have another path, which a mark here cannot keep.
         if outdated::is_listed(scope.state.calendars, uid, path) {
@@ -170,6 +179,14 @@ impl CopyEdit<'_> {
         }
 
         if self.discards_hidden_side(path) { vec![path.to_owned()] } else { Vec::new() }
+    }
+
+    /// Whether a version of the entry at `path` is neither the shown one nor the result of the edit.
+    fn differs_from_hidden_entry(&self, path: &str) -> bool {
+        let NewEdit { scope, uid, .. } = self.new;
+        let result = nested::whole_value(&event::edited(self.shown.clone(), self.edits), path);
+        let mut hidden = sides::of(scope, uid, path).into_iter().skip(1);
+        hidden.any(|(_, value)| value.map(|value| value.to_json()).unwrap_or_default() != result)
     }
 
     /// The losses for a conflict in the time of the whole event.

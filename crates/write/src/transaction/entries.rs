@@ -10,6 +10,7 @@ use fasti_events::parsed::Event;
 use fasti_events::place::{Place, known_as};
 use fasti_policy::id_in;
 use fasti_replication::bodies::approval::Approval;
+use fasti_replication::log::graph::Index;
 use fasti_replication::replica::{Branch, Draft};
 use fasti_replication::statement::annotation::Annotation;
 use fasti_replication::statement::{EventEdit, Statement};
@@ -99,15 +100,21 @@ impl Transaction<'_> {
         reason: String,
         branch: Option<Branch>,
     ) -> Result<EntryHash, CommandError> {
-        if branch.is_none() {
-            self.calendars.documents_mut().complete_schedule(self.log.graph(), uid, &mut edits);
+        let graph = self.log.graph();
+        let parents: Option<Vec<Index>> = branch
+            .as_ref()
+            .map(|branch| branch.parents.iter().filter_map(|hash| graph.index(hash)).collect());
+        let documents = self.calendars.documents_mut();
+        match &parents {
+            None => documents.complete_edit(graph, uid, &mut edits),
+            Some(parents) => documents.complete_earlier_edit(graph, uid, parents, &mut edits),
         }
         if let Some(watch) = &mut self.notes.watch {
             let state = State::new(self.log, self.calendars);
             watch.before_edit(state, &self.actor, uid, effect);
         }
 
-        let open = self.keep_conflicts(uid, &mut edits, effect, branch.as_ref());
+        let open = self.keep_conflicts(uid, &mut edits, effect, parents.as_deref());
         let annotation = self.annotate(uid, &edits, effect, branch.as_ref());
         let entry = self.append_edit(uid, edits, Annotation { reason, ..annotation }, branch)?;
 
@@ -132,18 +139,12 @@ impl Transaction<'_> {
         uid: &str,
         edits: &mut FieldEdits,
         effect: &mut EditImpact,
-        branch: Option<&Branch>,
+        parents: Option<&[Index]>,
     ) -> OpenConflicts {
         let scope = Scope::now(self.state());
         if let Some(resolution) = &self.resolution {
             resolution.annotate(scope, edits, effect);
         }
-
-        let parents = branch.map(|branch| {
-            Vec::from_iter(
-                branch.parents.iter().filter_map(|hash| scope.state.log.graph().index(hash)),
-            )
-        });
 
         // The user who resolves a conflict has seen it, whichever kind of change the choice takes.
         let is_from_copy = match self.resolution {
@@ -155,7 +156,7 @@ impl Transaction<'_> {
         let new = NewEdit {
             scope,
             uid,
-            parents: parents.as_deref(),
+            parents,
             resolved: self.resolution.as_ref().map(|resolution| &resolution.conflict),
             is_from_copy,
         };

@@ -23,9 +23,9 @@ fn a_value_and_an_object_are_one_conflict_between_whole_values() {
         for sides in [[&value, &object], [&object, &value]] {
             for keep in sides {
                 let mut network = Network::with_conflict(original.clone(), "budget", sides);
-                let shows_object = network.terms()["budget"].is_object();
-                let expected = if shows_object { [&object, &value] } else { [&value, &object] };
-                assert_eq!(network.disputed(), json!([expected]), "{original} {sides:?}");
+                let [older, newer] = sides;
+                assert_eq!(network.terms()["budget"], *newer, "{original}");
+                assert_eq!(network.disputed(), json!([[newer, older]]), "{original}");
 
                 network.resolve(network.core, keep.clone());
                 assert_eq!(network.disputed(), json!([]));

@@ -20,6 +20,7 @@ use fasti_replication::log::graph::Index;
 use fasti_state::State;
 use fasti_state::calendars::documents::edit_of;
 use fasti_state::rules::adoption::Scope;
+use fasti_state::rules::conflicts::nested::Reason;
 use fasti_state::rules::conflicts::{self, ADD, DROP, guests, moved, nested, sides};
 use fasti_state::rules::history;
 use serde_json::Value;
@@ -52,15 +53,8 @@ pub(super) fn field(state: State<'_>, uid: &str, path: &str) -> ConflictView {
 }
 
 fn field_problem(scope: Scope<'_>, uid: &str, path: &str, writes: &[sides::Side]) -> String {
-    if nested::is_listed(scope.state.calendars, uid, path) {
-        let shown = writes.first().and_then(|(_, leaf)| leaf.as_ref());
-        let form = match shown.is_some_and(|leaf| leaf.to_json().is_object()) {
-            true => "group",
-            false => "single value",
-        };
-        return format!(
-            "{path} was set both to a single value and to a group of fields; the {form} shows until this is resolved"
-        );
+    if let Some(found) = nested::listed(scope, uid, path) {
+        return whole_problem(found.reason(), path, writes);
     }
 
     let has_replaced_value = writes
@@ -72,6 +66,23 @@ fn field_problem(scope: Scope<'_>, uid: &str, path: &str, writes: &[sides::Side]
         format!("{path} was changed in a copy that lacked another change to it")
     } else {
         format!("{path} was edited concurrently at different offices")
+    }
+}
+
+fn whole_problem(reason: Reason, path: &str, writes: &[sides::Side]) -> String {
+    match reason {
+        Reason::Removal => format!("{path} was removed while another office changed it"),
+        Reason::Privacy => {
+            format!("{path} was changed at another office while the event was made private")
+        }
+        Reason::ValueAndObject => {
+            let shown = writes.first().and_then(|(_, leaf)| leaf.as_ref());
+            let is_group = shown.is_some_and(|leaf| leaf.to_json().is_object());
+            let form = if is_group { "group" } else { "single value" };
+            format!(
+                "{path} was set both to a single value and to a group of fields; the {form} shows until this is resolved"
+            )
+        }
     }
 }
 

@@ -15,9 +15,10 @@
 //! | 2 | A removal counts as a write |
 //! | 3 | Clearing a policy's term conflicts with a concurrent value |
 //! | 5 | So does removing an amendment's term. A replaced value that a merge would lose is offered again |
+//! | 6 | So does [clearing](super::clears) any field that users edit |
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_events::document::{Edit, Written, author, written_by};
 use fasti_events::event::{AMENDMENTS, FieldEdits, Flat, Leaf, LeafExt as _};
@@ -28,9 +29,11 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::statement::annotation::Cause;
 
 use super::ancestry::Ancestry;
+use super::clears;
 use super::edit_set::EditSet;
 use super::ranking::Rules;
 use super::reconcile::{AcceptedEdits, Merged, Variants};
+use super::wholes::{self, Whole};
 
 /// The limit on the concurrent writes to one field that are compared.
 const WRITES_MAX: usize = 16;
@@ -154,7 +157,7 @@ impl<'a> Edits<'a> {
         open
     }
 
-    /// The fields in which a write-back replaced another value unseen, and the terms that were cleared and set concurrently,
+    /// The fields in which a write-back replaced another value unseen, and those that were cleared and set concurrently,
     /// with the values and removals that await a decision. Those are ordered by counter, so each precedes its ancestors.
     pub fn overwritten(&self) -> BTreeMap<String, Vec<Side>> {
         let graph = self.rules.graph;
@@ -175,9 +178,32 @@ impl<'a> Edits<'a> {
     /// Whether a write replaced a different value that is still `open`, or is a removal that conflicts with one.
     fn overrides_another(&self, path: &str, (edit, value): &Side, open: &[Side]) -> bool {
         let is_clashing_removal = || value.is_none() && self.can_removal_conflict(path, *edit);
+        let clears = |(writer, other): &Side| match (value, other) {
+            (None, Some(other)) => clears::competes(self, path, *edit, (*writer, other)),
+            _ => false,
+        };
+        let replaces = |(old, _): &Side| self.rules.graph.is_ancestor(*old, &[*edit]);
+
         let mut different = open.iter().filter(|(_, other)| other != value);
-        different
-            .any(|(old, _)| self.rules.graph.is_ancestor(*old, &[*edit]) || is_clashing_removal())
+        different.any(|other| replaces(other) || is_clashing_removal() || clears(other))
+    }
+
+    /// The fields that a clear of level 6 hides.
+    pub(crate) fn cleared(&self) -> BTreeSet<String> {
+        if !self.rules.has_level_6() {
+            return BTreeSet::new();
+        }
+        clears::cleared(self, &self.latest(clears::is_edited_by_users))
+    }
+
+    /// The values that edits of level 6 left in several forms.
+    pub(crate) fn wholes(&self) -> Vec<Whole> {
+        if !self.rules.has_level_6() {
+            return Vec::new();
+        }
+        let mut found = wholes::find(self, &self.latest(|_| true));
+        found.retain(|whole| whole.is_level_6(self));
+        found
     }
 
     /// The values that a write-back among the `open` writes replaced, and that only edits concurrent with it have followed.
@@ -310,6 +336,7 @@ impl<'a> Edits<'a> {
     /// Applies the edits, ancestors first.
     fn replay(&self) -> AppliedEdits {
         let graph = self.rules.graph;
+        let is_term = |path: &str| self.is_policy && is_term(path);
         let mut replay = AppliedEdits::default();
         for at in self.set.live_or_empty() {
             let Some(edit) = self.set.read(at) else { continue };
@@ -357,9 +384,9 @@ impl<'a> Edits<'a> {
     }
 }
 
-/// Whether removing a field can conflict with a concurrent value.
+/// Whether removing a policy's field can conflict with a concurrent value.
 fn is_term(path: &str) -> bool {
-    is_clearable(path) || is_amended(path)
+    is_clearable(path) || is_amended(path) || clears::is_edited_by_users(path)
 }
 
 /// Whether a field is a term of an amendment.

@@ -1,5 +1,5 @@
-//! The rules of feature level 3 that hide live values. Where a merged schedule is a conflict, the newest edit's whole schedule
-//! shows. A policy's term is absent if its newest edit cleared it.
+//! The rules of feature levels 3 and 6 that hide live values. Where a merged schedule is a conflict, the newest edit's whole
+//! schedule shows. A field is absent if its newest edit cleared it.
 //!
 //! The other edits' values stay live, so the conflict stays open until a later edit overwrites them.
 //!
@@ -15,35 +15,43 @@
 //! 2. It picks the winning side of the series. [`ScheduleWrites::clash`] names the edits that conflict, and the newest one wins.
 //! 3. If a policy is still *inverted*, with its last day before its first, it ends on its first day.
 //! 4. Within the winning side, it picks a side for each occurrence whose own time is a conflict.
+//! 5. From level 6, it finds the other [`clears`], and picks a version of each of the [`wholes`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_events::document::{Written, author};
 use fasti_events::event::{self, FieldEdits};
-use fasti_events::overrides;
 use fasti_events::time_fields::{
     self, DURATION, FIRST_DAY, LAST_DAY, OF_OCCURRENCE, OF_SERIES, RULES,
 };
+use fasti_events::{overrides, privacy};
+use fasti_policy::selection::covers;
 use fasti_policy::{days, marks, text};
 use fasti_replication::log::graph::Index;
 
 use super::edits::Edits;
 use super::reconcile::Merged;
 use super::times::{SERIES, ScheduleWrites};
+use super::{clears, wholes};
 
 /// The limit on nested conflicts: the winning side may contain a conflict of its own.
 const ROUNDS_MAX: usize = 8;
 /// The limit on the conflicting occurrences of one event to which the rule applies.
 const OCCURRENCES_MAX: usize = 16;
 
-/// The schedules that show in place of merged ones.
+/// The values to show, by path. `None` hides a field.
+type Shown = BTreeMap<String, Option<Written>>;
+
+/// The values that show in place of merged ones.
 #[derive(Clone, Default)]
 pub(super) struct Newest {
-    /// The values to show, by recurrence ID and path. The series has an empty ID.
-    schedules: BTreeMap<String, BTreeMap<String, Option<Written>>>,
-    /// The paths of the terms that were cleared after a concurrent edit set them.
+    /// By recurrence ID. The series has an empty ID.
+    schedules: BTreeMap<String, Shown>,
+    /// By the path of the whole value.
+    wholes: BTreeMap<String, Shown>,
+    /// The paths of the fields that were cleared after a concurrent edit set them.
     cleared: BTreeSet<String>,
-    /// Whether any schedule or cleared term is a conflict, even one that shows as merged.
+    /// Whether any schedule, clear or whole value may be a conflict, even one that shows as merged.
     pub(super) has_clash: bool,
 }
 
@@ -79,7 +87,38 @@ impl Newest {
         for (id, winner) in winners {
             found.show(&all, id, &shown.edits.side(winner).merge().unwrap_or_default());
         }
+
+        if all.edits.rules.has_level_6() {
+            found.find_replaced(&all.edits, merged.hidden_details.is_some());
+        }
         found
+    }
+
+    /// Applies the rules of level 6. A private event's details stay hidden, whichever edit is newer.
+    fn find_replaced(&mut self, edits: &Edits<'_>, is_private: bool) {
+        let latest = edits.latest(|_| true);
+        let wholes = wholes::find(edits, &latest);
+        // A clash with an edit of level 5 counts too, because an edit of level 6 can take that edit's place.
+        self.has_clash |= !wholes.is_empty()
+            || latest.iter().any(|(path, writes)| clears::is_removed_and_set(path, writes));
+
+        let cleared = clears::cleared(edits, &latest).into_iter();
+        self.cleared.extend(cleared.filter(|path| !is_private || privacy::is_shared(path)));
+        if is_private {
+            return;
+        }
+
+        for whole in wholes.iter().filter(|whole| whole.is_level_6(edits)) {
+            for schedule in self.schedules.values_mut() {
+                schedule.retain(|path, _| !covers(&whole.root, path));
+            }
+            self.wholes.insert(whole.root.clone(), whole.shown(edits, &latest));
+        }
+    }
+
+    /// The paths of the values of which one version shows whole.
+    pub(super) fn whole_paths(&self) -> impl Iterator<Item = &String> {
+        self.wholes.keys()
     }
 
     /// The side that wins the series' conflict, and any conflicts within that side. `None` if the merged schedule can stay.
@@ -103,7 +142,7 @@ impl Newest {
         for path in &self.cleared {
             fields.remove(path);
         }
-        for (path, value) in self.schedules.values().flatten() {
+        for (path, value) in self.schedules.values().chain(self.wholes.values()).flatten() {
             match value {
                 Some(value) => fields.insert(path.clone(), value.clone()),
                 None => fields.remove(path),
@@ -111,8 +150,10 @@ impl Newest {
         }
     }
 
-    /// Makes an edit of a shown schedule write all of it. Otherwise it could end the conflict and uncover hidden values.
+    /// Makes an edit of a shown schedule or whole value write all of it. Otherwise it could end the conflict and uncover hidden
+    /// values.
     pub(super) fn complete(&self, edits: &mut FieldEdits) {
+        self.complete_wholes(edits);
         if self.cleared.contains(text::FIELD) && edits.get(text::FIELD) == Some(&None) {
             edits.entry(text::COPY_PATH.into()).or_insert(None);
         }
@@ -125,9 +166,16 @@ impl Newest {
                 id => is_part_of(id, path),
             };
             if paths.iter().any(is_edited) {
-                for (path, value) in values {
-                    edits.entry(path.clone()).or_insert(value.clone().map(|value| value.leaf));
-                }
+                write_all(values, edits);
+            }
+        }
+    }
+
+    /// The part of [`Self::complete`] for whole values. A guest's response decides nothing.
+    pub(super) fn complete_wholes(&self, edits: &mut FieldEdits) {
+        for (root, values) in &self.wholes {
+            if edits.keys().any(|path| covers(root, path) && clears::is_edited_by_users(path)) {
+                write_all(values, edits);
             }
         }
     }
@@ -201,6 +249,13 @@ impl Newest {
         let paths = paths.filter(|path| is_part_of(id, path) && !is_unchanged_exception(path));
         let values = paths.map(|path| (path.clone(), new.get(path).cloned()));
         self.schedules.insert(id.to_owned(), values.collect());
+    }
+}
+
+/// Adds the shown values of the fields that the edits leave alone.
+fn write_all(values: &Shown, edits: &mut FieldEdits) {
+    for (path, value) in values {
+        edits.entry(path.clone()).or_insert(value.clone().map(|value| value.leaf));
     }
 }
 

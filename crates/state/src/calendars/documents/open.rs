@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use super::newest::Newest;
 use super::past::{Past, PastEntry};
 use super::reconcile::Variants;
-use super::{Changed, EditEntry, edit_of, keeps_conflict, times};
+use super::{Changed, EditEntry, clears, edit_of, keeps_conflict, times};
 
 /// In [`Table::Meta`], followed by an [`About`]: present while [`Open::may_clash`] is true.
 const MAY_CLASH: &[u8] = b"concurrent schedule/";
@@ -58,7 +58,7 @@ pub(super) struct Open {
     pub(super) variants: RefCell<Variants>,
     /// A cache of the schedules that show in place of conflicting ones, until the next edit.
     pub(super) newest: OnceCell<Newest>,
-    /// Whether the schedule or a policy's terms have concurrent edits that may conflict. Otherwise merging needs no history.
+    /// Whether concurrent edits may conflict in the schedule, or by a removal. Otherwise merging needs no history.
     pub(super) may_clash: bool,
     /// The stored value of `may_clash`.
     stored_may_clash: bool,
@@ -154,6 +154,8 @@ impl Open {
         let first = self.row.created.unwrap_or((counter, by));
         self.row.created = Some(first.min((counter, by)));
 
+        let may_clash = is_concurrent && self.can_clash(edit);
+
         // The edit replaces the values that its ancestors wrote.
         let known = &self.known;
         let is_ancestor = |by: &Author| {
@@ -173,15 +175,30 @@ impl Open {
         if self.newest.take().is_some_and(|newest| !newest.has_clash) {
             self.may_clash = false;
         }
-        if is_concurrent && paths().any(|path| can_clash(&self.uid, path)) {
-            self.may_clash = true;
-        }
+        self.may_clash |= may_clash;
 
         let changed = self.changed.get_or_insert_default();
         changed.paths.extend(paths().cloned());
         changed.overwrites |= paths().any(|path| keeps_conflict(path));
         changed.by.push(at);
         changed.is_concurrent |= is_concurrent;
+    }
+
+    /// Whether a concurrent edit, which is not applied yet, can start a clash. See [`Self::may_clash`].
+    fn can_clash(&self, edit: &EventEdit) -> bool {
+        let is_policy = policy::candidate_id(&self.uid).is_some();
+        // A document forgets removals, so any field without a value may have been removed.
+        let is_absent = |path: &str| {
+            self.document.as_ref().is_ok_and(|document| document.values(path).is_empty())
+        };
+
+        edit.fields.iter().any(|(path, leaf)| {
+            let is_term = is_policy && marks::is_clearable(path);
+            let adds_or_removes = || leaf.is_none() || is_absent(path);
+            times::is_relevant(path)
+                || is_term
+                || (clears::is_edited_by_users(path) && adds_or_removes())
+        })
     }
 
     /// Stores the row, if needed. Returns the event's changes since the last call.
@@ -211,14 +228,6 @@ impl Open {
         self.stored_may_clash = self.may_clash;
         Some(changed)
     }
-}
-
-/// Whether a field is part of the schedule, or is a policy's term that an edit can clear. See [`Open::may_clash`].
-fn can_clash(uid: &str, path: &str) -> bool {
-    if times::is_relevant(path) {
-        return true;
-    }
-    policy::candidate_id(uid).is_some() && marks::is_clearable(path)
 }
 
 fn may_clash_key(about: &About) -> Vec<u8> {

@@ -23,6 +23,8 @@ use fasti_replication::statement::annotation::{ANNOTATIONS, Annotation, Cause};
 
 /// The level from which the newer of two concurrent edits wins.
 const NEWER_WINS: Level = Level(3);
+/// The level from which that includes a clear, and a change of a value's form.
+const NEWER_ALWAYS_WINS: Level = Level(6);
 /// The limit on the versions that one conflict offers.
 const SIDES_MAX: usize = 8;
 /// The limit on the edits in an [`AuthorshipCache`].
@@ -87,7 +89,7 @@ impl Rules<'_> {
 
     /// Whether an entry was written at level 6 or above.
     pub fn is_level_6(self, at: Index) -> bool {
-        self.has_level(at, Level(6))
+        self.has_level(at, NEWER_ALWAYS_WINS)
     }
 
     /// The lowest level at which one of these entries was written, which selects the rules for merging them.
@@ -182,6 +184,17 @@ impl Rules<'_> {
     /// Whether any edit can be of level 3.
     pub(super) fn ranks_by_time(self) -> bool {
         self.activations.values().any(|level| *level >= NEWER_WINS)
+    }
+
+    /// Whether any edit can be of level 6.
+    pub(super) fn has_level_6(self) -> bool {
+        self.activations.values().any(|level| *level >= NEWER_ALWAYS_WINS)
+    }
+
+    /// The rank of an edit of level 4 or above, by the latest author's time of the selected fields.
+    pub(super) fn rank_in(self, at: Index, selects: impl Fn(&str) -> bool) -> Rank {
+        let node = self.graph.node(at);
+        (self.authorship(at).latest(selects), node.counter, document::author(&node.hash))
     }
 
     pub(crate) fn are_concurrent(self, a: Index, b: Index) -> bool {

@@ -13,7 +13,7 @@ use fasti_events::document::{self, Written};
 use fasti_events::event::{self, Flat, Leaf, LeafExt as _};
 use fasti_events::merge::Shape;
 use fasti_events::merge::stored::lines;
-use fasti_events::privacy::Privacy;
+use fasti_events::privacy::{self, BUSY, Privacy};
 use fasti_events::time_fields::{self, DURATION, FIRST_DAY, LAST_DAY, RULES, START};
 use fasti_policy::fields::DOCUMENTS;
 use fasti_policy::{days, parse_day};
@@ -30,6 +30,7 @@ const VALUES_MAX: usize = 256;
 /// The limit on the participants without an address that are examined in one event.
 const GUESTS_MAX: usize = 64;
 const PARTICIPANTS: &str = "participants/";
+const TITLE: &str = "title";
 
 /// By path, what each live value becomes in a merge, in the order of the values. `None` where they clash whole.
 pub(super) type Variants = BTreeMap<String, Option<Vec<Leaf>>>;
@@ -44,7 +45,9 @@ pub(super) struct Merged {
     /// Those among them whose values differ, and those that a write-back overwrote. Set only for past states.
     pub(super) disputed: BTreeSet<String>,
     pub(super) removed_guests: Vec<RemovedGuest>,
-    /// False only if no concurrent edits of the schedule conflict, and no term is both cleared and set.
+    /// Present if an edit of level 6 made the event private.
+    pub(super) hidden_details: Option<HiddenDetails>,
+    /// False only if no concurrent edits of the schedule conflict, and no value is both set and cleared or replaced whole.
     pub(super) may_clash: bool,
     /// Whether an edit left a text conflict open. Only a merge of the history sets it.
     pub(super) has_undecided: bool,
@@ -58,6 +61,15 @@ pub(crate) struct RemovedGuest {
     pub(crate) remover: Index,
     /// The live values inside it, which are hidden.
     pub(crate) hidden: BTreeMap<String, Written>,
+}
+
+/// The details that other edits wrote while one made their event private.
+#[derive(Clone)]
+pub struct HiddenDetails {
+    /// The edit that made it private.
+    pub(crate) hidden_by: Index,
+    /// By path, the live values in ascending order of rank.
+    pub values: BTreeMap<String, Vec<Written>>,
 }
 
 /// The accepted edits of one event, or some of them.
@@ -84,7 +96,41 @@ impl AcceptedEdits<'_, '_> {
             self.follow_days(merged, DURATION, &[FIRST_DAY, LAST_DAY]);
             self.follow_days(merged, RULES, &[LAST_DAY]);
         }
+        self.hide_private_details(merged);
         self.hide_removed_guests(merged);
+    }
+
+    /// Shows only the shared fields of an event that an edit of level 6 made private. That edit removed the details that its
+    /// author knew, so any others are concurrent with it.
+    fn hide_private_details(&self, merged: &mut Merged) {
+        if !merged.fields.contains_key(Privacy::FIELD) || merged.is_always_shared() {
+            return;
+        }
+        let is_restriction = |value: &Written| {
+            let writer = self.rules.graph.index_by_prefix(&value.by)?;
+            let applies =
+                Privacy::is_restricted(Some(&value.leaf)) && self.rules.is_level_6(writer);
+            applies.then(|| (writer, value.clone()))
+        };
+        let settings = (self.values)(Privacy::FIELD);
+        let Some((hidden_by, setting)) = settings.iter().rev().find_map(is_restriction) else {
+            return;
+        };
+
+        let busy = Leaf::Text(BUSY.into());
+        let mut values = BTreeMap::new();
+        for (path, _) in merged.fields.extract_if(.., |path, _| !privacy::is_shared(path)) {
+            merged.contested.remove(&path);
+            let mut hidden = (self.values)(&path);
+            hidden.retain(|value| path != TITLE || value.leaf != busy);
+            if path != Privacy::FIELD && !hidden.is_empty() {
+                values.insert(path, hidden);
+            }
+        }
+
+        merged.fields.insert(TITLE.into(), Written { leaf: busy, ..setting.clone() });
+        merged.fields.insert(Privacy::FIELD.into(), setting);
+        merged.hidden_details = Some(HiddenDetails { hidden_by, values });
     }
 
     /// Merges the contested texts, lists and other values that have parts.
@@ -298,6 +344,12 @@ impl Merged {
     pub(super) fn ends_before_start(&self) -> bool {
         let day = |path: &str| parse_day(self.fields.get(path)?.leaf.as_str()?);
         day(LAST_DAY).zip(day(FIRST_DAY)).is_some_and(|(last, first)| last < first)
+    }
+
+    /// Whether it is a policy or a calendar, which no office can take from the others.
+    fn is_always_shared(&self) -> bool {
+        let kind = self.fields.get("@type").and_then(|kind| kind.leaf.as_str());
+        kind == Some("Group") || self.fields.keys().any(|path| path.starts_with("fasti:policy/"))
     }
 
     /// Replaces a field's live values with one, which keeps the winner's ID.

@@ -14,7 +14,7 @@ use fasti_events::overrides::OVERRIDES;
 use fasti_events::parsed::Event;
 use fasti_events::status::Status;
 use fasti_events::time_fields::{self, DURATION, RULES, START};
-use fasti_events::{event, responses};
+use fasti_events::{event, privacy, responses};
 use fasti_policy::{self as policy, days};
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
@@ -149,17 +149,27 @@ impl Detector<'_> {
             let is_term = policy::candidate_id(uid).is_some() && policy::marks::is_clearable(path);
             is_term || is_in_amendment(path) || Shape::of(path).is_some()
         };
-        let may_collide = changed.is_concurrent && self.may_have_changed(is_relevant);
+        let documents = calendars.documents();
+        let may_have_clears = || documents.may_have_replaced_values(log.graph(), uid);
+        let may_collide = (changed.is_concurrent && self.may_have_changed(is_relevant))
+            || ((changed.is_concurrent || changed.has_privacy()) && may_have_clears());
         if old.is_empty() && !changed.overwrites && !may_collide {
             return Vec::new();
         }
 
         let visible = policy::marks::visible(calendars.shared_fields(log.graph(), uid));
-        let edits = calendars.documents().edits(log.graph(), uid);
+        let edits = documents.edits(log.graph(), uid);
         let mut paths = undecided::paths(&edits);
         paths.extend(edits.overwritten().into_keys());
         // A removed amendment has no conflicts.
-        paths.retain(|path| !is_in_amendment(path) || visible.contains_key(path));
+        paths.retain(|path| {
+            !is_in_amendment(path)
+                || visible.contains_key(path)
+                || history::is_cleared(self.scope(), uid, path)
+        });
+        if documents.hidden_details(log.graph(), uid).is_some() {
+            paths.retain(|path| privacy::is_shared(path));
+        }
         replace(old, paths.into_iter().map(ConflictHint::Overwritten).collect())
     }
 
@@ -173,7 +183,7 @@ impl Detector<'_> {
         replace(old, found.iter().map(|found| ConflictHint::Outdated(found.path())).collect())
     }
 
-    /// Fields that one edit set to a plain value, and another to an object.
+    /// Values whose versions conflict whole, such as a plain value and an object.
     fn nested_values(&self) -> Vec<Update> {
         let old = self.stored_hints(|hint| matches!(hint, ConflictHint::Nested(_)));
         replace(old, nested::hints(self.scope(), self.uid, self.changed, &self.stored))
@@ -228,7 +238,7 @@ impl Detector<'_> {
                 paths.insert(path.clone());
             }
         }
-        if changed.is_rebuilt {
+        if changed.is_rebuilt || changed.has_privacy() {
             paths.extend(self.state.calendars.documents().paths(self.state.log.graph(), self.uid));
         }
 

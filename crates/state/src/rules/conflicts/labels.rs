@@ -29,6 +29,9 @@ pub fn of_field(uid: &str, path: &str) -> String {
     if let Some((id, field)) = overrides::recurrence_id(path).zip(overrides::field_of(path)) {
         return of_occurrence(&of_event_field(field), id);
     }
+    if let Some(id) = overrides::recurrence_id(path) {
+        return of_occurrence("Occurrence", id);
+    }
     if DEADLINES.rest_of(path).is_some()
         && let Some(name) = event::keys(path).nth(2)
     {

@@ -9,19 +9,19 @@
 use fasti_base::error::Object;
 use fasti_calendar::Rule;
 use fasti_events::event::{self, FieldEdits, Flat, Leaf};
-use fasti_events::overrides;
 use fasti_events::policy_terms::Policy;
 use fasti_events::schedule::Schedule;
 use fasti_events::time_fields::{
     self, ALL_DAY, DUE, DURATION, EXCLUDED, FIRST_DAY, LAST_DAY, OF_OCCURRENCE, RULES, START,
     TIME_ZONE,
 };
+use fasti_events::{overrides, privacy};
 use fasti_policy::days::{self, Authority};
 use fasti_replication::log::graph::Index;
 use jiff::civil::Date;
 use sha2::{Digest as _, Sha256};
 
-use super::{WHOLE_SERIES, writes};
+use super::{WHOLE_SERIES, private_details, writes};
 use crate::State;
 use crate::calendars::documents::times::{Clash, MissedExclusion, ScheduleWrites};
 
@@ -77,6 +77,11 @@ pub fn dropped(state: State<'_>, uid: &str, id: &str) -> Option<([Index; 2], Fla
     let mut fields = writes::side(state, uid, editor);
     let prefix = overrides::prefix(id);
     fields.retain(|path, _| path.starts_with(&prefix) && path[prefix.len()..] != *EXCLUDED);
+
+    let is_private = state.calendars.documents().hidden_details(state.log.graph(), uid).is_some();
+    if is_private && !private_details::is_decided_here(state, uid) {
+        fields.retain(|path, _| privacy::is_shared(path));
+    }
     Some(([dropper, editor], fields))
 }
 

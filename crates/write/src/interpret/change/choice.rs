@@ -27,7 +27,7 @@ pub(super) fn edits(
     value: Value,
 ) -> Result<FieldEdits, CommandError> {
     if nested::is_listed(state.calendars, target.uid(), path) {
-        return between_value_and_object(state, target.uid(), path, value);
+        return between_whole_values(state, target.uid(), path, value);
     }
     if !path.starts_with(event::AMENDMENTS) {
         return in_field(state, target, path, value);
@@ -38,17 +38,23 @@ pub(super) fn edits(
     }
 }
 
-/// Resolves a conflict between a plain value and an object, such as `5000` and `{"amount": 100}`. The two are stored under
-/// different paths, so the edits remove all of those and then write the chosen value.
-fn between_value_and_object(
+/// Resolves a conflict between whole values, such as `5000` and `{"amount": 100}`. They are stored under different paths, so the
+/// edits remove all of those and then write the chosen value.
+fn between_whole_values(
     state: State<'_>,
     uid: &str,
     path: &str,
     value: Value,
 ) -> Result<FieldEdits, CommandError> {
-    let conflict = nested::listed(Scope::now(state), uid, path);
+    let scope = Scope::now(state);
+    let conflict = nested::listed(scope, uid, path);
     let members = conflict.into_iter().flat_map(|conflict| conflict.members);
     let mut edits: FieldEdits = members.chain([path.to_owned()]).map(|path| (path, None)).collect();
+
+    // An override or an amendment would store the null itself.
+    if value.is_null() && sides::of(scope, uid, path).iter().any(|(_, leaf)| leaf.is_none()) {
+        return Ok(edits);
+    }
 
     let mut chosen = event::flatten(&patch_for(path, value))?;
     chosen.retain(|other, _| selection::covers(path, other));

@@ -1,0 +1,102 @@
+//! The rule of feature level 6 for a field that one edit cleared and a concurrent one set: the newer edit wins, and the other
+//! stays on offer.
+//!
+//! For example, Denver rewords an event's description, and Boston, unaware, clears it a minute later. The event has no
+//! description, and a conflict offers Denver's.
+//!
+//! Below level 6, the value wins without a conflict, except in a policy's terms and in a schedule.
+
+use std::collections::BTreeSet;
+
+use fasti_events::event::{self, Leaf};
+use fasti_events::place::{CALENDAR, REMOVED};
+use fasti_events::privacy::Privacy;
+use fasti_events::status::Status;
+use fasti_events::time_fields::{self, EXCLUDED, RULES, START};
+use fasti_events::{overrides, responses};
+use fasti_policy::selection::covers;
+use fasti_policy::{marks, text};
+use fasti_replication::log::graph::Index;
+
+use super::edits::{Edits, Write, Writes};
+
+/// The extension properties that users set. Fasti writes the others.
+const USERS_EXTENSIONS: [&str; 2] = [CALENDAR, "fasti:order"];
+/// The members of a policy that only describe its publications.
+const PUBLICATION_RECORDS: [&str; 3] = ["id", "type", "verbatim"];
+
+/// False for responses, `sequence`, preserved iCalendar lines and Fasti's own marks, which have their own rules.
+pub(crate) fn is_edited_by_users(path: &str) -> bool {
+    if let Some(member) = path.strip_prefix("fasti:policy/") {
+        let is_record = PUBLICATION_RECORDS.iter().any(|record| covers(record, member));
+        return !is_record && !marks::is_mark(path) && !marks::is_bookkeeping(path);
+    }
+
+    let name = overrides::field_of(path).unwrap_or(path);
+    if name.starts_with("fasti:") {
+        return USERS_EXTENSIONS.contains(&name);
+    }
+    name != "sequence" && !responses::is_response(path) && !time_fields::is_split_link(path)
+}
+
+/// Whether users have both removed and set a field, at any level.
+pub(super) fn is_removed_and_set(path: &str, writes: &[Write]) -> bool {
+    writes.len() > 1 && writes.iter().any(|write| write.leaf.is_none()) && is_edited_by_users(path)
+}
+
+/// The fields whose newest write is a clear that hides concurrent values.
+pub(super) fn cleared(edits: &Edits<'_>, latest: &Writes) -> BTreeSet<String> {
+    let is_cleared = |path: &str, writes: &[Write]| {
+        let [newest, older @ ..] = writes else { return false };
+        let hides = |write: &Write| {
+            let Some(value) = &write.leaf else { return false };
+            write.writers.iter().all(|at| competes(edits, path, newest.writers[0], (*at, value)))
+        };
+        is_removed_and_set(path, writes) && newest.leaf.is_none() && older.iter().all(hides)
+    };
+    let cleared = latest.iter().filter(|(path, writes)| is_cleared(path, writes));
+    cleared.map(|(path, _)| path.clone()).collect()
+}
+
+/// Whether this rule applies to a removal of a field and another edit's value.
+pub(super) fn competes(
+    edits: &Edits<'_>,
+    path: &str,
+    removal: Index,
+    (writer, value): (Index, &Leaf),
+) -> bool {
+    edits.rules.is_level_6(removal)
+        && edits.rules.is_level_6(writer)
+        && !has_own_rule(edits, path, value)
+        && is_clear(edits, removal, path)
+}
+
+fn has_own_rule(edits: &Edits<'_>, path: &str, value: &Leaf) -> bool {
+    let is_schedule = time_fields::is_of_series(path) || time_fields::is_exception(path);
+    let is_term = edits.is_policy && (marks::is_clearable(path) || path == text::COPY_PATH);
+    let name = overrides::field_of(path).unwrap_or(path);
+    let cancels = Status::FIELDS.contains(&name) && value.as_str() == Some(Status::CANCELED);
+    let makes_private = path == Privacy::FIELD && Privacy::is_restricted(Some(value));
+    let is_type = event::keys(path).next_back().is_some_and(|key| key == "@type");
+
+    is_schedule || is_term || cancels || makes_private || is_type || !is_edited_by_users(path)
+}
+
+/// Whether an edit that removed the value at a path meant to clear it.
+///
+/// An edit also removes values when it replaces one with an object, or deletes a calendar. Moving a series, or excluding an
+/// occurrence, removes the fields of overrides. Each of those has its own kind of conflict.
+pub(super) fn is_clear(edits: &Edits<'_>, removal: Index, path: &str) -> bool {
+    let Some(edit) = edits.set.read(removal) else { return false };
+    let exclusion = overrides::recurrence_id(path).map(|id| time_fields::path(id, EXCLUDED));
+
+    let is_other_act = |(other, leaf): &(String, Option<Leaf>)| {
+        let is_set = leaf.is_some();
+        let replaces = is_set && covers(path, other);
+        let deletes = is_set && other == REMOVED;
+        let excludes = is_set && exclusion.as_ref() == Some(other);
+        let moves_series = exclusion.is_some() && [START, RULES].contains(&other.as_str());
+        replaces || deletes || excludes || moves_series
+    };
+    !edit.fields.iter().any(is_other_act)
+}
