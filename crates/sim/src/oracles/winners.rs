@@ -11,6 +11,8 @@
 //! | below 3 | no time: it loses to any value with a time, and among such values any may show |
 //! | 3 | its entry's time |
 //! | from 4 | its [`author_time`] if all live values are of such a level, and otherwise its entry's time |
+//!
+//! From level 6, a removal ranks like a value.
 
 use std::rc::Rc;
 
@@ -24,8 +26,9 @@ use crate::world::World;
 use crate::world::disk::{EntryIndex, StoredEntry};
 
 /// Fields that clients edit, and that no other merge rule combines.
-const FIELDS: [&str; 5] =
-    ["title", "status", "priority", "locations/1/name", "fasti:policy/payload/note/level"];
+const FIELDS: [&str; 6] =
+    ["title", "status", "priority", "locations/1/name", "fasti:calendar", POLICY_TERM];
+const POLICY_TERM: &str = "fasti:policy/payload/note/level";
 const FIRST_DAY: &str = "fasti:policy/start";
 const LAST_DAY: &str = "fasti:policy/end";
 /// How far a replaced value's time can be ahead of the writer's clock and still count, in milliseconds.
@@ -38,6 +41,14 @@ struct Write<'a> {
     author_time: i64,
     /// `None` for a removal.
     value: Option<Value>,
+}
+
+/// The newest write of a field, which removes it.
+struct Removal {
+    /// The lowest level among it and the concurrent values.
+    level: Level,
+    /// Whether another write has the same time.
+    is_tied: bool,
 }
 
 /// A live value, after the time by which it ranks, if it has one.
@@ -71,9 +82,19 @@ pub(super) fn check(
             let values = live(path);
             let newest = values.iter().filter_map(|(time, _)| *time).max();
             let shows_newest = values.contains(&(newest, shown(path)));
-            // An approver rejects a term while another office changes it. The newer rejection shows, and the change is a conflict.
-            let shows_newer_removal = shown(path).is_null() && history.is_removed_last(uid, path);
-            if !values.is_empty() && !shows_newest && !shows_newer_removal {
+            let is_absent = shown(path).is_null();
+            let is_right = match history.newest_removal(uid, path) {
+                _ if values.is_empty() => true,
+                // A cancellation beats any edit.
+                Some(_) if shown(path) == "cancelled" => shows_newest,
+                Some(Removal { level, is_tied: false }) if level >= Level(6) => is_absent,
+                // Below level 6, only a policy's term gives way to a removal.
+                Some(Removal { level, .. }) if level >= Level(6) || path == POLICY_TERM => {
+                    is_absent || shows_newest
+                }
+                _ => shows_newest,
+            };
+            if !is_right {
                 return broken(path);
             }
             if values.len() > 1 {
@@ -132,12 +153,19 @@ impl<'a> History<'a> {
         ranked(&self.live_writes(self.writes(uid, path).iter()))
     }
 
-    /// Whether the newest of a field's concurrent writes removes it.
-    fn is_removed_last(&self, uid: &str, path: &str) -> bool {
+    /// `None` unless one of a field's concurrent writes removes it, and no other is newer.
+    fn newest_removal(&self, uid: &str, path: &str) -> Option<Removal> {
         let writes = self.writes(uid, path);
         let latest = self.latest_writes(writes.iter());
-        let newest = latest.iter().max_by_key(|write| write.author_time);
-        newest.is_some_and(|write| write.value.is_none())
+        let time = latest.iter().map(|write| write.author_time).max()?;
+        let newest = || latest.iter().filter(|write| write.author_time == time);
+
+        let removal = newest().find(|write| write.value.is_none())?;
+        let values = latest.iter().filter(|write| write.value.is_some());
+        Some(Removal {
+            level: values.map(|write| write.level).fold(removal.level, Level::min),
+            is_tied: newest().count() > 1,
+        })
     }
 
     /// All writes of a field. Ancestors come first.
