@@ -9,7 +9,7 @@
 use std::collections::BTreeSet;
 
 use fasti_events::event::{self, Leaf};
-use fasti_events::place::{CALENDAR, REMOVED};
+use fasti_events::place::{CALENDAR, DEFAULT_CALENDAR, REMOVED};
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
 use fasti_events::time_fields::{self, EXCLUDED, RULES, START};
@@ -58,8 +58,18 @@ pub(super) fn cleared(edits: &Edits<'_>, latest: &Writes) -> BTreeSet<String> {
     cleared.map(|(path, _)| path.clone()).collect()
 }
 
+/// Whether a user must choose between a removal of a field and another edit's value.
+pub(super) fn conflicts(
+    edits: &Edits<'_>,
+    path: &str,
+    removal: Index,
+    (writer, value): (Index, &Leaf),
+) -> bool {
+    !is_default(path, value) && competes(edits, path, removal, (writer, value))
+}
+
 /// Whether this rule applies to a removal of a field and another edit's value.
-pub(super) fn competes(
+fn competes(
     edits: &Edits<'_>,
     path: &str,
     removal: Index,
@@ -69,6 +79,20 @@ pub(super) fn competes(
         && edits.rules.is_level_6(writer)
         && !has_own_rule(edits, path, value)
         && is_clear(edits, removal, path)
+}
+
+/// Whether a value means the same as none (RFC 8984, sections 4 and 5.1.3). Some calendar apps write it, and others omit it.
+fn is_default(path: &str, value: &Leaf) -> bool {
+    let default = match path {
+        "title" | "description" => "",
+        "status" => "confirmed",
+        "freeBusyStatus" => "busy",
+        "priority" => return *value == Leaf::Int(0),
+        Privacy::FIELD => Privacy::Public.as_str(),
+        CALENDAR => DEFAULT_CALENDAR,
+        _ => return false,
+    };
+    value.as_str() == Some(default)
 }
 
 fn has_own_rule(edits: &Edits<'_>, path: &str, value: &Leaf) -> bool {

@@ -179,7 +179,7 @@ impl<'a> Edits<'a> {
     fn overrides_another(&self, path: &str, (edit, value): &Side, open: &[Side]) -> bool {
         let is_clashing_removal = || value.is_none() && self.can_removal_conflict(path, *edit);
         let clears = |(writer, other): &Side| match (value, other) {
-            (None, Some(other)) => clears::competes(self, path, *edit, (*writer, other)),
+            (None, Some(other)) => clears::conflicts(self, path, *edit, (*writer, other)),
             _ => false,
         };
         let replaces = |(old, _): &Side| self.rules.graph.is_ancestor(*old, &[*edit]);
