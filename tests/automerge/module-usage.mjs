@@ -78,8 +78,9 @@ async function guide(ohio) {
   await ohio.create('GONE', {});
   await ohio.create('YSP-2024', { title: 'Sports', description: 'Pay 100 dollars.' });
   const urls = ohio.cli('feed', 'automerge', '--edit');
-  const clashing = draftOf(await connect(urls.websocket), 'YSP-2024', ({ terms }) => (terms.title = 'Youth sports'));
+  const clashing = (await connect(urls.websocket)).draft();
   await ohio.update('YSP-2024', { title: 'School sports' });
+  clashing.change(({ policies }) => (policies['YSP-2024'].terms.title = 'Youth sports'));
   await clashing.submit();
 
   const { printed, calendar, offerUnsentValues, offerFreshCopy } = await runCodeOf('docs/automerge.md', urls, ['calendar', 'offerUnsentValues', 'offerFreshCopy']);

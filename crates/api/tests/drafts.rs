@@ -1,5 +1,7 @@
 //! Drafts of the Automerge document, and the secret URLs that accept them.
 
+mod times;
+
 use automerge::marks::{ExpandMark, Mark};
 use automerge::sync::{self, SyncDoc as _};
 use automerge::transaction::{CommitOptions, Transactable as _};
@@ -8,6 +10,7 @@ use fasti_base::error::CommandError;
 use fasti_base::level::Level;
 use fasti_model::command::EditTerms;
 use fasti_test_node::TestNode;
+use jiff::Timestamp;
 use serde_json::{Value, json};
 use ureq::http::Request;
 
@@ -41,6 +44,8 @@ struct Draft<'a> {
     base: Vec<ChangeHash>,
     url: Value,
     name: String,
+    /// The time of the next changes, in Unix seconds. 0 stands for none.
+    time: i64,
 }
 
 impl<'a> Draft<'a> {
@@ -48,7 +53,17 @@ impl<'a> Draft<'a> {
         let name = ActorId::random().to_string();
         let url = user.ok(&format!("{URLS}?edit=true&name={name}"), Value::Null);
         let mut copy = download(user.node);
-        Self { node: user.node, base: copy.get_heads(), copy, url, name }
+        Self { node: user.node, base: copy.get_heads(), copy, url, name, time: 0 }
+    }
+
+    fn at(&mut self, time: Timestamp) -> &mut Self {
+        self.time = time.as_second();
+        self
+    }
+
+    fn commit(&mut self) -> &mut Self {
+        self.copy.commit_with(CommitOptions::default().with_time(self.time));
+        self
     }
 
     fn object(&self, path: &str) -> ObjId {
@@ -63,16 +78,14 @@ impl<'a> Draft<'a> {
             let map = self.object(parent);
             put(&mut self.copy, &map, key, value);
         }
-        self.copy.commit();
-        self
+        self.commit()
     }
 
     fn replace(&mut self, path: &str, old: &str, new: &str) -> &mut Self {
         let text = self.object(path);
         let start = self.copy.text(&text).unwrap().find(old).unwrap();
         self.copy.splice_text(&text, start, old.len().cast_signed(), new).unwrap();
-        self.copy.commit();
-        self
+        self.commit()
     }
 
     fn path(&self) -> String {

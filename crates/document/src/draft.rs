@@ -69,6 +69,8 @@ pub struct CheckedDraft {
     hashes: Vec<ChangeHash>,
     /// For each change, the version that ends with it.
     versions: Vec<Ancestors>,
+    /// For each change, its [time](Lineage::times).
+    times: Vec<i64>,
     message: String,
     policies: BTreeMap<String, Vec<Touch>>,
     other_keys: BTreeSet<String>,
@@ -140,6 +142,7 @@ impl Draft {
 
         Ok(CheckedDraft {
             base,
+            times: lineage.times(),
             base_entries: lineage.base_entries,
             edits,
             hashes: lineage.own.iter().map(|own| own.change.hash()).collect(),
@@ -182,6 +185,13 @@ impl CheckedDraft {
     /// The hashes of the log entries that its base derives from. Every entry of the draft descends from them.
     pub fn base_entries(&self) -> &[[u8; 32]] {
         &self.base_entries
+    }
+
+    /// When it last touched each field of a policy, by its path there, as a Unix time in microseconds. No time precedes the
+    /// base. One can lie in the future, so the caller limits it to the draft's arrival.
+    pub fn times(&self, policy: &str) -> BTreeMap<String, i64> {
+        let touches = self.policies.get(policy).map_or(&[][..], Vec::as_slice);
+        touches::last_times(touches, &self.times)
     }
 
     /// For each of its changes: the salt of the entry that writes a policy while that change is the head.

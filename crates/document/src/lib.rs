@@ -6,6 +6,7 @@
 //! | [`draft`] | From a draft of the document to writes |
 //! | `wire`, `check` | Validate a draft's change before Automerge sees it: its bytes, and then its references |
 //! | `operations` | A change's operations. No other module imports `automerge::legacy`. |
+//! | `origin` | Tell an office's change from a client's |
 //! | `ancestors` | The changes that precede a change |
 //! | `json`, `paths` | Read values |
 //! | `unfinished` | Recognize a half-typed day |
@@ -19,8 +20,10 @@ mod error;
 mod json;
 pub mod network;
 mod operations;
+mod origin;
 mod paths;
 mod unfinished;
 mod wire;
 
 pub use error::{Error, MESSAGE_BYTES_MAX, Refusal};
+pub use origin::has_client_change;

@@ -41,14 +41,7 @@ pub(crate) struct Scanned {
 pub(crate) fn scan(bytes: &mut &[u8]) -> Result<Scanned, Refusal> {
     let all = *bytes;
     let mut reader = UnreadBytes(bytes);
-    require(reader.take(4)? == MAGIC, Malformed("it has no header"))?;
-
-    let checksum = reader.take(4)?;
-    require(
-        reader.take(1)? == [UNCOMPRESSED_CHANGE],
-        Malformed("it is compressed, or a whole document"),
-    )?;
-    let length = reader.unsigned()?;
+    let Envelope { checksum, length } = Envelope::read(&mut reader)?;
     require(length <= CHANGE_BYTES_MAX, TooLarge(length))?;
     let mut body = UnreadBytes(reader.take(length)?);
     let chunk = &all[..all.len() - reader.0.len()];
@@ -57,12 +50,7 @@ pub(crate) fn scan(bytes: &mut &[u8]) -> Result<Scanned, Refusal> {
     let hash = ChangeHash(Sha256::digest(&chunk[8..]).into());
     require(hash.0.starts_with(checksum), Malformed("its checksum is wrong"))?;
 
-    let _dependencies = body.list(|body| body.take(32).map(drop))?;
-    body.actor()?;
-    let seq = body.unsigned()?;
-    let start_op = body.unsigned()?;
-    let _time = body.signed()?;
-    let _message = body.blob()?;
+    let Header { seq, start_op, .. } = Header::read(&mut body)?;
     require(seq.max(start_op) < NUMBER_MAX, Malformed("a counter is too large"))?;
     // The change's own actor, and the others that its operations refer to.
     let actors = 1 + body.list(UnreadBytes::actor)?.len() as u64;
@@ -77,6 +65,52 @@ pub(crate) fn scan(bytes: &mut &[u8]) -> Result<Scanned, Refusal> {
 
     *bytes = reader.0;
     Ok(Scanned { hash, bytes: chunk.to_vec(), weight })
+}
+
+/// Returns the message of the first change in `bytes`, and moves past that change. Its operations are not checked.
+pub(crate) fn next_message<'a>(bytes: &mut &'a [u8]) -> Result<&'a [u8], Refusal> {
+    let mut reader = UnreadBytes(*bytes);
+    let Envelope { length, .. } = Envelope::read(&mut reader)?;
+    let header = Header::read(&mut UnreadBytes(reader.take(length)?))?;
+
+    *bytes = reader.0;
+    Ok(header.message)
+}
+
+/// The fields before a change's body.
+struct Envelope<'a> {
+    checksum: &'a [u8],
+    length: u64,
+}
+
+impl<'a> Envelope<'a> {
+    fn read(reader: &mut UnreadBytes<'a>) -> Result<Self, Refusal> {
+        require(reader.take(4)? == MAGIC, Malformed("it has no header"))?;
+        let checksum = reader.take(4)?;
+        require(
+            reader.take(1)? == [UNCOMPRESSED_CHANGE],
+            Malformed("it is compressed, or a whole document"),
+        )?;
+        Ok(Self { checksum, length: reader.unsigned()? })
+    }
+}
+
+/// The fields of a change's body up to its message.
+struct Header<'a> {
+    seq: u64,
+    start_op: u64,
+    message: &'a [u8],
+}
+
+impl<'a> Header<'a> {
+    fn read(body: &mut UnreadBytes<'a>) -> Result<Self, Refusal> {
+        let _dependencies = body.list(|body| body.take(32).map(drop))?;
+        body.actor()?;
+        let seq = body.unsigned()?;
+        let start_op = body.unsigned()?;
+        let _time = body.signed()?;
+        Ok(Self { seq, start_op, message: body.blob()? })
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]

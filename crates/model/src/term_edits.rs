@@ -1,5 +1,7 @@
 //! The request that edits a policy from the values that its author saw.
 
+use std::collections::BTreeMap;
+
 use fasti_base::error::Object;
 use fasti_base::ids::EntryHash;
 use serde_json::Value;
@@ -49,6 +51,9 @@ pub struct DraftEdit {
     pub cancels: Option<bool>,
     /// Whether the draft has changed the status, and shows the policy as canceled.
     pub is_canceled: bool,
+    /// When the draft last touched each path in a payload, as a Unix time in microseconds. The empty path is the whole policy.
+    /// A missing or future time counts as now.
+    pub times: BTreeMap<String, i64>,
     /// The conflicts whose shown values it assigns.
     pub kept: Vec<KeptValue>,
     /// The policy when the draft was cloned. `None` if the draft adds it.

@@ -18,6 +18,7 @@
 mod attendee;
 pub mod booked_room;
 mod booking_zone;
+pub(crate) mod branch;
 mod calendar_name;
 mod change;
 mod completion;
@@ -234,6 +235,14 @@ impl Edit {
     /// Whether it is concurrent with edits that its author had not seen.
     pub(crate) fn is_concurrent(&self) -> bool {
         self.0.branch.is_some()
+    }
+
+    /// Moves an edit of a policy's earlier version, from `Transaction::predict`, to the branch that has that version.
+    pub(crate) fn move_to_branch(&mut self, state: State<'_>, branch: Branch) {
+        let Self(parts) = self;
+        review::hold_back_branch_if_needed(state, &parts.uid, &mut parts.shared);
+        parts.branch = Some(branch);
+        parts.effect.etag = None;
     }
 
     pub(crate) fn into_parts(self) -> DividedEdit {

@@ -275,7 +275,7 @@ impl<'a> Transaction<'a> {
         self.interpret_for(EditTarget::load(self.state(), uid), change, condition)
     }
 
-    /// Interprets a change to another version than the working copy. The result must not be committed.
+    /// Interprets a change to another version than the working copy. The result can only be committed on a branch.
     pub(crate) fn predict(
         &self,
         uid: &str,

@@ -50,7 +50,12 @@ const LAYERS: &[(&str, &[&str])] = &[
     ),
     (
         "document",
-        &["ancestors error json paths", "operations unfinished wire", "check", "draft network"],
+        &[
+            "ancestors error json paths",
+            "operations unfinished wire",
+            "check origin",
+            "draft network",
+        ],
     ),
     ("webhook", &["delivery signature", "receiver"]),
     (

@@ -55,7 +55,7 @@ pub enum DraftOutcomeKind {
     Applied,
     /// It awaits approval.
     Pending,
-    /// It replaced a change that its author had not seen.
+    /// It clashes with a change that its author had not seen. The newer of the two shows, and the other is on offer.
     Conflict,
     /// It was not written.
     NotApplied,
@@ -122,7 +122,7 @@ pub(super) fn path_in_policy(path: &str) -> String {
     }
 }
 
-/// Reverses [`path_in_policy`], for a term or a field of an amendment.
+/// Reverses [`path_in_policy`], for a term, the status or a part of the amendments.
 pub(super) fn path_in_payload(field: &str) -> String {
     match field.strip_prefix("terms/") {
         Some(path) => path.to_owned(),

@@ -1,5 +1,7 @@
 //! Sends one policy's edit from a draft to the core, and collects its outcomes.
 
+use std::collections::BTreeMap;
+
 use fasti_base::error::{CommandError, Written};
 use fasti_base::ids::EntryHash;
 use fasti_base::warning::{Warning, WarningKind};
@@ -184,6 +186,7 @@ impl Writer<'_> {
             amendments: edit.amendments.clone(),
             cancels: edit.status.map(|status| status == Status::Cancelled),
             is_canceled: edit.is_canceled,
+            times: times_in_payload(self.draft.times(&edit.policy)),
             kept: kept.collect(),
             cloned,
             search: search(self.draft, self.secret, &edit.policy),
@@ -197,6 +200,19 @@ impl Writer<'_> {
 pub(super) fn search(draft: &CheckedDraft, secret: &Secret, policy: &str) -> DraftSearch {
     let base = draft.base_entries().iter().copied().map(EntryHash).collect();
     DraftSearch { salts: draft.salts(secret, policy), base }
+}
+
+/// Converts times by paths in the policy to times by paths in a payload.
+fn times_in_payload(times: BTreeMap<String, i64>) -> BTreeMap<String, i64> {
+    let mut converted = BTreeMap::new();
+    for (field, time) in times {
+        // The terms are the payload's root.
+        let is_root = ["", "terms"].contains(&field.as_str());
+        let path = if is_root { String::new() } else { path_in_payload(&field) };
+        let latest = converted.entry(path).or_insert(time);
+        *latest = time.max(*latest);
+    }
+    converted
 }
 
 /// The entry of the draft's last written change. Of several, every office names the one with the lowest hash.

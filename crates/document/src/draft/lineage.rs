@@ -7,13 +7,14 @@
 use std::collections::{HashMap, HashSet};
 
 use automerge::{ActorId, Automerge, Change, ChangeHash, ObjId};
-use serde_json::{Map, Value};
+use serde_json::Value;
 
 use super::error::{ACTORS_MAX, DraftError};
 use crate::ancestors::Ancestors;
 use crate::check;
 use crate::error::Refusal::{self, Malformed};
 use crate::error::require;
+use crate::origin::is_from_office;
 use crate::wire::Scanned;
 
 /// The limit on the ranges in all sets of ancestors. Two interleaved branches need a quadratic number.
@@ -25,6 +26,8 @@ pub(super) struct Lineage {
     pub(super) base: Vec<ChangeHash>,
     /// The hashes of the log entries that the base's heads derive from.
     pub(super) base_entries: Vec<[u8; 32]>,
+    /// The latest time of the base's heads, as a Unix time in seconds.
+    base_time: i64,
     /// Each follows its dependencies.
     pub(super) own: Vec<Own>,
     /// The positions of each actor's changes.
@@ -72,7 +75,27 @@ impl Lineage {
         let max_op = heads.iter().map(|head| head.max_op).max().unwrap_or(0);
         let messages = heads.iter().filter_map(|head| head.message.as_deref());
         let base_entries = messages.flat_map(entries_in).collect();
-        Self { base: base.to_vec(), base_entries, base_max_op: max_op, max_op, ..Self::default() }
+        let base_time = heads.iter().map(|head| head.timestamp).max().unwrap_or(0);
+        Self {
+            base: base.to_vec(),
+            base_entries,
+            base_time,
+            base_max_op: max_op,
+            max_op,
+            ..Self::default()
+        }
+    }
+
+    /// When each own change was made, as a Unix time in microseconds. A change without a time counts as newer than any other.
+    ///
+    /// Automerge counts whole seconds. A change gets the end of its second, so that it follows the edits which its user saw then.
+    pub(super) fn times(&self) -> Vec<i64> {
+        let time_of = |own: &Own| match own.change.timestamp() {
+            0 => i64::MAX,
+            // The device's clock can be behind.
+            second => second.max(self.base_time).saturating_mul(1_000_000).saturating_add(999_999),
+        };
+        self.own.iter().map(time_of).collect()
     }
 
     fn add(&mut self, shared: &Automerge, change: Change) -> Result<(), DraftError> {
@@ -145,7 +168,7 @@ fn own_changes(shared: &Automerge, sent: &[Scanned]) -> Result<Vec<Change>, Draf
         let change = check::parse(scanned)?;
 
         // An office that is behind must not take another office's change for the user's edit.
-        if is_from_office(&change) {
+        if is_from_office(change.message().unwrap_or_default()) {
             return Err(DraftError::UnknownBase);
         }
         require(!change.deps().is_empty(), Refusal::Foreign)?;
@@ -180,14 +203,6 @@ fn entries_in(message: &str) -> Vec<[u8; 32]> {
     let merged = message["merges"].as_array().into_iter().flatten();
     let texts = merged.chain([&message["entry"]]).filter_map(Value::as_str);
     texts.filter_map(|text| hex::decode(text).ok()?.try_into().ok()).collect()
-}
-
-/// Whether a change has the message of one that derives from entries.
-fn is_from_office(change: &Change) -> bool {
-    let message = change.message().unwrap_or_default();
-    let members = serde_json::from_str::<Map<String, Value>>(message).unwrap_or_default();
-    let names_entry = members.contains_key("entry") && members.contains_key("office");
-    names_entry || members.contains_key("merges")
 }
 
 /// Automerge has no other way to look up an actor.

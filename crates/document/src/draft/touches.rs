@@ -5,7 +5,7 @@
 //!
 //! A version of the draft is given as a set of its changes, and a `position` is a change's index among them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -78,6 +78,18 @@ pub(super) fn of(edits: &Edits, base: &Base) -> Vec<Touch> {
     }
     touches.sort_by(|a, b| (&a.path, &a.positions).cmp(&(&b.path, &b.positions)));
     touches
+}
+
+/// The time of the last change that touched each field of one policy, by its path in the policy. `times` is by position.
+pub(super) fn last_times(touches: &[Touch], times: &[i64]) -> BTreeMap<String, i64> {
+    // A field has several touches if the draft has replaced the object that holds it.
+    let mut last_positions = BTreeMap::<String, usize>::new();
+    for touch in touches {
+        let Some(&position) = touch.positions.last() else { continue };
+        let last = last_positions.entry(field_of(&touch.path)).or_default();
+        *last = position.max(*last);
+    }
+    last_positions.into_iter().map(|(field, position)| (field, times[position])).collect()
 }
 
 impl Span<'_> {

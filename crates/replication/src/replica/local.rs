@@ -85,18 +85,20 @@ impl Replica {
         self.append_local(state, draft, parents, log, salt)
     }
 
-    /// Appends a local entry that is concurrent with everything outside the branch's ancestry.
+    /// Appends a local entry that is concurrent with everything outside the branch's ancestry. `salt` is as in
+    /// [`Self::append_with_salt`].
     pub fn append_to_branch(
         &mut self,
         state: &mut dyn StateMachine,
         draft: &Draft<'_>,
         branch: Branch,
+        salt: Option<[u8; 16]>,
     ) -> Result<EntryHash, CommandError> {
         // A signed run cannot span two logs.
         self.writer.seal(&mut self.graph);
         self.writer.aside = Some(branch.log);
         let log = LogId { author: self.office(), incarnation: branch.log };
-        let hash = self.append_local(state, draft, branch.parents, log, None);
+        let hash = self.append_local(state, draft, branch.parents, log, salt);
         self.writer.seal(&mut self.graph);
         hash
     }

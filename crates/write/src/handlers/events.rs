@@ -9,6 +9,7 @@
 mod uploads;
 
 use fasti_base::error::{CommandError, Condition, Object, Written, invalid};
+use fasti_base::ids::EntryHash;
 use fasti_base::warning::{Warning, WarningKind, WarningList as _};
 use fasti_events::address;
 use fasti_events::meeting::Meeting;
@@ -29,7 +30,7 @@ pub(super) use self::uploads::{show_note, upload};
 use super::adoption::{carry, submission};
 use super::namesakes;
 use super::rooms::claims;
-use crate::interpret::{Change, EditImpact, Interpretation, Reply};
+use crate::interpret::{Change, Edit, EditImpact, Interpretation, Reply};
 use crate::transaction::Transaction;
 
 /// Interprets a change and applies it.
@@ -162,8 +163,12 @@ pub(super) fn apply(
 
     namesakes::check_policy(tx, uid, edit.effect())?;
 
-    // If the edit withdraws a change to a policy, this also takes that change out of later amendments.
-    let (entry, effect) = carry::commit(tx, *edit)?;
+    let (entry, effect) = if edit.is_concurrent() {
+        commit_concurrent(tx, *edit)?
+    } else {
+        // If the edit withdraws a change to a policy, this also takes that change out of later amendments.
+        carry::commit(tx, *edit)?
+    };
     let EditImpact { before, after, etag, warnings, outcomes, is_own_part, cause, .. } = effect;
 
     // A user's own part is their response and personal data, which affect no booking and need no approval.
@@ -187,6 +192,18 @@ pub(super) fn apply(
     }
     tx.report(outcomes, written.pending, &mut written.warnings);
     Ok(written)
+}
+
+/// Commits an edit on a branch. Only the merge shows which values won, so the effect has the merged event.
+fn commit_concurrent(
+    tx: &mut Transaction<'_>,
+    edit: Edit,
+) -> Result<(EntryHash, EditImpact), CommandError> {
+    let uid = edit.uid().to_owned();
+    let before = tx.working_copy(&uid);
+    let (entry, effect) = tx.commit(edit)?;
+    let after = tx.event(&uid)?.event;
+    Ok((entry, EditImpact { before, after, ..effect }))
 }
 
 /// Logs the schedule values that have no effect, for an input that cannot show a warning.

@@ -20,7 +20,6 @@
 
 mod answered_time;
 mod base;
-mod branch;
 mod invitee;
 mod organizer;
 mod responses;
@@ -54,7 +53,7 @@ pub(super) use self::organizer::settles_conflicts;
 pub(crate) use self::responses::Responses;
 use self::wanted::{difference, drop_late_write, drop_resource_responses, keep_private_details};
 use super::target::{EditTarget, Resolved};
-use super::{privacy, seen};
+use super::{branch, privacy, seen};
 
 /// An import of an event that exists here.
 struct Comparison<'a> {

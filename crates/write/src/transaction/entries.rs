@@ -176,19 +176,16 @@ impl Transaction<'_> {
         let mut fields = std::mem::take(&mut effect.merges);
         fields.retain(|path, _| edits.contains_key(path));
 
+        let now_micros = self.time.saturating_mul(1000);
+        let time = self.author_time.date(edits, now_micros, &mut fields);
+
         // An edit on a branch replaces other values than the current ones.
         let replaces_current_values = effect.before.is_some() && branch.is_none();
         if replaces_current_values {
-            let now_micros = self.time.saturating_mul(1000);
             self.author_time.note_later(self.state(), uid, edits, now_micros, &mut fields);
         }
 
-        Annotation {
-            time: self.author_time.stated(),
-            cause: effect.cause,
-            fields,
-            ..Annotation::default()
-        }
+        Annotation { time, cause: effect.cause, fields, ..Annotation::default() }
     }
 
     pub(super) fn append_edit(
@@ -221,7 +218,7 @@ impl Transaction<'_> {
         };
         let entry = match branch {
             None => self.log.append_with_salt(self.calendars, &draft, salt),
-            Some(branch) => self.log.append_to_branch(self.calendars, &draft, branch),
+            Some(branch) => self.log.append_to_branch(self.calendars, &draft, branch, salt),
         }?;
 
         if let (Some(reason), Some(uid)) = (&mut self.notes.reason, reason_subject(statement))

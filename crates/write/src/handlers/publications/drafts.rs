@@ -24,6 +24,7 @@ use self::choices::Choices;
 use self::differences::Differences;
 use self::entries::Entries;
 use super::term_edits::{self, Saved};
+use crate::authorship::{AuthorTime, ValueTimes};
 use crate::transaction::Transaction;
 
 /// Applies an edit, and reports the outcome of each field.
@@ -44,6 +45,7 @@ pub fn submit(tx: &mut Transaction<'_>, mut request: EditTerms) -> Result<Writte
 
     // The first entry gets the salt by which every office recognizes a draft that is submitted again.
     tx.set_next_salt(draft.search.salts.last().copied());
+    tx.set_author_time(AuthorTime::ByValue(ValueTimes(draft.times.clone())));
     restore_carriage_returns(tx, &mut request);
     let Saved { mut written, mut outcomes } = if replaces {
         replacement::write(tx, &request, draft)?

@@ -75,12 +75,15 @@ pub(super) fn store(tx: &mut Transaction<'_>, uid: &str, sender: Sender) {
 }
 
 /// A field of an edit.
-struct Write {
-    at: Index,
-    path: String,
+pub(super) struct Write {
+    pub(super) at: Index,
+    /// The stored path.
+    pub(super) path: String,
+    /// The author's time.
+    pub(super) time: i64,
     /// `None` if the edit removed the field.
     leaf: Option<Leaf>,
-    cause: Cause,
+    pub(super) cause: Cause,
 }
 
 /// Whether a publication only returns the time that a delivery had. A delivery's version follows the clock, so it shows
@@ -107,7 +110,7 @@ fn micros(milliseconds: i64) -> i64 {
 }
 
 /// The writes of level 4 with a later author's time. A time from a clock that is far ahead proves nothing.
-fn newer_writes(tx: &Transaction<'_>, uid: &str, time: i64) -> Vec<Write> {
+pub(super) fn newer_writes(tx: &Transaction<'_>, uid: &str, time: i64) -> Vec<Write> {
     let graph = tx.log().graph();
     let rules = tx.calendars().documents().rules(graph);
     let mut writes = Vec::new();
@@ -125,7 +128,7 @@ fn newer_writes(tx: &Transaction<'_>, uid: &str, time: i64) -> Vec<Write> {
         for (path, leaf) in edit_of(graph, at).into_iter().flat_map(|edit| edit.fields) {
             let written = authorship.time_of(&path);
             if written > time && !is_too_far_ahead(tx, written) {
-                writes.push(Write { at, path, leaf, cause: authorship.cause });
+                writes.push(Write { at, path, time: written, leaf, cause: authorship.cause });
             }
         }
     }

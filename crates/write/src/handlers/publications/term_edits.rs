@@ -20,9 +20,9 @@ use fasti_policy::{self as policy, FieldOutcome, PolicyEvent, PolicyKind, mistak
 use fasti_state::State;
 use fasti_state::rules::{history, meetings};
 
+use super::overtaken::Overtaken;
 use super::write_back::{self, StartingRecord};
 use super::{applying, seen_values, sender};
-use crate::authorship::AuthorTime;
 use crate::transaction::Transaction;
 
 /// A [`Base`] has salted digests of values. An edit's base is never stored, so its salt need not be secret.
@@ -113,7 +113,6 @@ fn create(tx: &mut Transaction<'_>, request: &EditTerms) -> Result<Saved, Comman
     record.insert(ID.name.into(), request.policy.as_str().into());
     let publication = PolicyEvent::new(PolicyKind::Start, record)?;
 
-    tx.set_author_time(AuthorTime::Now);
     let mut written = applying::apply(tx, &publication)?;
     written.warnings.extend(sender::warning(tx, &publication));
     written.pending |= !tx.policy(&written.uid).lifecycle.was_adopted();
@@ -160,6 +159,11 @@ fn update(
         values: &edited.base,
         sender: Sender::default(),
     };
+    if let Some(overtaken) = Overtaken::find(tx, &publication, &origin, &request.draft)? {
+        let (written, outcomes) = overtaken.write(tx, &publication, &origin)?;
+        return Ok(Saved { written, outcomes });
+    }
+
     let write_back::Applied { mut written, outcomes, merges, .. } =
         write_back::apply(tx, &publication, origin)?;
     if written.pending {

@@ -102,6 +102,7 @@ pub fn write_back(
     delivered.seen = own.values();
     latest.seen = own.values();
 
+    tx.set_author_time(sender.time.map_or(AuthorTime::Now, AuthorTime::WithBase));
     let origin = StartingRecord {
         salt,
         delivered: &delivered,
@@ -151,7 +152,6 @@ pub(super) fn apply(
     };
 
     let Merged { write, mut outcomes, after } = merge_from(tx, latest, &mut sender)?;
-    tx.set_author_time(sender.time.map_or(AuthorTime::Now, AuthorTime::WithBase));
     let repeats_latest = write.is_none() && after == *latest;
     let is_echo = repeats_latest && latest.matches(delivered);
     let is_retry = repeats_latest && !is_echo;

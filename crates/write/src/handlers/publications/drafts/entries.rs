@@ -11,13 +11,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_model::{DraftEntries, DraftSearch, WrittenField};
 use fasti_policy::paths;
-use fasti_policy::selection::{covers, key_of};
+use fasti_policy::selection::key_of;
 use fasti_replication::log::graph::Index;
 use fasti_state::State;
 use fasti_state::calendars::documents::footprints::Footprint;
 use fasti_state::rules::adoption::Scope;
 use fasti_state::rules::record::PolicyRecord;
 
+use crate::authorship::overlap;
 use crate::handlers::publications::term_edits::erasure_count;
 
 /// The limit on other users' edits of one part that are examined for its withdrawal. Each costs two earlier records.
@@ -204,9 +205,4 @@ impl Entries {
 /// Whether an edit writes a path in a payload.
 fn writes(edit: &Footprint, path: &str) -> bool {
     edit.paths().any(|stored| paths::of_stored(stored).is_some_and(|name| name == path))
-}
-
-/// Whether two keys name the same part, or an amendment and one of its fields.
-fn overlap(one: &str, other: &str) -> bool {
-    covers(one, other) || covers(other, one)
 }

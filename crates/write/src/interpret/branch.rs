@@ -1,4 +1,4 @@
-//! Places an imported edit that is concurrent with edits which its system had not seen.
+//! Places an edit that is concurrent with edits which its author had not seen, as from a synced calendar or an offline app.
 //!
 //! An entry in this node's main log descends from all earlier ones, and so would count as having seen them. Such an edit therefore
 //! goes on a branch: it names its own parents, in a separate log. An `Incarnation` identifies one of an office's logs.
@@ -10,20 +10,13 @@ use fasti_state::State;
 use fasti_state::rules::history;
 
 /// Returns the parents and the log for an edit that knows only the edits up to `seen`.
-pub(super) fn position(
+pub(crate) fn position(
     state: State<'_>,
     uid: &str,
     seen: &[Index],
     unused_log: Incarnation,
 ) -> Branch {
-    // The entry is valid only as a descendant of this office's admission and of the event's erasures.
-    let admissions = state
-        .log
-        .roster()
-        .member(&state.log.office())
-        .into_iter()
-        .flat_map(|member| member.admissions());
-    let parents = admissions.chain(history::erasures(state, uid)).chain(seen.iter().copied());
+    let parents = required_ancestors(state, uid).into_iter().chain(seen.iter().copied());
 
     let mut parents: Vec<EntryHash> = parents.map(|at| state.log.graph().node(at).hash).collect();
     parents.sort();
@@ -32,8 +25,15 @@ pub(super) fn position(
     Branch { parents, log: reusable_log(state, uid, seen).unwrap_or(unused_log) }
 }
 
+/// An edit is valid only as a descendant of this office's admission and of the event's erasures.
+pub(crate) fn required_ancestors(state: State<'_>, uid: &str) -> Vec<Index> {
+    let member = state.log.roster().member(&state.log.office());
+    let admissions = member.into_iter().flat_map(|member| member.admissions());
+    admissions.chain(history::erasures(state, uid)).collect()
+}
+
 /// Returns the log of this node's last branch, if the new edit can continue it. `None` if there is none, or if it descends
-/// from an edit of this event that the system has not seen: the new edit would then count as having seen it too.
+/// from an edit of this event that the author has not seen: the new edit would then count as having seen it too.
 fn reusable_log(state: State<'_>, uid: &str, seen: &[Index]) -> Option<Incarnation> {
     let graph = state.log.graph();
     let incarnation = state.log.writer().aside?;

@@ -1,0 +1,191 @@
+//! The newer of a draft's value and a colleague's shows, and the other stays on offer.
+
+use fasti_test_node::TestNode;
+use jiff::{SignedDuration, Timestamp};
+use serde_json::{Value, json};
+
+use super::{DESCRIPTION, Draft, TEXT, history, office, terms, with_approver};
+use crate::common::user::User;
+
+fn hours_ago(hours: i64) -> Timestamp {
+    Timestamp::now() - SignedDuration::from_hours(hours)
+}
+
+/// A draft of Kim's, cloned from the policy as it was published yesterday.
+fn offline_draft<'a>(node: &'a TestNode, office: &User<'a>) -> Draft<'a> {
+    let draft = Draft::new(&office.add("kim", "editor"));
+    node.begin_today();
+    draft
+}
+
+fn publish_at(office: &User<'_>, time: Timestamp, mut payload: Value) {
+    payload["policy_id"] = json!("A");
+    let publication =
+        json!({ "type": "policy_update", "time": time.to_string(), "payload": payload });
+    office.ok("POST /v1/publish", publication);
+}
+
+/// The conflicts between values, as text.
+fn on_offer(office: &User<'_>) -> String {
+    let mut conflicts = office.get("/v1/conflicts")["conflicts"].take();
+    conflicts.as_array_mut().unwrap().retain(|conflict| conflict["kind"] != "approval");
+    conflicts.to_string()
+}
+
+#[test]
+fn an_older_value_of_any_term_loses_and_stays_on_offer() {
+    for (name, published, drafted) in [
+        ("start_date", json!("2020-06-01"), json!("2020-05-01")),
+        ("end_date", json!("2095-06-01"), json!("2095-05-01")),
+        ("title", json!("Trips"), json!("Tours")),
+        ("limit", json!(150), json!(987_654)),
+        ("limits/meals", json!(45), json!(987_654)),
+    ] {
+        let node = TestNode::start_yesterday();
+        let office = office(&node);
+        let mut draft = offline_draft(&node, &office);
+        draft.at(hours_ago(2)).set(json!({ format!("A/terms/{name}"): drafted }));
+        let payload = name.rsplit('/').fold(published.clone(), |value, key| json!({ key: value }));
+        publish_at(&office, hours_ago(1), payload);
+
+        assert_eq!(draft.submit(), json!({ format!("terms/{name}"): "conflict" }));
+
+        assert_eq!(terms(&office, "").pointer(&format!("/{name}")), Some(&published));
+        let offered = on_offer(&office);
+        assert!(offered.contains(drafted.to_string().trim_matches('"')), "{name}: {offered}");
+
+        let before = history(&office).len();
+        assert_eq!(draft.submit()["A"], "already_written", "{name}");
+        assert_eq!(history(&office).len(), before);
+    }
+}
+
+#[test]
+fn each_value_has_the_time_of_the_last_change_that_touched_it() {
+    let node = TestNode::start_yesterday();
+    let office = office(&node);
+    let mut draft = offline_draft(&node, &office);
+    draft.at(hours_ago(4)).set(json!({ "A/terms/limit": 987_654, "A/terms/title": "Tour" }));
+    draft.set(json!({ "A/terms/owner": "Kim" }));
+    publish_at(&office, hours_ago(3), json!({ "limit": 150, "title": "Trips" }));
+    draft.at(hours_ago(2)).set(json!({ "A/terms/title": "Tours" }));
+    let before = history(&office).len();
+
+    let expected =
+        json!({ "terms/limit": "conflict", "terms/title": "conflict", "terms/owner": "applied" });
+    assert_eq!(draft.submit(), expected);
+
+    let now = terms(&office, "");
+    assert_eq!(json!([now["limit"], now["title"], now["owner"]]), json!([150, "Tours", "Kim"]));
+    let offered = on_offer(&office);
+    assert!(offered.contains("987654") && offered.contains("Trips"), "{offered}");
+    assert_eq!(history(&office).len(), before + 1);
+
+    // Kim insists.
+    draft.at(Timestamp::now()).set(json!({ "A/terms/limit": 300 })).submit();
+    assert_eq!(terms(&office, "")["limit"], 300);
+}
+
+#[test]
+fn a_drafts_time_lies_between_its_base_and_its_arrival() {
+    // Without a time, or with one in the future, the value is as new as the submit.
+    for (time, expected) in
+        [(Timestamp::UNIX_EPOCH, 200), (hours_ago(-1000), 200), (hours_ago(1000), 150)]
+    {
+        let node = TestNode::start_yesterday();
+        let office = office(&node);
+        let mut draft = offline_draft(&node, &office);
+        draft.at(time).set(json!({ "A/terms/limit": 200, "A/terms/title": "Tours" }));
+        publish_at(&office, hours_ago(1), json!({ "limit": 150 }));
+        draft.submit();
+        assert_eq!(terms(&office, "")["limit"], expected, "{time}");
+
+        // A publication from before the base is older than the draft, and one after its arrival is newer.
+        let late = json!({ "policy_id": "A", "title": "Old" });
+        let late =
+            json!({ "type": "policy_update", "time": hours_ago(500).to_string(), "payload": late });
+        office.send("POST /v1/publish", late);
+        assert_eq!(terms(&office, "")["title"], "Tours", "{time}");
+        publish_at(&office, hours_ago(0) + SignedDuration::from_secs(1), json!({ "title": "New" }));
+        assert_eq!(terms(&office, "")["title"], "New", "{time}");
+    }
+}
+
+#[test]
+fn a_value_that_clashes_with_nothing_keeps_its_time() {
+    let node = TestNode::start_yesterday();
+    let office = office(&node);
+    let mut draft = offline_draft(&node, &office);
+    draft.at(hours_ago(4)).set(json!({ "A/terms/limit": 200 }));
+    draft.at(hours_ago(2)).set(json!({ "A/terms/title": "Tours" }));
+    assert_eq!(draft.submit(), json!({ "terms/limit": "applied", "terms/title": "applied" }));
+
+    publish_at(&office, hours_ago(3), json!({ "limit": 150, "title": "Trips" }));
+
+    let now = terms(&office, "");
+    assert_eq!(json!([now["limit"], now["title"]]), json!([150, "Tours"]));
+}
+
+#[test]
+fn an_older_text_loses_only_the_passages_that_clash() {
+    let node = TestNode::start_yesterday();
+    let office = office(&node);
+    let mut draft = offline_draft(&node, &office);
+    let mut other_passage = Draft::new(&office);
+    draft.at(hours_ago(2)).replace(TEXT, "Meals", "Lunches").replace(TEXT, "Hotels", "Inns");
+    other_passage.at(hours_ago(2)).replace(TEXT, "Taxis", "Buses");
+    let newer = DESCRIPTION.replace("Meals", "Dinners");
+    publish_at(&office, hours_ago(1), json!({ "description": newer }));
+
+    assert_eq!(other_passage.submit(), json!({ "terms/description": "applied" }));
+    assert_eq!(on_offer(&office), "[]");
+    assert_eq!(draft.submit(), json!({ "terms/description": "conflict" }));
+
+    let shown = "Dinners are covered. Buses are covered. Inns need approval.";
+    assert_eq!(terms(&office, "")["description"], shown);
+    let offered = on_offer(&office);
+    assert!(offered.contains(&shown.replace("Dinners", "Lunches")), "{offered}");
+}
+
+#[test]
+fn an_older_last_day_before_a_newer_first_day_stays_on_offer() {
+    let node = TestNode::start_yesterday();
+    let office = office(&node);
+    let mut draft = offline_draft(&node, &office);
+    draft.at(hours_ago(2)).set(json!({ "A/terms/end_date": "2070-01-31" }));
+    let newer = json!({ "policy_id": "A", "start_date": "2080-01-01" });
+    office
+        .ok("POST /v1/publish?confirm=true", json!({ "type": "policy_update", "payload": newer }));
+
+    assert_eq!(draft.submit(), json!({ "terms/end_date": "conflict" }));
+
+    let now = terms(&office, "");
+    assert_eq!([&now["start_date"], &now["end_date"]], ["2080-01-01", "2090-12-31"]);
+    assert!(on_offer(&office).contains("2070-01-31"), "{}", on_offer(&office));
+}
+
+#[test]
+fn a_draft_that_loses_a_value_still_awaits_approval() {
+    for asks_for_review in [false, true] {
+        let node = TestNode::start_yesterday();
+        let office = if asks_for_review {
+            office(&node)
+        } else {
+            let [office, _approver] = with_approver(&node);
+            office
+        };
+        let mut draft = offline_draft(&node, &office);
+        draft.at(hours_ago(2)).set(json!({ "A/terms/limit": 987_654, "A/terms/title": "Tours" }));
+        if asks_for_review {
+            draft.set(json!({ "A/terms/fasti:review": "proposal" }));
+        }
+        publish_at(&office, hours_ago(1), json!({ "limit": 150 }));
+
+        assert_eq!(draft.submit(), json!({ "terms/limit": "conflict", "terms/title": "pending" }));
+
+        let adopted = terms(&office, "");
+        assert_eq!(adopted["title"], "Travel");
+        assert_eq!(adopted["limit"], if asks_for_review { 150 } else { 100 });
+        assert!(on_offer(&office).contains("987654"), "{}", on_offer(&office));
+    }
+}
