@@ -1,7 +1,7 @@
 // Scenarios for the network's document with the stock client. They run in a directory below the packages of package.json.
 
 import { deepStrictEqual, match, notStrictEqual, ok, strictEqual } from 'node:assert';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { becomes, control, eventually, main, runCodeOf } from './harness.mjs';
 
@@ -74,6 +74,9 @@ class Draft {
     return { status: response.status, ...(await response.json()) };
   }
 }
+
+const editWarnings = (office) => readFileSync(office.log, 'utf8').split('\n').filter((line) => line.includes('has changed its synced copy'));
+const editFinding = (office) => office.cli('doctor').checks.find(({ id }) => id === 'automerge_edits');
 
 /** Publishes the policy A, and returns Ann's URL at each office. */
 async function prepare(...offices) {
@@ -159,6 +162,28 @@ async function partition(ohio, texas) {
   strictEqual(client.policy.terms.description, (await ohio.terms('A')).description);
   deepStrictEqual((await early.submit(atTexas)).outcomes.map(({ field }) => field), ['terms/budget']);
   await client.becomesQuiet();
+
+  // The client has only held other offices' changes.
+  for (const office of [ohio, texas]) deepStrictEqual([editWarnings(office), editFinding(office)], [[], undefined]);
+}
+
+async function editedHandle(ohio) {
+  await ohio.create('A', { budget: 1 });
+  const url = await (await ohio.request('POST', '/v1/automerge/urls?edit=true&name=laptop')).json();
+  const clients = [new Client(), new Client()];
+  for (const client of clients) await client.connect(url);
+
+  for (const budget of [777, 778]) {
+    for (const client of clients) client.handle.change((doc) => (doc.policies.A.terms.budget = budget));
+    await clients[0].becomesQuiet();
+  }
+  await eventually(() => match(JSON.stringify(editFinding(ohio)), /laptop/));
+  await becomes(() => editWarnings(ohio).map((line) => /WARN.*laptop/.test(line)), [true]);
+  strictEqual((await ohio.terms('A')).budget, 1);
+
+  // The client still follows the document.
+  await ohio.update('A', { title: 'Trips' });
+  await becomes(() => clients[0].policy.terms.title, 'Trips');
 }
 
 async function crash(ohio) {
@@ -201,4 +226,4 @@ async function reference(ohio) {
   await becomes(() => printed.at(-1), ['Switch to', await ohio.networkDocument(), 'and delete', urls.document]);
 }
 
-await main({ moving, partition, crash, reference });
+await main({ moving, partition, editedHandle, crash, reference });

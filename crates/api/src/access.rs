@@ -5,6 +5,7 @@ pub(crate) mod attempts;
 pub(crate) mod chosen;
 pub(crate) mod feeds;
 pub(crate) mod identity;
+pub(crate) mod ignored_edits;
 pub(crate) mod large;
 pub(crate) mod last_use;
 pub(crate) mod memory;

@@ -91,6 +91,14 @@ pub(crate) struct Served<'a> {
     pub(crate) amount: Amount,
 }
 
+/// Which document the node has.
+pub(crate) struct Identity {
+    /// Without `automerge:`.
+    pub(crate) id: String,
+    /// A digest of the erasures among the causes of that ID.
+    pub(crate) erasures: [u8; 32],
+}
+
 /// A request to the document's thread.
 pub(crate) enum Job {
     Read(Read),
@@ -109,7 +117,7 @@ pub(crate) struct Read {
 /// What a read asks for, with the way to reply.
 pub(crate) enum Work {
     /// The document's ID, which needs no loaded document.
-    Id(oneshot::Sender<Result<String, Unserved>>),
+    Id(oneshot::Sender<Result<Identity, Unserved>>),
     /// The document in Automerge's binary format.
     Save(oneshot::Sender<Result<SavedDocument, Unserved>>),
     /// Runs a function on the loaded document.
@@ -202,6 +210,11 @@ impl NetworkDocument {
 
     /// The current ID, without `automerge:`. It is known before the document is built.
     pub(crate) async fn id(&self) -> Result<String, Unserved> {
+        Ok(self.identity().await?.id)
+    }
+
+    /// Like [`Self::id`], with the document's erasures.
+    pub(crate) async fn identity(&self) -> Result<Identity, Unserved> {
         let (reply, result) = oneshot::channel();
         self.ask(Work::Id(reply), true, result).await
     }

@@ -274,15 +274,15 @@ impl NetworkKeeper {
         if let State::Failed(reason) = &self.state {
             return work.refuse(reason.clone());
         }
-        let Some((id, release)) = self.derivation.document() else {
+        let document = self.derivation.identity().zip(self.derivation.document());
+        let Some((identity, (_, release))) = document else {
             return work.refuse(self.building());
         };
-        let id = id.to_owned();
         let release = release.clone();
 
         // The ID alone is not worth loading the document.
         let work = match work {
-            Work::Id(reply) => return drop(reply.send(Ok(id))),
+            Work::Id(reply) => return drop(reply.send(Ok(identity))),
             other => other,
         };
         if let Err(reason) = memory::require(self.cost(&work, &release)) {
@@ -301,14 +301,15 @@ impl NetworkKeeper {
         };
 
         let run = || match work {
-            Work::Id(reply) => drop(reply.send(Ok(id))),
+            Work::Id(reply) => drop(reply.send(Ok(identity))),
             Work::Save(reply) => {
-                let saved = SavedDocument { url: document::url(&id), bytes: loaded.save() };
+                let saved =
+                    SavedDocument { url: document::url(&identity.id), bytes: loaded.save() };
                 let _ = reply.send(Ok(saved));
             }
             Work::Run(task) => {
                 task(Ok(Served {
-                    id: &id,
+                    id: &identity.id,
                     automerge: &mut loaded.automerge,
                     amount: loaded.amount,
                 }));

@@ -21,6 +21,7 @@ use tokio_rustls::rustls::ServerConfig;
 use crate::access::attempts::Attempts;
 use crate::access::chosen::Hasher;
 use crate::access::feeds::Feeds;
+use crate::access::ignored_edits::IgnoredEdits;
 use crate::access::large::LargeRequests;
 use crate::access::memory::MemoryBudget;
 use crate::access::people::People;
@@ -149,6 +150,8 @@ pub(crate) struct Shared {
     pub(crate) token_reads: TokenReads,
     /// Limits the open WebSockets.
     pub(crate) sockets: Sockets,
+    /// The Automerge URLs whose clients edit without a draft.
+    pub(crate) ignored_edits: IgnoredEdits,
     /// The open event streams.
     pub(crate) streams: Streams,
     /// The web UI's sessions.
@@ -204,6 +207,7 @@ impl ServerState {
             tokens: Tokens::load(&handle)?,
             token_reads: TokenReads::default(),
             sockets: Sockets::default(),
+            ignored_edits: IgnoredEdits::default(),
             streams: Streams::default(),
             sessions: Arc::new(Sessions::new()),
             refusals: Arc::default(),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use async_tungstenite::tungstenite::Message;
 use automerge::sync::{self, SyncDoc as _};
-use automerge::transaction::Transactable as _;
+use automerge::transaction::{CommitOptions, Transactable as _};
 use automerge::{AutoCommit, ROOT};
 use data_encoding::BASE64;
 use fasti_test_node::TestNode;
@@ -93,6 +93,61 @@ fn changes_from_a_client_are_never_loaded() {
         sync::Message::decode(&client.receive().unwrap().data).unwrap().heads
     });
     assert_eq!([&heads[1], &heads[2]], [&heads[0]; 2]);
+}
+
+/// Syncs a new copy, makes one change in it, and answers the node until that has been sent.
+fn offer_change(node: &TestNode, url: &Value, message: &str) {
+    let mut client = Client::join(node, url).unwrap();
+    let mut copy = AutoCommit::new();
+    let mut state = sync::State::new();
+    let mut is_changed = false;
+    loop {
+        if let Some(message) = copy.sync().generate_sync_message(&mut state) {
+            let has_change = !message.changes.is_empty();
+            client.send("sync", message.encode());
+            if has_change {
+                break;
+            }
+        }
+        let answer = sync::Message::decode(&client.receive().unwrap().data).unwrap();
+        copy.sync().receive_sync_message(&mut state, answer).unwrap();
+
+        if !is_changed && !copy.get_heads().is_empty() {
+            copy.put(ROOT, "budget", 777).unwrap();
+            copy.commit_with(CommitOptions::default().with_message(message));
+            is_changed = true;
+        }
+    }
+
+    // The node takes messages in order, so this answer shows that it has read the change.
+    client.document = "unknown".into();
+    client.send("request", Vec::new());
+    while client.receive().unwrap().r#type != "doc-unavailable" {}
+}
+
+#[test]
+fn the_doctor_names_the_url_of_a_client_that_edits_its_copy_but_not_of_one_that_relays() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    office.publish("A", json!({ "start_date": "2020-01-01" }));
+    let [relay, editor] = ["relay", "laptop"]
+        .map(|name| office.ok(&format!("POST /v1/automerge/urls?name={name}"), Value::Null));
+    let finding = || {
+        let checks = office.get("/v1/doctor")["checks"].take();
+        let mut checks = checks.as_array().unwrap().iter();
+        checks.find(|check| check["id"] == "automerge_edits").map(Value::to_string)
+    };
+
+    offer_change(&node, &relay, r#"{"policy":"A","entry":"00","office":"Denver"}"#);
+    offer_change(&node, &relay, r#"{"policy":"A","merges":["00"]}"#);
+    assert_eq!(finding(), None);
+
+    offer_change(&node, &editor, "Act 12");
+    let found = finding().unwrap();
+    assert!(found.contains("(laptop)") && !found.contains("relay"), "{found}");
+
+    office.ok(&format!("DELETE /v1/feeds/{}", editor["id"].as_str().unwrap()), Value::Null);
+    assert_eq!(finding(), None);
 }
 
 #[test]

@@ -25,7 +25,7 @@ use super::log::{SnapshotLog, StoredRows};
 use super::round::{DerivationProgress, Next, Outcome, Round};
 use crate::document::unavailable;
 use crate::handle::Handle;
-use crate::network_document::{NetworkStore, SIZE_MAX, Unserved};
+use crate::network_document::{Identity, NetworkStore, SIZE_MAX, Unserved};
 
 /// A position without new rows is stored after this many entries, which a restart reads again.
 const UNSTORED_ENTRIES_MAX: Position = 10_000;
@@ -78,6 +78,13 @@ impl Derivation {
             doubts_store: false,
             rebuilds: 0,
         }
+    }
+
+    /// The document's ID and erasures. `None` before the first round.
+    pub(super) fn identity(&self) -> Option<Identity> {
+        let checkpoint = self.checkpoint.as_ref()?;
+        let erasures = checkpoint.generation.erasures_digest();
+        Some(Identity { id: checkpoint.id.clone(), erasures })
     }
 
     /// The document's ID and the state that clients may get. `None` while there is no document.

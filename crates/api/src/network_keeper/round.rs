@@ -33,7 +33,7 @@ const ROUND_SIZE_MAX: u64 = 1_000_000;
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct DerivationProgress {
     pub(super) id: String,
-    generation: Generation,
+    pub(super) generation: Generation,
     /// Identifies the database. A restored one may have its entries in another order.
     numbering: u64,
     /// The number of entries that were read.

@@ -1,6 +1,6 @@
 //! The policy calendar as an Automerge document: its bytes, and the WebSocket that one of the secret [`urls`] opens.
 //!
-//! A client's changes over the WebSocket are ignored. With a URL for editing, it can post them as a draft.
+//! A client's changes over the WebSocket are ignored, and the operator is told. With a URL for editing, it can post them as a draft.
 
 pub(crate) mod health;
 pub(crate) mod messages;
@@ -55,7 +55,7 @@ pub(crate) async fn connect(
     tokio::spawn(async move {
         let _slot = slot;
         if let Ok(connection) = connection.await {
-            session::serve(connection, updates, &app, access_ended(&app, &secret)).await;
+            session::serve(connection, &feed, updates, &app, access_ended(&app, &secret)).await;
         }
     });
     Ok(response)

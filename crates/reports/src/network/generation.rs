@@ -26,6 +26,17 @@ pub struct Generation {
     length: Index,
 }
 
+impl Generation {
+    /// A digest of only the erasures. Two documents with the same one differ by no erased text.
+    pub fn erasures_digest(&self) -> [u8; 32] {
+        let mut digest = Sha256::new_with_prefix(b"fasti/erasures/1\0");
+        for entry in &self.erasures {
+            digest.update(entry.0);
+        }
+        digest.finalize().into()
+    }
+}
+
 impl NetworkLog<'_> {
     /// The current generation. With an earlier one of the same log, only the later entries are read.
     pub fn generation(self, earlier: Option<&Generation>) -> Generation {

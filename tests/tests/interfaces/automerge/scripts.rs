@@ -26,7 +26,7 @@ pub(super) fn run_from(fasti: &Fasti, script: &str, scenario: &str, offices: &[&
         .iter()
         .map(|node| {
             let (http, token) = node.api().address();
-            json!({ "name": node.name, "http": http, "token": token, "dir": node.dir() })
+            json!({ "name": node.name, "http": http, "token": token, "dir": node.dir(), "log": node.log() })
         })
         .collect();
 

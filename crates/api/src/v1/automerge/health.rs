@@ -16,11 +16,13 @@ const REFUSAL_NOTICE: Duration = Duration::from_secs(60 * 60);
 pub(crate) async fn checks(app: &AppState) -> Vec<Check> {
     let Ok(document) = app.node.network_document() else { return Vec::new() };
     let condition = document.condition();
-    vec![
+    let mut checks = vec![
         service(&condition, document.is_stuck()),
         size(condition.size),
         heads(differing_offices(app, document).await),
-    ]
+    ];
+    checks.extend(ignored_edits(app.ignored_edits.urls(&app.feeds)));
+    checks
 }
 
 pub(crate) async fn metrics(app: &AppState) -> Vec<Metric> {
@@ -129,6 +131,21 @@ fn heads(differing_offices: Vec<String>) -> Check {
         "At the office that differs from most others, or at both if there are two, stop the node, delete automerge-network.redb and \
          start it again. Then have that office's Automerge apps load a fresh copy.",
     )
+}
+
+fn ignored_edits(urls: Vec<String>) -> Option<Check> {
+    if urls.is_empty() {
+        return None;
+    }
+    Some(Check::warning(
+        "automerge_edits",
+        format!(
+            "The apps with these Automerge URLs have changed their synced copy, and no office has those edits: {}.",
+            doctor::list(urls)
+        ),
+        "Make each app submit drafts, repeat its edits in one, and load a fresh copy. This warning ends when you remove the URL \
+         with `fasti feed remove`, or restart the node.",
+    ))
 }
 
 /// The names of the members whose heads differ.

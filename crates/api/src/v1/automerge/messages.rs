@@ -87,4 +87,6 @@ pub(super) enum Outgoing<'a> {
 pub(super) struct Metadata {
     /// Tells the client not to store its sync state.
     pub(super) is_ephemeral: bool,
+    /// A digest of the document's erasures, in hex. If a new document has the same one, a client's drafts have no erased text.
+    pub(super) erasures: String,
 }

@@ -24,6 +24,7 @@ use tokio::time::{Instant, sleep_until, timeout};
 
 use super::messages::{Incoming, Metadata, Outgoing, VERSION};
 use super::peer::SyncPeer;
+use crate::access::feeds::Feed;
 use crate::document::SyncError;
 use crate::state::ServerState;
 
@@ -67,6 +68,7 @@ impl From<SyncError> for End {
 /// Runs a connection until it fails, or `ended` completes with a reason. `updates` signals each change of the document.
 pub(super) async fn serve(
     connection: Upgraded,
+    url: &Feed,
     updates: watch::Receiver<()>,
     app: &ServerState,
     ended: impl Future<Output = &'static str>,
@@ -84,7 +86,7 @@ pub(super) async fn serve(
     let End(code, reason) = tokio::select! {
         biased;
         reason = ended => End(CloseCode::Away, reason),
-        Err(end) = follow(&mut socket, updates, app) => end,
+        Err(end) = follow(&mut socket, url, updates, app) => end,
     };
     tracing::debug!(reason, "an Automerge connection ended");
 
@@ -99,6 +101,7 @@ pub(super) async fn serve(
 /// Completes the handshake, and then syncs until the connection ends.
 async fn follow(
     socket: &mut Socket,
+    url: &Feed,
     mut updates: watch::Receiver<()>,
     app: &ServerState,
 ) -> Result<Infallible, End> {
@@ -106,7 +109,7 @@ async fn follow(
     let id = peer.id.clone();
     let own_id = peer.own_id();
     let (sender_id, target_id) = (own_id.as_str(), client.as_str());
-    let peer_metadata = Metadata { is_ephemeral: true };
+    let peer_metadata = Metadata { is_ephemeral: true, erasures: hex::encode(peer.erasures) };
     socket
         .send(Outgoing::Peer {
             sender_id,
@@ -152,7 +155,11 @@ async fn follow(
             _ => continue,
         };
 
-        if let Some(data) = peer.exchange(message).await? {
+        let response = peer.exchange(message).await?;
+        if peer.has_own_change {
+            app.ignored_edits.note(&app.feeds, url);
+        }
+        if let Some(data) = response {
             socket
                 .send(Outgoing::Sync { sender_id, target_id, document_id: &id, data: data.into() })
                 .await?;
