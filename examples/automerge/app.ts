@@ -83,6 +83,7 @@ function keepShownValue(id: string, { path, shown }: Conflict): void {
 
 function replacedItem(replaced: ReplacedDraft, isEditing: boolean): HTMLElement {
   const id = replaced.unsent[0].policy;
+  const isNew = replaced.unsent[0].path.length === 0;
   const restore = (reason: string): void => {
     const draft = replaced.restore();
     openDraft(draft, id);
@@ -91,7 +92,7 @@ function replacedItem(replaced: ReplacedDraft, isEditing: boolean): HTMLElement 
   };
   return replacedSection(replaced, {
     disabled: isEditing,
-    submit: Object.hasOwn(calendar.policies, id) ? restore : undefined,
+    submit: isNew || Object.hasOwn(calendar.policies, id) ? restore : undefined,
     discard: () => confirm('Discard these values?') && replaced.discard(),
   });
 }

@@ -4,7 +4,6 @@
 import { connect } from 'fasti-client';
 
 const calendar = await connect(process.env.FASTI_AUTOMERGE_URL);
-const printable = (key, value) => (typeof value === 'bigint' ? String(value) : value);
 let printed;
 
 function show() {
@@ -17,7 +16,7 @@ function show() {
 
   if (calendar.policies === printed) return;
   printed = calendar.policies;
-  console.log(JSON.stringify({ url: calendar.url, document: { policies: printed } }, printable));
+  console.log(JSON.stringify({ url: calendar.url, document: { policies: printed } }));
 }
 
 calendar.subscribe(show);

@@ -8,6 +8,8 @@ const CHANGES_SHOWN = 10;
 const OUTCOMES = { applied: 'Applied', pending: 'Awaits approval', conflict: 'Conflict', not_applied: 'Not applied', already_written: 'Already written' };
 const STATUSES = { active: '', cancelled: 'canceled', revoked: 'revoked' };
 const MIXED = 'Two offices have changed this policy, and have not merged it yet. These values can differ from the result.';
+const ERASED = 'The calendar was replaced after an erasure. Check that your changes contain nothing that was erased.';
+const LOST = 'This browser had these values, and the office does not. Submit them if they should apply.';
 const OFFICE_STATES: Record<OfficeState, string> = {
   connecting: 'Connecting',
   connected: 'Connected',
@@ -80,12 +82,11 @@ function conflictItem({ path, shown, others }: Conflict, keep: HTMLElement): HTM
   );
 }
 
-/** The values of a draft whose document was replaced. They are sent only if the user confirms them. */
-export function replacedSection({ unsent, reason }: ReplacedDraft, { disabled, submit, discard }: ReplacedActions): HTMLElement {
+/** The values from before an erasure, or those that the offices have lost. They are sent only if the user confirms them. */
+export function replacedSection({ unsent, reason, isLost }: ReplacedDraft, { disabled, submit, discard }: ReplacedActions): HTMLElement {
   const values = unsent.flatMap(({ path, value }) => [element('h3', '', label(path.join('/'))), element('p', 'text', asText(value))]);
-  const advice = submit
-    ? 'The calendar was replaced, for example after an erasure. Check that your changes contain nothing that was erased.'
-    : 'This policy no longer exists. Copy anything that you still need.';
+  const request = isLost ? LOST : ERASED;
+  const advice = submit ? request : 'This policy no longer exists. Copy anything that you still need.';
   const reasonInput = Object.assign(element('input', ''), { value: reason ?? '' });
   const reasonField = submit ? [element('label', '', 'Reason ', reasonInput)] : [];
   const submitButton = submit ? [button('Submit these changes', { disabled, onclick: () => submit(reasonInput.value) }), ' '] : [];
@@ -93,7 +94,7 @@ export function replacedSection({ unsent, reason }: ReplacedDraft, { disabled, s
   return element(
     'section',
     '',
-    element('h2', '', `Unsent changes to ${unsent[0].policy}`),
+    element('h2', '', `${isLost ? 'Lost' : 'Unsent'} changes to ${unsent[0].policy}`),
     Object.assign(element('p', 'alert', advice), { role: 'alert' }),
     ...values,
     ...reasonField,
@@ -142,8 +143,7 @@ export function label(field: string): string {
 
 function asText(value: Json | undefined): string {
   if (value === undefined || value === null) return '(none)';
-  if (typeof value !== 'object') return String(value);
-  return JSON.stringify(value, (_, member) => (typeof member === 'bigint' ? String(member) : member));
+  return typeof value === 'object' ? JSON.stringify(value) : String(value);
 }
 
 /** The day in the browser's time zone, as `YYYY-MM-DD`. */

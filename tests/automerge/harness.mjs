@@ -33,6 +33,13 @@ export function becomes(read, expected) {
   return eventually(async () => deepStrictEqual(await read(), expected));
 }
 
+/** Automerge's changes have times in whole seconds. An edit after this call is newer than every earlier one. */
+export function nextSecond() {
+  const second = () => Math.floor(Date.now() / 1000);
+  const start = second();
+  return eventually(() => ok(second() > start));
+}
+
 /** Runs a page's JavaScript blocks as one module. Returns its exports: the named variables, and the arguments of each `console.log` as `printed`. */
 export function runCodeOf(page, { websocket, document, submit }, exported = []) {
   const blocks = readFileSync(`${repository}/${page}`, 'utf8').matchAll(/```js\n(.*?)```/gs);

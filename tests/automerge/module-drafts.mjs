@@ -1,12 +1,12 @@
 // Scenarios in which an app edits and submits drafts with the client module.
 
-import { deepStrictEqual, match, ok, rejects, strictEqual, throws } from 'node:assert';
+import { deepStrictEqual, match, notStrictEqual, ok, rejects, strictEqual, throws } from 'node:assert';
 import { once } from 'node:events';
 import { statSync, truncateSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { becomes, control, main } from './harness.mjs';
-import { Automerge, connect, draftOf, editorUrls, hasPolicies, hasStates, NodeFSStorageAdapter, open, storedFiles, storedPolicyIds, summary, watch } from './module.mjs';
+import { becomes, control, eventually, main, nextSecond } from './harness.mjs';
+import { Automerge, connect, draftOf, editorUrls, hasPolicies, hasStates, LargeInteger, NodeFSStorageAdapter, open, storedFiles, storedPolicyIds, summary, watch } from './module.mjs';
 
 const rules = (count) => Array.from({ length: count }, (_, at) => `Rule ${at + 1} applies to all staff.`).join('\n\n');
 const TEXT = `Pay 100 dollars.\n\n${rules(20)}\n\nAsk Ann.`;
@@ -271,8 +271,9 @@ async function keptConflicts(ohio) {
   await ohio.create('2016/679', { title: 'Travel', description: 'Pay 5.', budget: 5, limits: { meals: 5 } });
   const calendar = await connect(await editorUrls('2016/679', ohio));
   const values = (number) => ({ title: `Trips ${number}`, description: `Pay ${number}.`, budget: number, limits: { meals: number } });
-  const clashing = draftOf(calendar, '2016/679', ({ terms }) => Object.assign(terms, values(7)));
+  const clashing = calendar.draft();
   await ohio.update('2016/679', values(6));
+  clashing.change(({ policies }) => Object.assign(policies['2016/679'].terms, values(7)));
   await clashing.submit();
   const contested = () => calendar.conflicts('2016/679').map(({ path }) => path.join('/'));
   await becomes(() => calendar.conflicts('2016/679'), [
@@ -370,4 +371,115 @@ async function confirmation(ohio) {
   deepStrictEqual([draft.state, 'a' in calendar.policies], ['closed', true]);
 }
 
-await main({ ownWrites, confirmation, reverts, pendingDraft, decisions, checksInPartition, sharedStorage, resultNeverArrives, retries, damagedStorage, replacement, keptConflicts, wholeStrings });
+async function olderEdit(ohio) {
+  await ohio.create('A', { budget: 1, owner: 'Ann' });
+  const calendar = await connect(await editorUrls('A', ohio));
+  const draft = draftOf(calendar, 'A', ({ terms }) => (terms.budget = 2));
+  await nextSecond();
+  await ohio.update('A', { budget: 3, owner: 'Bob' });
+  draft.change(({ policies }) => (policies.A.terms.owner = 'Cy'));
+
+  deepStrictEqual(summary(await draft.submit()), ['terms/budget: conflict', 'terms/owner: conflict']);
+  await becomes(() => calendar.conflicts('A'), [
+    { path: ['terms', 'budget'], shown: 3, others: [2] },
+    { path: ['terms', 'owner'], shown: 'Cy', others: ['Bob'] },
+  ]);
+  strictEqual(draft.state, 'closed');
+}
+
+async function demotion(ohio, texas) {
+  await ohio.create('A', { budget: 1, description: TEXT });
+  await ohio.create('B', {});
+  const [url] = await editorUrls('B', ohio, texas);
+  let calendar = await open(url);
+  await hasPolicies(calendar, 'A', 'B');
+  const old = calendar.url;
+
+  // Ann submits while she is offline, and then goes on typing.
+  await control('stop Ohio');
+  const queued = draftOf(calendar, 'A', ({ terms }) => Object.assign(terms, { budget: 2, description: TEXT.replace('100', '150') }));
+  queued.submit('Act 12').catch(() => {});
+  queued.change(({ policies }) => (policies.A.terms.description = `Unfinis ${policies.A.terms.description}`));
+  draftOf(calendar, 'B', ({ terms }) => Object.assign(terms, { budget: 5, 'fasti:review': 'proposal' }));
+  await calendar.close();
+
+  await nextSecond();
+  await control('start Ohio');
+  await ohio.update('A', { budget: 3, description: TEXT.replace('Ann', 'Bob') });
+  ohio.cli('member', 'edit', 'Texas', '--role', 'auditor');
+  await eventually(async () => notStrictEqual((await ohio.networkDocument()) ?? old, old));
+
+  calendar = await open(url);
+  const [resumed, unsubmitted] = calendar.drafts;
+  await becomes(() => [resumed.state, summary(resumed)], ['open', ['terms/budget: conflict', 'terms/description: applied']]);
+  const { budget, description } = await ohio.terms('A');
+  deepStrictEqual([budget, description], [3, TEXT.replace('100', '150').replace('Ann', 'Bob')]);
+  ok((await ohio.history('A')).some(({ person, reason }) => person === 'ann' && reason === 'Act 12'));
+  deepStrictEqual(resumed.unsent.map(({ value }) => value), [`Unfinis ${TEXT.replace('100', '150')}`]);
+  deepStrictEqual([calendar.url === old, calendar.replacedDrafts], [false, []]);
+
+  // The moved drafts are stored, each once.
+  strictEqual(unsubmitted.state, 'open');
+  await calendar.close();
+  calendar = await open(url);
+  strictEqual(calendar.drafts.length, 2);
+  const proposal = calendar.drafts.find(({ unsent }) => unsent[0].policy === 'B');
+  deepStrictEqual(summary(await proposal.submit()), ['terms/budget: pending']);
+}
+
+async function lists(ohio) {
+  await ohio.create('A', { tags: ['travel', 'meals'], steps: [{ by: 'Ann' }], owners: ['Ann'] });
+  const calendar = await connect(await editorUrls('A', ohio));
+
+  const draft = draftOf(calendar, 'A', ({ terms }) => {
+    strictEqual(JSON.stringify([terms.tags, terms.steps]), '[["travel","meals"],[{"by":"Ann"}]]');
+    terms.tags.push('taxis');
+    terms.tags.sort();
+    terms.steps[0].by = 'Bob';
+    terms.owners = [...terms.owners, 'Cy'];
+  });
+  await draft.submit();
+  const { tags, steps, owners } = await ohio.terms('A');
+  deepStrictEqual([tags, steps, owners], [['meals', 'taxis', 'travel'], [{ by: 'Bob' }], ['Ann', 'Cy']]);
+}
+
+async function largeIntegers(ohio) {
+  const ids = '{"account":9007199254740993,"codes":[-9223372036854775808,18446744073709551615,9007199254740991]}';
+  const parseExactly = (json) => JSON.parse(json, (_, value, { source }) => (typeof value === 'number' ? JSON.rawJSON(source) : value));
+  const written = (value) => JSON.stringify({ account: value.account, codes: value.codes });
+  await ohio.create('GONE', {});
+  await ohio.create('A', parseExactly(ids));
+  const [url] = await editorUrls('A', ohio);
+  let calendar = await open(url);
+  await hasPolicies(calendar, 'A', 'GONE');
+
+  const { account, codes } = calendar.policies.A.terms;
+  strictEqual(written(parseExactly(JSON.stringify(calendar.policies)).A.terms), ids);
+  deepStrictEqual([`${account}`, BigInt(account), codes[2]], ['9007199254740993', 9007199254740993n, 9007199254740991]);
+  throws(() => account + 1, TypeError);
+
+  // A value that the app assigns again is no edit.
+  const draft = draftOf(calendar, 'A', ({ terms }) => {
+    strictEqual(written(terms), ids);
+    terms.account = account;
+  });
+  deepStrictEqual(draft.unsent, []);
+  draft.change(({ policies: { A } }) => {
+    A.terms.codes.push(account);
+    A.terms.account = account.value + 2n;
+  });
+
+  // The values survive the storage.
+  await ohio.eraseFromNetwork('GONE');
+  await hasPolicies(calendar, 'A');
+  await calendar.close();
+  calendar = await open(url);
+  const [replaced] = calendar.replacedDrafts;
+  deepStrictEqual(replaced.unsent.find(({ path }) => path[1] === 'account').value, new LargeInteger(9007199254740995n));
+  await replaced.restore().submit();
+  const stored = await (await ohio.request('GET', '/v1/policies/A/terms')).text();
+  match(stored, /"account":9007199254740995\b/);
+  match(stored, /"codes":\[-9223372036854775808,18446744073709551615,9007199254740991,9007199254740993\]/);
+}
+
+await main({ olderEdit, demotion, lists, largeIntegers, ownWrites, confirmation, reverts, pendingDraft, decisions, checksInPartition, sharedStorage, resultNeverArrives, retries, damagedStorage, replacement, keptConflicts, wholeStrings });

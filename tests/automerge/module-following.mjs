@@ -71,14 +71,74 @@ async function restoredOffice(ohio) {
   await calendar.reset();
   strictEqual(calendar.policies.A.terms.budget, 1);
   strictEqual(calendar.divergence, undefined);
-  deepStrictEqual([early.state, late.state], ['open', 'replaced']);
   deepStrictEqual(summary(await early.submit()), ['terms/owner: applied']);
-  deepStrictEqual(summary(await calendar.replacedDrafts[0].restore().submit()), ['terms/title: applied']);
+  deepStrictEqual(summary(await late.submit()), ['terms/title: applied']);
+  deepStrictEqual(calendar.replacedDrafts.map(({ isLost, unsent }) => [isLost, unsent]), [[true, [{ policy: 'A', path: ['terms', 'budget'], value: 2 }]]]);
 
   await calendar.close();
   await control('kill Ohio');
   const { budget, owner, title } = (await open(url)).policies.A.terms;
   deepStrictEqual([budget, owner, title], [1, 'Ann', 'Trips']);
+}
+
+async function editsAfterRestore(ohio) {
+  await ohio.create('A', { budget: 1, limits: { meals: 40, taxis: 20 } });
+  await ohio.create('B', { budget: 1 });
+  const [url] = await editorUrls('B', ohio);
+  let calendar = await open(url);
+  await hasPolicies(calendar, 'A', 'B');
+  ohio.cli('backup', resolve('ohio.backup'));
+
+  // The office acknowledges an edit and a new policy, and loses both.
+  const lost = draftOf(calendar, 'A', ({ terms }) => Object.assign(terms, { budget: 2, limits: { meals: 45 } }));
+  lost.change(({ policies }) => (policies.NEW = { terms: { title: 'Parking', start_date: '2090-01-01' } }));
+  await lost.submit('Act 12');
+  await ohio.restore(resolve('ohio.backup'));
+
+  // Both drafts are cloned from a copy that has the lost changes.
+  deepStrictEqual(summary(await draftOf(calendar, 'B', ({ terms }) => (terms.budget = 7)).submit()), ['terms/budget: applied']);
+  deepStrictEqual(summary(await draftOf(calendar, 'A', ({ terms }) => (terms.owner = 'Ann')).submit()), ['terms/owner: applied']);
+  deepStrictEqual([(await ohio.terms('B')).budget, (await ohio.terms('A')).budget], [7, 1]);
+  deepStrictEqual([calendar.policies.B.terms.budget, calendar.policies.A.terms.budget], [7, 2]);
+
+  // The offers outlast the old copy, and a reload.
+  await calendar.reset();
+  await calendar.close();
+  calendar = await open(url);
+  deepStrictEqual(Object.keys(calendar.policies), ['A', 'B']);
+  const offerOf = (id) => calendar.replacedDrafts.find(({ unsent }) => unsent[0].policy === id);
+  deepStrictEqual(new Set(offerOf('A').unsent), new Set([
+    { policy: 'A', path: ['terms', 'budget'], value: 2 },
+    { policy: 'A', path: ['terms', 'limits', 'meals'], value: 45 },
+    { policy: 'A', path: ['terms', 'limits', 'taxis'], value: undefined },
+  ]));
+  strictEqual(offerOf('A').reason, 'Act 12');
+
+  for (const id of ['A', 'NEW']) await offerOf(id).restore().submit();
+  const { budget, limits, owner } = await ohio.terms('A');
+  deepStrictEqual([budget, limits, owner, (await ohio.terms('NEW')).title], [2, { meals: 45 }, 'Ann', 'Parking']);
+  deepStrictEqual([calendar.replacedDrafts, (await ohio.get('/v1/conflicts')).conflicts], [[], []]);
+}
+
+/** The office that has the change is only unreachable, so the offer ends by itself. */
+async function resetInPartition(ohio, texas) {
+  await ohio.create('A', { budget: 1 });
+  const [atOhio, atTexas] = await editorUrls('A', ohio, texas);
+  await control('stop Texas');
+  await ohio.update('A', { budget: 2 });
+  const first = await open(atOhio);
+  await becomes(() => first.policies.A.terms.budget, 2);
+  await first.close();
+  await control('stop Ohio');
+  await control('start Texas');
+
+  const calendar = await open(atTexas);
+  await hasStates(calendar, 'connected');
+  await calendar.reset();
+  deepStrictEqual([calendar.policies.A.terms.budget, calendar.replacedDrafts.length], [1, 1]);
+
+  await control('start Ohio');
+  await becomes(() => [calendar.policies.A.terms.budget, calendar.replacedDrafts], [2, []]);
 }
 
 async function restoredBeforeErasure(ohio) {
@@ -290,6 +350,8 @@ await main({
   officeBehind,
   unknownOrder,
   restoredOffice,
+  editsAfterRestore,
+  resetInPartition,
   restoredBeforeErasure,
   restoredToUnknownDocument,
   noFalseAlarm,

@@ -13,7 +13,7 @@ writeFileSync(
    export * as Automerge from '@automerge/automerge';
    export { NodeFSStorageAdapter } from '@automerge/automerge-repo-storage-nodefs';`,
 );
-export const { connect, termsOn, Automerge, NodeFSStorageAdapter } = await import(`${process.cwd()}/packages.mjs`);
+export const { connect, termsOn, LargeInteger, Automerge, NodeFSStorageAdapter } = await import(`${process.cwd()}/packages.mjs`);
 
 const STORAGE = 'storage';
 

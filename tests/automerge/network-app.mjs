@@ -238,8 +238,8 @@ async function amendmentAndConflict(ohio) {
   await app.shows('#policies .text', 'Pay 6.');
 
   await app.click('Edit A');
-  await app.page.getByLabel('Title').fill('Lunches');
   await ohio.update('A', { title: '<i>Dinners</i>' });
+  await app.page.getByLabel('Title').fill('Lunches');
   await app.click('Submit');
   await app.shows('.rival .text', 'Shown: Lunches', 'Other value: <i>Dinners</i>');
   await app.page.locator('form').waitFor({ state: 'hidden' });
@@ -268,6 +268,11 @@ async function restoreAndRevocation(ohio) {
   await app.click('Get a fresh copy');
   await app.shows('#policies h3', 'Meals');
   await app.page.locator('#diverged').waitFor({ state: 'hidden' });
+
+  await app.shows('#replaced h2', 'Lost changes to A');
+  await app.shows('#replaced .text', 'Lunches');
+  await app.click('Submit these changes');
+  await app.shows('#policies h3', 'Lunches');
 
   // After a reload, the browser hides why its WebSocket is refused.
   ohio.cli('feed', 'remove', id);

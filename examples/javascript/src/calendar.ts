@@ -5,8 +5,9 @@ import type { StorageAdapterInterface } from '@automerge/automerge-repo/slim';
 import { Copy } from './copy.js';
 import { revokedError } from './delivery.js';
 import { Draft } from './draft.js';
-import { loadRecords, newRecord, type OpenRecord, type ReplacedRecord } from './draft-record.js';
+import { loadRecords, newRecord, type OpenRecord, type ReplacedRecord, saveRecord } from './draft-record.js';
 import { FastiError } from './error.js';
+import { findLosses, recordOfLoss } from './lost-values.js';
 import type { Conflict, NetworkDocument, Policies } from './model.js';
 import { Observable, until } from './observable.js';
 import { conflictsOf, isMixed } from './reading.js';
@@ -55,7 +56,7 @@ export class Calendar extends Observable {
   constructor(websockets: string[], store: Store) {
     super();
     this.#store = store;
-    this.#replica = new Replica(websockets, store, (copy) => this.#switchTo(copy));
+    this.#replica = new Replica(websockets, store, (copy, old) => this.#switchTo(copy, old));
     this.#replica.subscribe(() => this.#update());
     store.subscribe(() => this.notify());
 
@@ -102,7 +103,7 @@ export class Calendar extends Observable {
     return this.#drafts.filter(({ state }) => state === 'open' || state === 'submitting');
   }
 
-  /** The drafts of replaced documents. Show their values, and let the user restore or discard each. */
+  /** The unsent values from before an erasure, and the values that the offices have lost. Show them, and let the user restore or discard each. */
   get replacedDrafts(): ReplacedDraft[] {
     return this.#replacedDrafts.filter(({ unsent }) => unsent.length > 0);
   }
@@ -132,7 +133,7 @@ export class Calendar extends Observable {
     return this.#startDraft(this.#copy.heads);
   }
 
-  /** Replaces the copy with a fresh one from an office. Drafts that depend on its lost changes move to `replacedDrafts`. */
+  /** Replaces the copy with a fresh one from an office. The values that only the old copy has move to `replacedDrafts`. */
   async reset(): Promise<void> {
     this.#closing.signal.throwIfAborted();
     const old = this.#copy;
@@ -172,14 +173,21 @@ export class Calendar extends Observable {
     this.#unopened = this.#unopened.filter((record) => !openable.includes(record));
     for (const record of openable) this.#addDraft(record);
 
+    for (const replaced of this.replacedDrafts) replaced.discardIfRecovered(copy);
     if (this.drafts.length === 0) copy.compact();
     this.notify();
   }
 
-  /** The unsent values are stored before the old copy is deleted, and listed before the app learns that their drafts have ended. */
-  #switchTo(copy: Copy): void {
-    const stranded = this.drafts.filter(({ record }) => !hasBase(copy, record));
-    for (const draft of stranded) {
+  /** All values are stored before the old copy is deleted, and listed before the app learns that their drafts have ended. */
+  #switchTo(copy: Copy, old: Copy | undefined): void {
+    if (old) this.#offerLostValues(old, copy);
+
+    const stranded: Draft[] = [];
+    for (const draft of this.drafts.filter(({ record }) => !hasBase(copy, record))) {
+      const mayHaveErasedText = this.#replica.mayDifferByErasure(draft.record.document, copy.url);
+      if (!mayHaveErasedText && draft.moveToCopy(copy)) continue;
+
+      stranded.push(draft);
       const record = draft.reduceToValues();
       if (record) this.#addReplacedDraft(record);
     }
@@ -187,6 +195,22 @@ export class Calendar extends Observable {
 
     const cause = new FastiError('replaced', "the draft's document was replaced; its unsent values are in calendar.replacedDrafts");
     for (const draft of stranded) draft.end(cause);
+  }
+
+  #offerLostValues(old: Copy, fresh: Copy): void {
+    const mayBeErasure = this.#replica.mayDifferByErasure(old.url, fresh.url);
+    for (const loss of findLosses(old, fresh)) {
+      if (mayBeErasure && loss.isTotal) {
+        const earlierOffers = this.replacedDrafts.filter(({ isLost, unsent }) => isLost && unsent[0].policy === loss.policy);
+        for (const offer of earlierOffers) offer.discard();
+        continue;
+      }
+
+      const record = recordOfLoss(old, fresh, loss);
+      if (!record) continue;
+      saveRecord(this.#store, record);
+      this.#addReplacedDraft(record);
+    }
   }
 
   #startDraft(base: Heads): Draft {

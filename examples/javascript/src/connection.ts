@@ -22,6 +22,8 @@ const REASON_REVOKED = 'the URL was revoked';
 export interface Session {
   /** The URL of the document that the office serves. */
   readonly document: string;
+  /** A digest of that document's erasures. Release 0.8 sends none. */
+  readonly erasures?: string;
   /** `undefined` until the client asks for the document. */
   sync?: SyncState;
   /** The heads in the office's last message. */
@@ -82,7 +84,7 @@ export class Connection {
     // A close event follows each error.
     adapter.onError = () => {};
     adapter.onClose = (event?: CloseEvent) => void this.#retry(event);
-    adapter.on('peer-candidate', ({ peerId }) => this.#join(peerId));
+    adapter.on('peer-candidate', ({ peerId, peerMetadata }) => this.#join(peerId, peerMetadata as Pick<Session, 'erasures'>));
     adapter.on('message', (message) => this.#receive(message));
 
     this.#adapter = adapter;
@@ -112,7 +114,7 @@ export class Connection {
     if (!this.isFinal) this.absence = 'offline';
   }
 
-  #join(peerId: string): void {
+  #join(peerId: string, { erasures }: Pick<Session, 'erasures'>): void {
     clearTimeout(this.#timer);
     // Release 0.8 also serves a document of the office's own, whose peer ID lacks the second part.
     const [document, office] = peerId.split('/');
@@ -121,7 +123,7 @@ export class Connection {
     const isAnnounced = this.#isReplacementAnnounced;
     this.#isReplacementAnnounced = false;
     this.absence = 'connecting';
-    this.session = { document };
+    this.session = { document, erasures };
     this.#listener.joined(this.session, isAnnounced);
   }
 

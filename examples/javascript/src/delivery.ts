@@ -3,8 +3,8 @@
 import type { Heads } from '@automerge/automerge';
 import { type Connection, isUnknownSecret, type JsonResponse, post } from './connection.js';
 import { FastiError } from './error.js';
+import { entriesOf } from './history.js';
 import { retryDelayMs, until } from './observable.js';
-import { entriesOf } from './reading.js';
 import type { Replica } from './replica.js';
 
 /** An office may first have to load a large document. */

@@ -4,7 +4,8 @@ import type { Heads } from '@automerge/automerge';
 import { generateAutomergeUrl } from '@automerge/automerge-repo/slim';
 import type { Copy } from './copy.js';
 import type { Outcome } from './delivery.js';
-import type { Edit } from './model.js';
+import type { Unsent } from './moving.js';
+import { writable } from './reading.js';
 import type { Log, Store } from './storage.js';
 
 const RECORD_PREFIX = 'draft-';
@@ -12,6 +13,13 @@ const CHANGES_PREFIX = 'changes-';
 
 /** A policy ID, and the keys of a value within that policy. */
 export type Path = string[];
+
+/** The last change of a value. */
+export interface Touch {
+  path: Path;
+  /** Unix time in seconds. */
+  time: number;
+}
 
 export interface OpenRecord {
   kind: 'open';
@@ -25,6 +33,8 @@ export interface OpenRecord {
   checkpoint: number;
   /** The values that were edited after the last submit, or that an office did not apply. */
   edited: Path[];
+  /** When each value was last edited, so that it keeps its time on another base. */
+  touches?: Touch[];
   /** The submit that no office has answered yet. */
   submission?: Submission;
   /** Whether an office has answered an earlier one. */
@@ -56,22 +66,24 @@ export interface Submission {
   confirm?: boolean;
 }
 
-/** All that is kept of a draft after its document is replaced. It has none of the old document's other values. */
-export interface ReplacedRecord {
+/** All that is kept of a draft after an erasure, or of lost changes. It has none of the old document's other values. */
+export interface ReplacedRecord extends Unsent {
   kind: 'replaced';
   name: string;
   created: number;
-  edits: Edit[];
   reason?: string;
-  /** The log entries that the draft's base had. */
-  entries: string[];
-  wasAnswered: boolean;
+  /** The log entries that had the values, if the offices have lost them. */
+  lostEntries?: string[];
 }
 
 export type DraftRecord = OpenRecord | ReplacedRecord;
 
+export function newName(): string {
+  return generateAutomergeUrl().replace('automerge:', '');
+}
+
 export function newRecord(copy: Copy, base: Heads): OpenRecord {
-  const name = generateAutomergeUrl().replace('automerge:', '');
+  const name = newName();
   const origin = { document: copy.url, base, checkpoint: copy.checkpoint };
   return { kind: 'open', name, created: Date.now(), ...origin, edited: [], wasAnswered: false, sent: {}, outcomes: [], proposed: [], dropped: [] };
 }
@@ -83,7 +95,7 @@ export function loadRecords(store: Store): DraftRecord[] {
 }
 
 export function saveRecord(store: Store, record: DraftRecord): void {
-  recordLog(store, record.name).writeRecord(record);
+  recordLog(store, record.name).writeRecord(record.kind === 'replaced' ? writable(record) : record);
 }
 
 export function changeLog(store: Store, name: string): Log {
@@ -103,6 +115,22 @@ export function withPaths(paths: Path[], added: Path[]): Path[] {
     result = [...result.filter((inner) => !contains(path, inner)), path];
   }
   return result;
+}
+
+/** Notes a change of some values. Returns the same list if it has that time already. */
+export function withTouches(touches: Touch[], paths: Path[], time: number): Touch[] {
+  let result = touches;
+  for (const path of paths) {
+    if (result.some((outer) => outer.time === time && contains(outer.path, path))) continue;
+    result = [...result.filter((inner) => !contains(path, inner.path)), { path, time }];
+  }
+  return result;
+}
+
+/** When a value, one of its members or an object around it was last changed. */
+export function timeOf(touches: Touch[], path: Path): number | undefined {
+  const related = touches.filter((touch) => contains(touch.path, path) || contains(path, touch.path));
+  return related.length > 0 ? Math.max(...related.map(({ time }) => time)) : undefined;
 }
 
 function contains(outer: Path, inner: Path): boolean {

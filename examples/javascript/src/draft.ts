@@ -3,27 +3,32 @@
 
 import * as Automerge from '@automerge/automerge';
 import type { Connection } from './connection.js';
-import type { Doc } from './copy.js';
+import type { Copy, Doc } from './copy.js';
 import { type Answer, type Attempt, deliver, deliverOnce, type Outcome, type Submitted, waitForResult } from './delivery.js';
-import { changeLog, deleteDraft, type OpenRecord, type Path, type ReplacedRecord, saveRecord, type Submission, withPaths } from './draft-record.js';
+import { changeLog, deleteDraft, newRecord, saveRecord, timeOf, withPaths, withTouches } from './draft-record.js';
+import type { OpenRecord, Path, ReplacedRecord, Submission } from './draft-record.js';
 import { editable } from './editing.js';
 import { FastiError } from './error.js';
+import { entriesOf } from './history.js';
 import type { Edit, EditableDocument, Policies } from './model.js';
+import { apply, baseInCopy, baseWithout, hasPlace, type TimedEdit } from './moving.js';
 import { Observable } from './observable.js';
 import { afterCheck, afterSubmit, approvedEntries, asApproved, isPending, isRefused, isRepeatable } from './outcomes.js';
-import { entriesOf, policiesOf, valueAt } from './reading.js';
+import { policiesOf, valueAt } from './reading.js';
 import type { Replica } from './replica.js';
 import { concat, type Store } from './storage.js';
 import { bindText, type TextBinding } from './text-binding.js';
 
 /** No office announces a rejection, so a draft with pending values asks this often. */
 const CHECK_INTERVAL_MS = 15_000;
+/** The directive that makes each submit of a policy a proposal. */
+const REVIEW = ['terms', 'fasti:review'];
 
 /**
  * - `open`: it can be edited and submitted.
  * - `submitting`: it is being sent, and can still be edited.
  * - `closed`: all of it is written and none awaits approval, or it was discarded, or its calendar was closed.
- * - `replaced`: its document was replaced. Its unsent values are in `Calendar.replacedDrafts`.
+ * - `replaced`: it cannot continue in a new document, as after an erasure. Its unsent values are in `Calendar.replacedDrafts`.
  */
 export type DraftState = 'open' | 'submitting' | 'closed' | 'replaced';
 
@@ -38,13 +43,25 @@ export interface DraftHost {
 /** Stops a submit that would propose a value again whose rejection the app has not seen. */
 class UnseenRejection extends Error {}
 
+/** Stops the delivery of a draft's changes when it gets another base. */
+class Moved extends Error {}
+
+/** An office's answer to a submission. */
+interface Delivered {
+  answer: Answer;
+  office: string;
+  submission: Submission;
+}
+
 /** A private clone of the calendar. It takes no newer changes: the office merges those when the draft is submitted. */
 export class Draft extends Observable {
   readonly #host: DraftHost;
-  readonly #record: OpenRecord;
-  readonly #changes: Uint8Array[];
+  #record: OpenRecord;
+  #changes: Uint8Array[];
   /** Aborted with a `FastiError` when the draft ends. */
   readonly #ending = new AbortController();
+  /** Aborted when the draft gets another base. */
+  #moving = new AbortController();
   #doc: Doc;
   #policies: Policies;
   #sending?: Promise<Submitted>;
@@ -73,7 +90,10 @@ export class Draft extends Observable {
     // The app can ask for the result with `submit`, but need not.
     if (record.submission) this.#startSending().catch(() => {});
 
-    this.#unsubscribe = host.replica.subscribe(() => this.#checkIfChanged());
+    this.#unsubscribe = host.replica.subscribe(() => {
+      this.#leaveLostBase();
+      this.#checkIfChanged();
+    });
     this.#checkIfChanged();
   }
 
@@ -89,8 +109,7 @@ export class Draft extends Observable {
 
   /** The values that no office has taken yet, or that were rejected. */
   get unsent(): Edit[] {
-    const paths = withPaths(this.#record.submission?.paths ?? [], this.#record.edited);
-    return paths.map(([policy, ...path]) => ({ policy, path, value: valueAt(this.#policies, [policy, ...path]) }));
+    return this.#unsentPaths.map(([policy, ...path]) => ({ policy, path, value: valueAt(this.#policies, [policy, ...path]) }));
   }
 
   /** What became of the submitted values. A pending one turns `applied` after an approval, and `not_applied` after a rejection. */
@@ -109,15 +128,7 @@ export class Draft extends Observable {
    */
   change(edit: (doc: EditableDocument) => void): void {
     this.#ending.signal.throwIfAborted();
-    const paths: Path[] = [];
-    const patchCallback = (patches: Automerge.Patch[]): void => void paths.push(...patches.flatMap(editedPath));
-
-    const doc = Automerge.change(this.#doc, { patchCallback }, (proxy) => edit(editable(proxy)));
-    if (doc === this.#doc) return;
-
-    const edited = withPaths(this.#record.edited, paths);
-    if (edited !== this.#record.edited) this.#updateRecord({ edited });
-    this.#commit(doc);
+    if (this.#applyChange(edit)) this.notify();
   }
 
   /** Binds one of a policy's original terms to an editor, as in `automergeSyncPlugin(draft.bind(id))`. */
@@ -148,14 +159,10 @@ export class Draft extends Observable {
       return this.#latestResult();
     }
 
-    // The last change's message is the reason.
-    const message = reason ?? submission?.reason;
-    const doc = Automerge.emptyChange(this.#doc, { message });
-    const paths = withPaths(submission?.paths ?? [], edited);
-    this.#updateRecord({ edited: [], submission: { changeCount: this.#changes.length + 1, paths, reason: message, confirm } });
-
+    this.#addSubmission(reason ?? submission?.reason, confirm);
     const sending = this.#sending ?? this.#startSending();
-    this.#commit(doc);
+    this.#leaveLostBase();
+    this.notify();
     return sending;
   }
 
@@ -171,15 +178,28 @@ export class Draft extends Observable {
     return this.#record;
   }
 
-  /** @internal */
-  reportDropped(dropped: Outcome[]): void {
+  /** @internal Takes the values of a replaced draft, and the outcomes of those that have no place. */
+  restore(edits: TimedEdit[], dropped: Outcome[]): void {
+    this.#replay(edits);
     if (dropped.length > 0) this.#updateRecord({ dropped });
+    this.notify();
+  }
+
+  /** @internal Continues in a fresh copy that lacks its base. Returns `false` if its user must look at it first, or nothing is left of it. */
+  moveToCopy(copy: Copy): boolean {
+    const { wasAnswered } = this.#record;
+    const edits = this.#timedEdits(this.#unsentPaths);
+    const isAllSent = wasAnswered && edits.length === 0;
+    if (isAllSent || !edits.every((edit) => hasPlace(copy.policies, edit))) return false;
+
+    this.#moveTo(copy, baseInCopy(copy, { edits, entries: entriesOf(this.#doc), wasAnswered }));
+    return true;
   }
 
   /** @internal Stores only the unsent values, and returns their record if there are any. The caller then ends the draft. */
   reduceToValues(): ReplacedRecord | undefined {
     const { name, created, submission, wasAnswered } = this.#record;
-    const edits = this.unsent;
+    const edits = this.#timedEdits(this.#unsentPaths);
     if (edits.length === 0) {
       deleteDraft(this.#host.store, name);
       return undefined;
@@ -206,9 +226,93 @@ export class Draft extends Observable {
     return this.#record.outcomes.some(isPending);
   }
 
+  get #unsentPaths(): Path[] {
+    return withPaths(this.#record.submission?.paths ?? [], this.#record.edited);
+  }
+
   /** The office at which a check writes nothing. */
   get #checkingOffice(): Connection | undefined {
     return this.#host.replica.connections.find(({ address }) => address === this.#record.repeatable?.office);
+  }
+
+  /** Returns whether the edit has changed anything. The office compares the change's time with those of colleagues' edits. */
+  #applyChange(edit: (doc: EditableDocument) => void, time = Math.floor(Date.now() / 1000)): boolean {
+    const paths: Path[] = [];
+    const patchCallback = (patches: Automerge.Patch[]): void => void paths.push(...patches.flatMap(editedPath));
+
+    const doc = Automerge.change(this.#doc, { patchCallback, time }, (proxy) => edit(editable(proxy)));
+    if (doc === this.#doc) return false;
+
+    const edited = withPaths(this.#record.edited, paths);
+    const touches = withTouches(this.#record.touches ?? [], paths, time);
+    if (edited !== this.#record.edited || touches !== this.#record.touches) this.#updateRecord({ edited, touches });
+    this.#commit(doc);
+    return true;
+  }
+
+  /** Marks all changes so far as submitted. The last change's message is the reason. */
+  #addSubmission(reason: string | undefined, confirm: boolean | undefined): void {
+    const doc = Automerge.emptyChange(this.#doc, { message: reason });
+    this.#updateRecord({ edited: [], submission: { changeCount: this.#changes.length + 1, paths: this.#unsentPaths, reason, confirm } });
+    this.#commit(doc);
+  }
+
+  /** Some of the draft's values, with their policies' requests for approval. Without those, they would take effect at once. */
+  #timedEdits(paths: Path[], policies: object = this.#policies): TimedEdit[] {
+    const requests = paths.map(([id]) => [id, ...REVIEW]).filter((path) => valueAt(policies, path) !== undefined);
+    return withPaths(paths, requests).map((whole) => {
+      const [policy, ...path] = whole;
+      return { policy, path, value: valueAt(policies, whole), time: timeOf(this.#record.touches ?? [], whole) };
+    });
+  }
+
+  /** The values as they were submitted. Later typing is not part of the submission. */
+  #submittedEdits({ changeCount, paths }: Submission): TimedEdit[] {
+    if (changeCount >= this.#changes.length) return this.#timedEdits(paths);
+
+    const { hash, time: submitted } = Automerge.decodeChange(this.#changes[changeCount - 1]);
+    const edits = this.#timedEdits(paths, policiesOf(Automerge.view(this.#doc, [hash])));
+    return edits.map((edit) => ({ ...edit, time: Math.min(edit.time ?? submitted, submitted) }));
+  }
+
+  /** A change for each value gives it its own time, and keeps it within the limit on one change. */
+  #replay(edits: TimedEdit[]): void {
+    for (const edit of edits) {
+      if (hasPlace(this.#policies, edit)) this.#applyChange(({ policies }) => apply(policies, edit), edit.time);
+    }
+  }
+
+  /** Lets a submit proceed although the offices have lost changes that its base has. */
+  #leaveLostBase(): void {
+    const { copy, divergence } = this.#host.replica;
+    const { base, submission, wasAnswered } = this.#record;
+    const lost = divergence?.changes ?? [];
+    if (!submission || !lost.some(({ hash }) => base.includes(hash))) return;
+
+    const heads = baseWithout(copy!, base, lost, { edits: this.unsent, wasAnswered });
+    if (heads) this.#moveTo(copy!, heads);
+  }
+
+  /** Starts again from another base under a new name, with the same unsent values. A submit continues. */
+  #moveTo(copy: Copy, base: Automerge.Heads): void {
+    const { name, created, dropped, edited, submission } = this.#record;
+    const submitted = submission ? this.#submittedEdits(submission) : [];
+    const unsubmitted = this.#timedEdits(edited);
+
+    Automerge.free(this.#doc);
+    this.#record = { ...newRecord(copy, base), created, dropped };
+    this.#changes = [];
+    this.#doc = copy.clone(base);
+    this.#policies = policiesOf(this.#doc);
+
+    this.#replay(submitted);
+    if (submission) this.#addSubmission(submission.reason, submission.confirm);
+    this.#replay(unsubmitted);
+    deleteDraft(this.#host.store, name);
+
+    this.#moving.abort(new Moved());
+    this.#moving = new AbortController();
+    this.notify();
   }
 
   /** Takes a version that has one more change. */
@@ -218,7 +322,6 @@ export class Draft extends Observable {
     this.#policies = policiesOf(doc);
     this.#changes.push(change);
     changeLog(this.#host.store, this.#record.name).append(change);
-    this.notify();
   }
 
   #updateRecord(update: Partial<OpenRecord>): void {
@@ -259,30 +362,16 @@ export class Draft extends Observable {
 
   /** Delivers the submission, and any that the app makes meanwhile. Returns all of their outcomes, unless a rejection stops it. */
   async #deliverLatest(): Promise<Answer | undefined> {
-    const { store, replica } = this.#host;
-    const { document, name } = this.#record;
     const all: Answer = { outcomes: [], warnings: [] };
-    let last!: { office: string; submission: Submission };
-    const prepare = async (office: string): Promise<Attempt> => {
-      await this.#checkBeforeAttempt(office);
-      last = { office, submission: this.#record.submission! };
-      const { changeCount, confirm } = last.submission;
-      return { ...(await this.#prepareAttempt(office, changeCount)), confirm };
-    };
-    const onDelay = (cause: string): void => {
-      this.#delay = cause;
-      this.notify();
-    };
+    let last: Delivered;
 
     try {
       do {
-        // Meanwhile, `submit` adds the submission's last change.
-        await store.flush();
-        const answer = await deliver(replica, { document, name, prepare, onDelay, signal: this.#ending.signal });
-        this.#takeAnswer(answer, last.office, last.submission);
-        all.outcomes.push(...answer.outcomes);
-        all.warnings.push(...answer.warnings);
-        all.heads = answer.heads;
+        last = await this.#deliverSubmission();
+        this.#takeAnswer(last);
+        all.outcomes.push(...last.answer.outcomes);
+        all.warnings.push(...last.answer.warnings);
+        all.heads = last.answer.heads;
       } while (last.submission !== this.#record.submission);
     } catch (error) {
       this.#endSubmission(() => true);
@@ -295,6 +384,34 @@ export class Draft extends Observable {
     const refused = all.outcomes.filter(isRefused);
     this.#endSubmission(([id]) => refused.some(({ policy }) => policy === id));
     return all;
+  }
+
+  /** Retries until an office answers, and follows the draft to each new base. */
+  async #deliverSubmission(): Promise<Delivered> {
+    await this.#host.store.flush();
+    const { document, name } = this.#record;
+    const signal = AbortSignal.any([this.#ending.signal, this.#moving.signal]);
+
+    let attempt!: Omit<Delivered, 'answer'>;
+    const prepare = async (office: string): Promise<Attempt> => {
+      await this.#checkBeforeAttempt(office);
+      signal.throwIfAborted();
+      attempt = { office, submission: this.#record.submission! };
+      const { changeCount, confirm } = attempt.submission;
+      return { ...(await this.#prepareAttempt(office, changeCount)), confirm };
+    };
+    const onDelay = (cause: string): void => {
+      this.#delay = cause;
+      this.notify();
+    };
+
+    try {
+      const answer = await deliver(this.#host.replica, { document, name, prepare, onDelay, signal });
+      return { answer, ...attempt };
+    } catch (error) {
+      if (error instanceof Moved) return this.#deliverSubmission();
+      throw error;
+    }
   }
 
   async #prepareAttempt(office: string, changeCount: number): Promise<Attempt> {
@@ -310,7 +427,7 @@ export class Draft extends Observable {
     return { body: concat(changes), elsewhere: [...new Set(Object.values(others).flat())] };
   }
 
-  #takeAnswer(answer: Answer, office: string, { changeCount, paths }: Submission): void {
+  #takeAnswer({ answer, office, submission: { changeCount, paths } }: Delivered): void {
     const outcomes = afterSubmit(this.#record.outcomes, answer.outcomes);
     const proposed = ofPolicies(withPaths(this.#record.proposed, paths), outcomes.filter(isPending));
     const repeatable = isRepeatable(answer.outcomes) ? { office, changeCount } : this.#record.repeatable;

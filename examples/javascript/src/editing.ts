@@ -4,7 +4,7 @@
 // one records just the part that differs.
 
 import { getConflicts, ImmutableString, isImmutableString, splice } from '@automerge/automerge';
-import { isMap, plain } from './reading.js';
+import { isMap, plain, writable } from './reading.js';
 
 type Container = Record<string | symbol, unknown>;
 
@@ -14,36 +14,57 @@ const TEXT_LENGTH_MAX = 100_000;
 const LIST_WRITERS = new Set(['push', 'pop', 'shift', 'unshift', 'splice', 'fill', 'insertAt', 'deleteAt']);
 
 export function editable<T extends object>(proxy: T): T {
-  const container = proxy as Container;
-  return new Proxy(container, {
-    get: (_, key) => read(container, key),
-    getOwnPropertyDescriptor(_, key) {
-      const descriptor = Reflect.getOwnPropertyDescriptor(container, key);
-      return descriptor && { ...descriptor, value: read(container, key) };
-    },
-    set(_, key, value) {
-      if (typeof key === 'symbol' || Array.isArray(container)) return Reflect.set(container, key, value);
-      assign(container, key, plain(value));
-      return true;
-    },
-  }) as T;
+  return (Array.isArray(proxy) ? editableList(proxy) : editableMap(proxy as Container)) as T;
 }
 
-function read(container: Container, key: string | symbol): unknown {
-  const value = container[key];
-  if (Array.isArray(container) && typeof value === 'function') {
-    return LIST_WRITERS.has(key as string) ? value : Reflect.get(Array.prototype, key);
-  }
+function editableMap(map: Container): Container {
   // Automerge's functions find their state under symbols.
-  if (typeof key === 'symbol') return value;
+  const read = (key: string | symbol): unknown => (typeof key === 'symbol' ? map[key] : readable(map[key]));
+  return new Proxy(map, {
+    get: (_, key) => read(key),
+    getOwnPropertyDescriptor(_, key) {
+      const descriptor = Reflect.getOwnPropertyDescriptor(map, key);
+      return descriptor && { ...descriptor, value: read(key) };
+    },
+    set(_, key, value) {
+      if (typeof key === 'symbol') return Reflect.set(map, key, value);
+      assign(map, key, writable(value));
+      return true;
+    },
+  });
+}
 
-  if (isImmutableString(value)) return value.toString();
-  return isMap(value) || Array.isArray(value) ? editable(value) : value;
+/** Automerge's list cannot be the target, because it throws when JavaScript asks whether it has a property such as `push`. */
+function editableList(list: unknown[]): unknown[] {
+  function read(key: string | symbol): unknown {
+    const value: unknown = Reflect.get(list, key);
+    if (typeof value === 'function' && LIST_WRITERS.has(key as string)) {
+      return (...items: unknown[]) => readable(value.apply(list, items.map(writable)));
+    }
+    if (key !== 'length' && key in Array.prototype) return Reflect.get(Array.prototype, key);
+    return typeof key === 'symbol' ? value : readable(value);
+  }
+
+  return new Proxy<unknown[]>([], {
+    get: (_, key) => read(key),
+    has: (_, key) => Reflect.has(list, key),
+    deleteProperty: (_, key) => Reflect.deleteProperty(list, key),
+    set: (_, key, value) => Reflect.set(list, key, writable(value)),
+    ownKeys: () => [...Array.from(list, (_, index) => String(index)), 'length'],
+    getOwnPropertyDescriptor(_, key) {
+      if (key === 'length') return { value: list.length, writable: true };
+      return Reflect.has(list, key) ? { value: read(key), writable: true, enumerable: true, configurable: true } : undefined;
+    },
+  });
+}
+
+function readable(value: unknown): unknown {
+  return Array.isArray(value) || isMap(value) ? editable(value) : plain(value);
 }
 
 function assign(map: Container, key: string, value: unknown): void {
   const old = map[key];
-  const isSameScalar = value !== undefined && (isImmutableString(old) ? old.toString() : old) === value;
+  const isSameScalar = value !== undefined && !Array.isArray(old) && (isImmutableString(old) ? old.toString() : old) === value;
 
   if (isSameScalar) {
     if (getConflicts(map, key)) keep(map, key, old);

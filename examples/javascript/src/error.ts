@@ -5,7 +5,7 @@
  * - `forbidden`: the URLs are of the wrong kind, or their user is no editor.
  * - `invalid`: the office refuses the draft as a whole. The message has the remedy.
  * - `needs-confirmation`: the draft ends or rewrites something that it does not name. Show the `effects`, and submit it with `confirm`.
- * - `replaced`: the draft's document was replaced. Its unsent values are in `Calendar.replacedDrafts`.
+ * - `replaced`: an erasure has replaced the draft's document, or its policy is gone. Its unsent values are in `Calendar.replacedDrafts`.
  * - `closed`: the draft or the calendar is no longer open.
  * - `storage-in-use`: another calendar uses the storage that was passed to `connect`.
  */

@@ -1,7 +1,9 @@
 // The types of the network's document.
 
-/** An integer beyond 2⁵³ is a `bigint`. */
-export type Json = null | boolean | number | bigint | string | Json[] | { [key: string]: Json };
+import type { LargeInteger } from './large-integer.js';
+
+/** The client never returns a `bigint`, but a draft accepts one. */
+export type Json = null | boolean | number | LargeInteger | bigint | string | Json[] | { [key: string]: Json };
 
 /** A policy's fields, under the names that a publication has. */
 export interface Terms {

@@ -1,6 +1,7 @@
 // Reads an Automerge document as plain values.
 
-import { type Doc, getChangesMetaSince, getConflicts, type Heads, isImmutableString } from '@automerge/automerge';
+import { type Doc, getConflicts, isImmutableString } from '@automerge/automerge';
+import { LargeInteger } from './large-integer.js';
 import type { Conflict, Json, NetworkDocument, Policies, Policy } from './model.js';
 
 /** Automerge keeps the objects of unchanged policies, also in a clone, so an update converts only the changed ones. */
@@ -25,28 +26,17 @@ export function isMixed(doc: Doc<NetworkDocument>, id: string): boolean {
   return Object.hasOwn(doc.policies, id) && getConflicts(doc.policies[id], 'version') !== undefined;
 }
 
-/** The hashes of the log entries from which a document's changes derive, after the given heads. */
-export function entriesOf(doc: Doc<NetworkDocument>, after: Heads = []): string[] {
-  return getChangesMetaSince(doc, after).flatMap(({ message }) => entryOf(message) ?? []);
-}
-
-/** The log entry that a change's message names. The first change, merge changes and a draft's changes have none. */
-export function entryOf(message: string | null): string | undefined {
-  try {
-    return JSON.parse(message ?? '').entry;
-  } catch {
-    return undefined;
-  }
-}
-
-/** A frozen copy in which every string is a JavaScript string, also one that the document stores whole. */
+/** A frozen copy in which every string is a JavaScript string, also one that the document stores whole, and nothing is a `bigint`. */
 export function plain<T>(value: T): T {
-  if (isImmutableString(value)) return value.toString() as T;
-  if (Array.isArray(value)) return Object.freeze(Array.from(value, plain)) as T;
-  if (!isMap(value)) return value;
+  return mapScalars(value, (scalar) => {
+    if (typeof scalar === 'bigint') return Number.isSafeInteger(Number(scalar)) ? Number(scalar) : new LargeInteger(scalar);
+    return isImmutableString(scalar) ? scalar.toString() : scalar;
+  });
+}
 
-  const members = Object.entries(value).map(([key, member]) => [key, plain(member)]);
-  return Object.freeze(Object.fromEntries(members));
+/** Like `plain`, but with each large integer as a `bigint`, which Automerge and the storage need. */
+export function writable<T>(value: T): T {
+  return mapScalars(plain(value), (scalar) => (scalar instanceof LargeInteger ? scalar.value : scalar));
 }
 
 /** The value under some keys, if all of them exist. */
@@ -62,6 +52,14 @@ export function valueAt(root: unknown, path: readonly string[]): Json | undefine
 export function isMap(value: unknown): value is Record<string, unknown> {
   const isObject = Object.prototype.toString.call(value) === '[object Object]';
   return isObject && !Array.isArray(value) && !isImmutableString(value);
+}
+
+function mapScalars<T>(value: T, convert: (scalar: unknown) => unknown): T {
+  if (Array.isArray(value)) return Object.freeze(Array.from(value, (item) => mapScalars(item, convert))) as T;
+  if (!isMap(value)) return convert(value) as T;
+
+  const members = Object.entries(value).map(([key, member]) => [key, mapScalars(member, convert)]);
+  return Object.freeze(Object.fromEntries(members));
 }
 
 function conflictsWithin(map: Record<string, unknown>, parent: string[]): Conflict[] {

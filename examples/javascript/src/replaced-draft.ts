@@ -1,14 +1,16 @@
-// The unsent values of a draft whose document was replaced.
+// Values that no office has, and that return to a draft only when the user asks for that.
 //
-// They can contain erased text, so they return to a draft only when the user asks for that.
+// They are a draft's unsent values after an erasure, which can contain erased text. Or they are values that the offices have lost.
 
-import { type Doc, equals, getChangesMetaSince, type Heads, view } from '@automerge/automerge';
+import type { Heads } from '@automerge/automerge';
 import type { Copy } from './copy.js';
 import type { Outcome } from './delivery.js';
 import type { Draft } from './draft.js';
 import { deleteDraft, type ReplacedRecord } from './draft-record.js';
-import type { Edit, NetworkDocument } from './model.js';
-import { entryOf, isMap, plain, valueAt } from './reading.js';
+import { entriesOf } from './history.js';
+import type { Edit } from './model.js';
+import { baseInCopy, hasPlace, hasValue } from './moving.js';
+import { plain } from './reading.js';
 import type { Store } from './storage.js';
 
 /** @internal What a replaced draft needs from its calendar. */
@@ -22,19 +24,28 @@ export interface ReplacedDraftHost {
 export class ReplacedDraft {
   readonly #host: ReplacedDraftHost;
   readonly #record: ReplacedRecord;
+  #unsent: readonly Edit[];
+  /** The policy's version when the copy last lacked the lost values. */
+  #checkedVersion?: number;
 
   /** @internal */
   constructor(host: ReplacedDraftHost, record: ReplacedRecord) {
     this.#host = host;
     this.#record = record;
+    this.#unsent = record.edits.map(({ policy, path, value }) => ({ policy, path, value: plain(value) }));
   }
 
   /** The values to show to the user. */
   get unsent(): readonly Edit[] {
-    return this.#record.edits;
+    return this.#unsent;
   }
 
-  /** The reason, if the draft was being submitted. */
+  /** Whether the offices once had these values, and have lost them. They can be any user's. */
+  get isLost(): boolean {
+    return this.#record.lostEntries !== undefined;
+  }
+
+  /** The reason, if the draft was being submitted, or the lost change had one. */
   get reason(): string | undefined {
     return this.#record.reason;
   }
@@ -48,75 +59,34 @@ export class ReplacedDraft {
     const restorable = this.#record.edits.filter((edit) => hasPlace(copy.policies, edit));
     const dropped = this.#record.edits.filter((edit) => !restorable.includes(edit));
 
-    const draft = this.#host.startDraft(this.#chooseBase(copy, restorable));
-    // A change for each value keeps them within the limit on one change.
-    for (const edit of restorable) draft.change(({ policies }) => apply(policies, edit));
-    draft.reportDropped(dropped.map((edit) => droppedOutcome(copy.policies, edit)));
+    const draft = this.#host.startDraft(baseInCopy(copy, { ...this.#record, edits: restorable }));
+    draft.restore(restorable, dropped.map((edit) => droppedOutcome(copy.policies, edit)));
     this.discard();
     return draft;
   }
 
   discard(): void {
     this.#record.edits = [];
+    this.#unsent = [];
     deleteDraft(this.#host.store, this.#record.name);
     this.#host.onChange();
   }
 
-  /**
-   * Prefers the version that the user started from. For example, Ann rewrites a text's first section offline, while Bob corrects its
-   * last one. On the current version, her text would undo his correction. On her own, the office merges the two.
-   */
-  #chooseBase(copy: Copy, edits: Edit[]): Heads {
-    const original = headsWithEntries(copy.readOnly, new Set(this.#record.entries));
-    if (equals(original, copy.heads)) return copy.heads;
-    const { policies } = view(copy.readOnly, original);
+  /** @internal Ends the offer of lost values once an office has them again, as when a partition heals. */
+  discardIfRecovered(copy: Copy): void {
+    const { edits, lostEntries } = this.#record;
+    if (!lostEntries || edits.length === 0) return;
+    const version = copy.policies[edits[0].policy]?.version;
+    if (version === this.#checkedVersion) return;
+    this.#checkedVersion = version;
 
-    const isUnchanged = edits.every(({ policy }) => policies[policy]?.version === copy.policies[policy]?.version);
-    // An erasure can have removed that version of the policy.
-    const isMissing = edits.some((edit) => !hasPlace(policies, edit));
-    // A value that undoes the draft's own earlier submit would be no change there.
-    const isUndo = (edit: Edit): boolean => equals(plain(valueAt(policies, [edit.policy, ...edit.path])), edit.value);
-    const hasUndo = this.#record.wasAnswered && edits.some(isUndo);
-
-    return isUnchanged || isMissing || hasUndo ? copy.heads : original;
+    const entries = new Set(entriesOf(copy.readOnly));
+    const hasEntries = lostEntries.every((entry) => entries.has(entry));
+    if (hasEntries || edits.every((edit) => hasValue(copy.policies, edit))) this.discard();
   }
-}
-
-/** The latest version that derives only from the given log entries. Entries keep their hashes in every document. */
-function headsWithEntries(doc: Doc<NetworkDocument>, entries: Set<string>): Heads {
-  const included = new Set<string>();
-  const heads = new Set<string>();
-
-  // Each change follows its dependencies.
-  for (const { hash, deps, message } of getChangesMetaSince(doc, [])) {
-    const entry = entryOf(message);
-    const isKnown = entry === undefined || entries.has(entry);
-    if (!isKnown || !deps.every((dep) => included.has(dep))) continue;
-
-    included.add(hash);
-    heads.add(hash);
-    for (const dep of deps) heads.delete(dep);
-  }
-  return [...heads].sort();
-}
-
-/** The map that holds an edit's value. */
-function parentOf(policies: object, { policy, path }: Edit): unknown {
-  return valueAt(policies, [policy, ...path].slice(0, -1));
-}
-
-function hasPlace(policies: object, edit: Edit): boolean {
-  return isMap(parentOf(policies, edit));
 }
 
 function droppedOutcome(policies: object, { policy, path }: Edit): Outcome {
   const missing = Object.hasOwn(policies, policy) ? path.slice(0, -1).join('/') : 'the policy';
   return { policy, field: path.join('/'), outcome: 'not_applied', reason: `${missing} no longer exists` };
-}
-
-function apply(policies: object, edit: Edit): void {
-  const parent = parentOf(policies, edit) as Record<string, unknown>;
-  const key = edit.path.at(-1) ?? edit.policy;
-  if (edit.value === undefined) delete parent[key];
-  else parent[key] = edit.value;
 }

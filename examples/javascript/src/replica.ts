@@ -46,18 +46,19 @@ export class Replica extends Observable {
   copy?: Copy;
   divergence?: Divergence;
   readonly #succession: Succession;
-  readonly #onNewCopy: (copy: Copy) => void;
+  readonly #onNewCopy: (copy: Copy, old: Copy | undefined) => void;
   /** A copy that is not complete yet. */
   #download?: Copy;
   #divergenceTimer?: ReturnType<typeof setTimeout>;
 
-  constructor(websockets: readonly string[], store: Store, onNewCopy: (copy: Copy) => void) {
+  constructor(websockets: readonly string[], store: Store, onNewCopy: (copy: Copy, old: Copy | undefined) => void) {
     super();
     this.#succession = new Succession(store.log('succession'));
     this.#onNewCopy = onNewCopy;
     this.connections = websockets.map((websocket) => {
       const connection: Connection = new Connection(websocket, {
         joined: (session, isAnnounced) => {
+          this.#succession.noteErasures(session.document, session.erasures);
           this.#succession.observe(connection.address, session.document, isAnnounced);
           this.#update();
         },
@@ -83,6 +84,11 @@ export class Replica extends Observable {
     if (session.isIncompatible) return 'other-document';
     if (session.document === this.#succession.current) return session.hasCaughtUp ? 'connected' : 'connecting';
     return this.#succession.isBehind(address, session.document) ? 'behind' : 'other-document';
+  }
+
+  /** Whether one document can have text that was erased from another. */
+  mayDifferByErasure(one: string, other: string): boolean {
+    return this.#succession.mayDifferByErasure(one, other);
   }
 
   /** Starts to download a fresh copy. If no office serves the current document, it takes one that an office does serve. */
@@ -114,9 +120,10 @@ export class Replica extends Observable {
     }
 
     if (target === this.#download && session.hasCaughtUp) {
+      const old = this.copy;
       this.copy = target;
       this.#download = undefined;
-      this.#onNewCopy(target);
+      this.#onNewCopy(target, old);
     }
     this.#update();
   }

@@ -11,6 +11,8 @@ interface Observations {
   replaced: string[];
   /** The newest document that each office has served, by its address. */
   newest: Record<string, string>;
+  /** The digest of each document's erasures. */
+  erasures: Record<string, string>;
 }
 
 export class Succession {
@@ -19,7 +21,7 @@ export class Succession {
 
   constructor(log: Log) {
     this.#log = log;
-    this.#seen = log.takeRecord<Observations>() ?? { replaced: [], newest: {} };
+    this.#seen = { replaced: [], newest: {}, erasures: {}, ...log.takeRecord<Observations>() };
   }
 
   get current(): string | undefined {
@@ -29,6 +31,19 @@ export class Succession {
   /** Whether an office serves a replaced document, and has not served the current one yet. */
   isBehind(office: string, document: string): boolean {
     return this.#seen.replaced.includes(document) && this.#seen.newest[office] !== this.current;
+  }
+
+  /** Whether one document can have text that was erased from another. */
+  mayDifferByErasure(one: string, other: string): boolean {
+    const { erasures } = this.#seen;
+    const isSame = erasures[one] !== undefined && erasures[one] === erasures[other];
+    return one !== other && !isSame;
+  }
+
+  noteErasures(document: string, digest: string | undefined): void {
+    if (digest === undefined || this.#seen.erasures[document] === digest) return;
+    this.#seen.erasures[document] = digest;
+    this.#log.writeRecord(this.#seen);
   }
 
   /** Notes the document that an office serves. `isAnnounced` means that it ended the previous connection to replace its document. */

@@ -18,6 +18,12 @@ fn a_client_of_two_partitioned_offices_falls_quiet_and_gets_the_merge() {
 
 #[test]
 #[ignore = "needs Node.js and @automerge/automerge-repo"]
+fn an_edit_of_the_synced_handle_is_logged_once_and_listed_by_the_doctor() {
+    run("network.mjs", "editedHandle", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and @automerge/automerge-repo"]
 fn a_client_and_its_draft_survive_a_crash_of_the_node() {
     run("network.mjs", "crash", &["Ohio"]);
 }
@@ -44,6 +50,18 @@ fn the_client_stays_on_its_document_without_evidence_of_a_newer_one() {
 #[ignore = "needs Node.js and the JavaScript client"]
 fn the_client_reports_changes_that_a_restored_office_has_lost() {
     run("module-following.mjs", "restoredOffice", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_keeps_editing_after_a_restore_and_offers_the_lost_values() {
+    run("module-following.mjs", "editsAfterRestore", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_withdraws_an_offer_of_values_that_were_only_delayed() {
+    run("module-following.mjs", "resetInPartition", &["Ohio", "Texas"]);
 }
 
 #[test]
@@ -104,6 +122,30 @@ fn the_client_agrees_with_the_api_on_the_terms_of_a_day() {
 #[ignore = "needs Node.js and the JavaScript client"]
 fn the_client_shows_a_submits_result_when_it_resolves() {
     run("module-drafts.mjs", "ownWrites", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn a_clients_older_value_loses_and_its_newer_one_wins() {
+    run("module-drafts.mjs", "olderEdit", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_continues_its_drafts_after_a_demotion() {
+    run("module-drafts.mjs", "demotion", &["Ohio", "Texas"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_edits_a_list_as_an_array() {
+    run("module-drafts.mjs", "lists", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_reads_and_writes_large_integers_exactly() {
+    run("module-drafts.mjs", "largeIntegers", &["Ohio"]);
 }
 
 #[test]
