@@ -91,6 +91,11 @@ impl NetworkConnection {
         self.peer.own_id()
     }
 
+    /// Whether the node would warn that the client has changed its synced copy.
+    pub fn has_own_change(&self) -> bool {
+        self.peer.has_own_change
+    }
+
     /// Takes the client's sync message, if it has one, and returns the node's next one.
     ///
     /// # Errors

@@ -138,6 +138,8 @@ impl Apps {
                 self.call(&json!(["receive", app.to_string(), office.to_string(), data]));
                 is_quiet = false;
             }
+            // These apps never edit their copies. They only hold other offices' changes.
+            assert!(!connection.has_own_change(), "{office} warns of an edit by {app}");
             if is_quiet {
                 return Ok(connection);
             }
