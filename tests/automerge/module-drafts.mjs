@@ -427,6 +427,25 @@ async function demotion(ohio, texas) {
   deepStrictEqual(summary(await proposal.submit()), ['terms/budget: pending']);
 }
 
+async function editInPartition(ohio, texas) {
+  for (const id of ['A', 'B']) await ohio.create(id, { budget: 1 });
+  const calendar = await connect(await editorUrls('B', ohio, texas));
+  await hasStates(calendar, 'connected', 'connected');
+
+  // The copy has a change from each side, so neither office has the draft's base.
+  await control('partition');
+  await ohio.update('A', { budget: 2 });
+  await texas.update('A', { title: 'Trips' });
+  await becomes(() => calendar.isMixed('A'), true);
+  const mixed = draftOf(calendar, 'A', ({ terms }) => (terms.owner = 'Ann'));
+  const waiting = mixed.submit();
+  deepStrictEqual(summary(await draftOf(calendar, 'B', ({ terms }) => (terms.budget = 5)).submit()), ['terms/budget: applied']);
+  strictEqual(mixed.state, 'submitting');
+
+  await control('heal');
+  deepStrictEqual(summary(await waiting), ['terms/owner: applied']);
+}
+
 async function lists(ohio) {
   await ohio.create('A', { tags: ['travel', 'meals'], steps: [{ by: 'Ann' }], owners: ['Ann'] });
   const calendar = await connect(await editorUrls('A', ohio));
@@ -482,4 +501,4 @@ async function largeIntegers(ohio) {
   match(stored, /"codes":\[-9223372036854775808,18446744073709551615,9007199254740991,9007199254740993\]/);
 }
 
-await main({ olderEdit, demotion, lists, largeIntegers, ownWrites, confirmation, reverts, pendingDraft, decisions, checksInPartition, sharedStorage, resultNeverArrives, retries, damagedStorage, replacement, keptConflicts, wholeStrings });
+await main({ olderEdit, demotion, editInPartition, lists, largeIntegers, ownWrites, confirmation, reverts, pendingDraft, decisions, checksInPartition, sharedStorage, resultNeverArrives, retries, damagedStorage, replacement, keptConflicts, wholeStrings });

@@ -9,13 +9,13 @@ import { changeLog, deleteDraft, newRecord, saveRecord, timeOf, withPaths, withT
 import type { OpenRecord, Path, ReplacedRecord, Submission } from './draft-record.js';
 import { editable } from './editing.js';
 import { FastiError } from './error.js';
-import { entriesOf } from './history.js';
+import { entriesOf, originOf } from './history.js';
 import type { Edit, EditableDocument, Policies } from './model.js';
 import { apply, baseInCopy, baseWithout, hasPlace, type TimedEdit } from './moving.js';
 import { Observable } from './observable.js';
 import { afterCheck, afterSubmit, approvedEntries, asApproved, isPending, isRefused, isRepeatable } from './outcomes.js';
 import { policiesOf, valueAt } from './reading.js';
-import type { Replica } from './replica.js';
+import { DIVERGENCE_DELAY_MS, type Replica } from './replica.js';
 import { concat, type Store } from './storage.js';
 import { bindText, type TextBinding } from './text-binding.js';
 
@@ -284,13 +284,23 @@ export class Draft extends Observable {
 
   /** Lets a submit proceed although the offices have lost changes that its base has. */
   #leaveLostBase(): void {
-    const { copy, divergence } = this.#host.replica;
-    const { base, submission, wasAnswered } = this.#record;
-    const lost = divergence?.changes ?? [];
-    if (!submission || !lost.some(({ hash }) => base.includes(hash))) return;
+    const { base, submission } = this.#record;
+    const lost = this.#host.replica.divergence?.changes ?? [];
+    if (submission && lost.some(({ hash }) => base.includes(hash))) this.#moveWithout(lost);
+  }
 
-    const heads = baseWithout(copy!, base, lost, { edits: this.unsent, wasAnswered });
-    if (heads) this.#moveTo(copy!, heads);
+  /** Lets a submit proceed although its base has changes from both sides of a partition. A policy that they change waits for the merge. */
+  #leaveDividedBase(): void {
+    const changes = this.#host.replica.changesInTheWay(this.#record.base);
+    const isAffected = ([id]: Path): boolean => changes.some((change) => originOf(change).policy === id);
+    if (changes.length > 0 && !this.#unsentPaths.some(isAffected)) this.#moveWithout(changes);
+  }
+
+  #moveWithout(changes: Automerge.ChangeMetadata[]): void {
+    const copy = this.#host.replica.copy!;
+    const { base, wasAnswered } = this.#record;
+    const heads = baseWithout(copy, base, changes, { edits: this.unsent, wasAnswered });
+    if (heads) this.#moveTo(copy, heads);
   }
 
   /** Starts again from another base under a new name, with the same unsent values. A submit continues. */
@@ -400,8 +410,10 @@ export class Draft extends Observable {
       const { changeCount, confirm } = attempt.submission;
       return { ...(await this.#prepareAttempt(office, changeCount)), confirm };
     };
+    const started = Date.now();
     const onDelay = (cause: string): void => {
       this.#delay = cause;
+      if (Date.now() - started >= DIVERGENCE_DELAY_MS) this.#leaveDividedBase();
       this.notify();
     };
 

@@ -3,7 +3,7 @@
 // It drives Automerge's sync protocol itself. A `Repo` would take a slow office for one that lacks the document, let the app change
 // the copy, and request a document from an office that is behind.
 
-import { type ChangeMetadata, initSyncState } from '@automerge/automerge';
+import { type ChangeMetadata, type Heads, initSyncState } from '@automerge/automerge';
 import { Connection, type Session } from './connection.js';
 import { Copy } from './copy.js';
 import { Observable } from './observable.js';
@@ -11,7 +11,7 @@ import type { Store } from './storage.js';
 import { Succession } from './succession.js';
 
 /** Offices are briefly behind each other in ordinary use. Only a longer difference is reported. */
-const DIVERGENCE_DELAY_MS = 10_000;
+export const DIVERGENCE_DELAY_MS = 10_000;
 
 /**
  * - `connecting`: the copy does not have this office's changes yet.
@@ -89,6 +89,17 @@ export class Replica extends Observable {
   /** Whether one document can have text that was erased from another. */
   mayDifferByErasure(one: string, other: string): boolean {
     return this.#succession.mayDifferByErasure(one, other);
+  }
+
+  /** If no connected office has all of a version, as in a partition: the changes that the first one lacks. Otherwise none. */
+  changesInTheWay(version: Heads): ChangeMetadata[] {
+    const copy = this.copy!;
+    const theirHeads = this.#inState('connected').map(({ session }) => session!.heads!);
+    if (!theirHeads.every((heads) => copy.has(heads))) return [];
+
+    const lacking = theirHeads.map((heads) => copy.changesAfter(heads));
+    const isInTheWay = (changes: ChangeMetadata[]): boolean => changes.some(({ hash }) => version.includes(hash));
+    return lacking.length > 0 && lacking.every(isInTheWay) ? lacking[0] : [];
   }
 
   /** Starts to download a fresh copy. If no office serves the current document, it takes one that an office does serve. */

@@ -138,6 +138,12 @@ fn the_client_continues_its_drafts_after_a_demotion() {
 
 #[test]
 #[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_submits_a_draft_while_its_offices_are_partitioned() {
+    run("module-drafts.mjs", "editInPartition", &["Ohio", "Texas"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
 fn the_client_edits_a_list_as_an_array() {
     run("module-drafts.mjs", "lists", &["Ohio"]);
 }
