@@ -45,6 +45,16 @@ impl Zone {
         Some(Self::named(name, Kind::Rules(DATABASE.get(name).ok()?)))
     }
 
+    /// An IANA zone's name in the database's letter case. Fasti finds a zone in any case, but most other programs do not.
+    ///
+    /// ```
+    /// let name = fasti_calendar::Zone::canonical_name("america/denver");
+    /// assert_eq!(name.as_deref(), Some("America/Denver"));
+    /// ```
+    pub fn canonical_name(name: &str) -> Option<String> {
+        Self::iana_changes(name).map(|(name, _)| name)
+    }
+
     /// An IANA zone's canonical spelling and its rules.
     pub(crate) fn iana_changes(name: &str) -> Option<(String, TimeZone)> {
         let zone = DATABASE.get(name).ok()?;

@@ -395,7 +395,8 @@ impl Options {
 
     /// The time zone for events that have none: the configured one, or else the office's.
     pub(crate) fn zone(&self) -> Zone {
-        self.zone.as_deref().and_then(Zone::iana).unwrap_or_else(|| self.office_zone.clone())
+        let name = self.zone.as_deref().and_then(Zone::canonical_name);
+        name.and_then(|name| Zone::iana(&name)).unwrap_or_else(|| self.office_zone.clone())
     }
 
     /// The options, without secrets.

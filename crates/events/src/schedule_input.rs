@@ -6,14 +6,15 @@ use fasti_calendar::{Diagnostic, NORMALIZED, Problem, Zone};
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
-use super::event::{self, FieldEdits, Flat};
+use super::event::{self, FieldEdits, Flat, Leaf};
 use super::overrides;
 use super::place::says_when;
-use super::schedule::is_all_day;
+use super::schedule::{ZONE, is_all_day};
 use super::time_fields::{self, START, TIME_ZONE};
 
 /// Rewrites the edited zone and rules in standard form. Values that the edit does not touch stay.
 pub fn normalize(before: &Flat, edits: &mut FieldEdits) -> Result<(), CommandError> {
+    respell_zones(before, edits);
     let written: Vec<&str> =
         NORMALIZED.into_iter().filter(|name| matches!(edits.get(*name), Some(Some(_)))).collect();
     if written.is_empty() {
@@ -42,6 +43,33 @@ pub fn normalize(before: &Flat, edits: &mut FieldEdits) -> Result<(), CommandErr
         }
     }
     Ok(())
+}
+
+/// Gives each edited IANA zone its canonical letter case: the event's, its booking's, and those of its occurrences and locations.
+pub fn respell_zones(before: &Flat, edits: &mut FieldEdits) {
+    edits.retain(|path, leaf| {
+        let Some(Leaf::Text(name)) = leaf else { return true };
+        if !names_zone(path) {
+            return true;
+        }
+        let Some(canonical) = Zone::canonical_name(name).filter(|found| found != name) else {
+            return true;
+        };
+
+        *name = canonical;
+        // An edit that only respelled the stored value is none.
+        before.get(path) != leaf.as_ref()
+    });
+}
+
+fn names_zone(path: &str) -> bool {
+    match path.split_once('/') {
+        None => path == TIME_ZONE || path == ZONE,
+        Some((overrides::OVERRIDES | "locations", rest)) => {
+            rest.split_once('/').is_some_and(|(_, member)| member == TIME_ZONE)
+        }
+        Some(_) => false,
+    }
 }
 
 /// Refuses a malformed rule or override, unless the event had it `before`.

@@ -140,7 +140,7 @@ impl Meeting {
             let problem = format!("unknown field; expected {}", Self::MEMBERS.join(", "));
             return Err(invalid(&format!("{path}/{name}"), problem));
         }
-        let meeting = Self::deserialize(value).map_err(|error| {
+        let mut meeting = Self::deserialize(value).map_err(|error| {
             invalid(path, format!("{error}; a meeting needs time, timeZone, duration and rule"))
         })?;
 
@@ -150,10 +150,11 @@ impl Meeting {
         if meeting.start_time().is_none() {
             return refuse("time", &meeting.time, "a time of day such as \"09:00\"");
         }
-        if Zone::iana(&meeting.time_zone).is_none() {
+        let Some(zone) = Zone::canonical_name(&meeting.time_zone) else {
             let expected = "an IANA time zone such as \"America/Denver\"";
             return refuse("timeZone", &meeting.time_zone, expected);
-        }
+        };
+        meeting.time_zone = zone;
         if !meeting.has_valid_length() {
             let expected = "a length of up to 24 hours, such as \"PT1H\"";
             return refuse("duration", &meeting.duration, expected);

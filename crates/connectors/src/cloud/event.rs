@@ -368,7 +368,8 @@ pub(super) fn written_part(tag: &str) -> &str {
 /// Finds a time zone by its IANA or Windows name.
 pub(super) fn zone(name: &str) -> Option<Zone> {
     let name = MORE_ZONES.iter().find(|(other, _)| *other == name).map_or(name, |(_, iana)| iana);
-    Zone::iana(name.parse::<WindowsTimezone>().map_or(name, |windows| windows.tzdb_id()))
+    let name = name.parse::<WindowsTimezone>().map_or(name, |windows| windows.tzdb_id());
+    Zone::iana(&Zone::canonical_name(name)?)
 }
 
 /// A text without the outer whitespace and line endings that the services change.

@@ -110,6 +110,8 @@ pub(super) fn of_earlier_version(
 ) -> Result<Interpretation, CommandError> {
     let uid = target.uid();
 
+    // The current version is not this edit's base, so an equal value there does not make the edit needless.
+    schedule_input::respell_zones(&event::Flat::new(), &mut edits);
     let stamps = complete_responses(request, &target, &mut edits);
     edits.extend(stamps.unwrap_or_default());
     complete_amendments(request, &target, &mut edits)?;

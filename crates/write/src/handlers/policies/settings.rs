@@ -18,14 +18,16 @@ pub fn edit(
     check_admin(tx.log(), "change the settings for policies")?;
     let view = |tx: &Transaction<'_>| terms::settings(Scope::now(tx.state()), tx.time());
     let before = view(tx);
-    if let Some(name) = edit.time_zone.filter(|name| *name != before.time_zone) {
-        if Zone::iana(&name).is_none() {
+    if let Some(name) = edit.time_zone {
+        let Some(name) = Zone::canonical_name(&name) else {
             return Err(invalid(
                 "time_zone",
                 format!("{name:?} is not an IANA time zone such as \"America/Denver\""),
             ));
+        };
+        if name != before.time_zone {
+            tx.append(Setting::TimeZone(name))?;
         }
-        tx.append(Setting::TimeZone(name))?;
     }
     if let Some(is_on) = edit.require_approval.filter(|is_on| *is_on != before.require_approval) {
         tx.append(Setting::RequireApproval(is_on))?;
