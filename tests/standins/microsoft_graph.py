@@ -15,6 +15,7 @@ Documented, in the reference or the models of the SDK:
 - An occurrence can't move to or past the day of a neighbour.
 - Attendees get mail, with no way to hold it back; only those added or removed, if nothing but `attendees` is sent.
 - A body without its meeting blob disables an online meeting ("Update event").
+- A zone is one of Windows, or one of about 100 IANA zones ("dateTimeTimeZone resource type").
 - `originalStartTimeZone` is `tzone://Microsoft/Custom` for a legacy zone of desktop Outlook ("event resource type").
 
 Documented for Exchange or Outlook, and assumed for Graph:
@@ -48,7 +49,7 @@ Assumed:
   the master in fields not set on them. A cancelled occurrence is 404, and no neighbour.
 - A master's start moves to the first day that fits. The 31st falls on the last day of shorter months.
 - `originalStart` needs `$select`. An `occurrenceId` serves as an id, and has the day in the series' zone.
-- All-day events are at midnight in any zone asked for, but their `originalStart` is converted. Any IANA zone is taken.
+- All-day events are at midnight in any zone asked for, but their `originalStart` is converted.
 - Text comes back with CRLF, and one more at its end. The GUID of an extended
   property comes back in lower case. Read-only fields, the organizer and attendees' answers are ignored when sent.
 - Filters ignore case. Lists and delta have ten items on a page unless more are asked for.

@@ -8,11 +8,14 @@ from itertools import islice, takewhile
 from dateutil import rrule
 from service import Invalid, Refusal, iana_zone, only, parsed, present
 
+# Graph takes every Windows zone. These are the ones that tests use.
 WINDOWS_ZONES = {
+    "UTC": "UTC",
     "tzone://Microsoft/Utc": "UTC",
     # Outlook's own definitions, whose rules Graph does not show. Here they are Denver's, and a client may send them.
     "tzone://Microsoft/Custom": "America/Denver",
     "British Columbia Standard Time": "America/Vancouver",
+    "Hawaiian Standard Time": "Pacific/Honolulu",
     "Pacific Standard Time": "America/Los_Angeles",
     "Mountain Standard Time": "America/Denver",
     "Central Standard Time": "America/Chicago",
@@ -20,10 +23,32 @@ WINDOWS_ZONES = {
     "GMT Standard Time": "Europe/London",
     "W. Europe Standard Time": "Europe/Berlin",
     "Romance Standard Time": "Europe/Paris",
+    "FLE Standard Time": "Europe/Kyiv",
     "India Standard Time": "Asia/Kolkata",
     "China Standard Time": "Asia/Shanghai",
     "Tokyo Standard Time": "Asia/Tokyo",
     "AUS Eastern Standard Time": "Australia/Sydney",
+}
+# The only IANA zones that Graph takes ("dateTimeTimeZone resource type"), by area.
+IANA_ZONES = {
+    "Africa": "Cairo Casablanca Johannesburg Lagos Nairobi Windhoek",
+    "America": (
+        "Anchorage Argentina/Buenos_Aires Asuncion Bahia Bogota Caracas Cayenne Chicago Chihuahua "
+        "Cuiaba Denver Godthab Guatemala Halifax Indiana/Indianapolis La_Paz Los_Angeles Mexico_City "
+        "Montevideo New_York Phoenix Regina Santa_Isabel Santiago Sao_Paulo St_Johns"
+    ),
+    "Asia": (
+        "Almaty Amman Baghdad Baku Bangkok Beirut Colombo Damascus Dhaka Dubai Irkutsk Jerusalem "
+        "Kabul Karachi Kathmandu Kolkata Krasnoyarsk Magadan Novosibirsk Riyadh Seoul Shanghai "
+        "Singapore Taipei Tashkent Tbilisi Tehran Tokyo Ulaanbaatar Vladivostok Yakutsk Yangon "
+        "Yekaterinburg Yerevan"
+    ),
+    "Atlantic": "Azores Cape_Verde Reykjavik",
+    "Australia": "Adelaide Brisbane Darwin Hobart Perth Sydney",
+    "Etc": "GMT GMT+11 GMT+12 GMT+2 GMT-12",
+    "Europe": "Berlin Bucharest Budapest Istanbul Kaliningrad Kyiv London Moscow Paris Warsaw",
+    "Indian": "Mauritius",
+    "Pacific": "Apia Auckland Fiji Guadalcanal Honolulu Kiritimati Port_Moresby Tongatapu",
 }
 DAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
 INDEXES = {"first": 1, "second": 2, "third": 3, "fourth": 4, "last": -1}
@@ -82,10 +107,10 @@ class Time:
 
 
 def zone(name):
-    found = iana_zone(WINDOWS_ZONES.get(name, name))
-    if not found:
+    area, _, place = (name or "").partition("/")
+    if name not in WINDOWS_ZONES and place not in IANA_ZONES.get(area, "").split():
         raise Refusal(400, "TimeZoneNotSupportedException", f"The time zone {name!r} is not supported.")
-    return found
+    return iana_zone(WINDOWS_ZONES.get(name, name))
 
 
 def settled_recurrence(recurrence, zone_name):

@@ -98,6 +98,18 @@ impl Zone {
         zone.to_offset(epoch).is_zero() && zone.following(epoch).next().is_none()
     }
 
+    /// The name of a Windows time zone whose clocks agree with this zone's for ten years from a moment.
+    ///
+    /// ```
+    /// let zurich = fasti_calendar::Zone::iana("Europe/Zurich").unwrap();
+    /// let from = "2027-01-01T00:00Z".parse().unwrap();
+    /// assert_eq!(zurich.windows_name(from), Some("W. Europe Standard Time"));
+    /// ```
+    pub fn windows_name(&self, from: Timestamp) -> Option<&'static str> {
+        let Kind::Rules(rules) = &self.0.kind else { return None };
+        names::to_windows(rules, from)
+    }
+
     /// Converts a local time to a timestamp, or returns `None` if the result is out of range.
     ///
     /// A time that a clock change repeats or skips uses the offset from before the change (RFC 8984, 1.4.5).

@@ -1,8 +1,16 @@
 //! Time zone names outside the IANA database: those of Windows, and UTC offsets.
 
-use jiff::tz::Offset;
+use std::ops::Range;
+
+use jiff::tz::{Offset, TimeZone};
+use jiff::{SignedDuration, Timestamp};
 use strum::IntoEnumIterator as _;
 use windows_timezones::WindowsTimezone;
+
+use super::DATABASE;
+
+/// The time for which a Windows zone must agree with the zone that it stands for.
+const AGREEMENT: SignedDuration = SignedDuration::from_hours(10 * 366 * 24);
 
 /// The IANA name for a Windows name, an Outlook display name, or an offset of whole hours.
 pub(crate) fn to_iana(name: &str) -> Option<String> {
@@ -18,6 +26,33 @@ pub(crate) fn to_iana(name: &str) -> Option<String> {
         }
         _ => None,
     }
+}
+
+/// The name of the Windows zone that stands best for an IANA zone from a moment on.
+pub(super) fn to_windows(zone: &TimeZone, from: Timestamp) -> Option<&'static str> {
+    let until = from.checked_add(AGREEMENT).unwrap_or(Timestamp::MAX);
+    let agreeing_since = |since: Timestamp| {
+        WindowsTimezone::iter().find(|windows| {
+            DATABASE.get(windows.tzdb_id()).is_ok_and(|other| agree(zone, &other, since..until))
+        })
+    };
+
+    let own = WindowsTimezone::iter().find(|windows| zone.iana_name() == Some(windows.tzdb_id()));
+    // A zone with the same history is likely the same place, as Europe/Kiev is for Europe/Kyiv. It will follow the same laws.
+    let found = own
+        .or_else(|| agreeing_since(from.min(Timestamp::UNIX_EPOCH)))
+        .or_else(|| agreeing_since(from));
+    found.map(WindowsTimezone::name)
+}
+
+/// Whether two zones have the same offset throughout a period.
+fn agree(one: &TimeZone, other: &TimeZone, period: Range<Timestamp>) -> bool {
+    let is_same_at = |at: Timestamp| one.to_offset(at) == other.to_offset(at);
+    let is_same_at_changes_of = |zone: &TimeZone| {
+        let changes = zone.following(period.start).map(|change| change.timestamp());
+        changes.take_while(|at| *at < period.end).all(is_same_at)
+    };
+    is_same_at(period.start) && is_same_at_changes_of(one) && is_same_at_changes_of(other)
 }
 
 /// Reads a name that is only an offset, such as `GMT-0400`, `UTC+5:30` or `+02:00`.

@@ -27,9 +27,10 @@ pub(super) const LOCATION: &str = "1";
 const OVERRIDES: &str = "recurrenceOverrides";
 /// Separates the two parts of a meeting's tag.
 const TAG_SEPARATOR: char = '.';
-/// Names that the `windows-timezones` crate lacks: Graph's for UTC, and the zones that Windows added in 2026.
-const MORE_ZONES: [(&str, &str); 4] = [
-    ("tzone://Microsoft/Utc", "Etc/UTC"),
+/// Graph's name for UTC.
+const GRAPH_UTC: (&str, &str) = ("tzone://Microsoft/Utc", "Etc/UTC");
+/// The zones that Windows added in 2026, which the `windows-timezones` crate lacks.
+const NEW_WINDOWS_ZONES: [(&str, &str); 3] = [
     ("Alberta Standard Time", "America/Edmonton"),
     ("British Columbia Standard Time", "America/Vancouver"),
     ("Manitoba Standard Time", "America/Winnipeg"),
@@ -367,9 +368,16 @@ pub(super) fn written_part(tag: &str) -> &str {
 
 /// Finds a time zone by its IANA or Windows name.
 pub(super) fn zone(name: &str) -> Option<Zone> {
-    let name = MORE_ZONES.iter().find(|(other, _)| *other == name).map_or(name, |(_, iana)| iana);
+    let mut more = NEW_WINDOWS_ZONES.into_iter().chain([GRAPH_UTC]);
+    let name = more.find(|(other, _)| *other == name).map_or(name, |(_, iana)| iana);
     let name = name.parse::<WindowsTimezone>().map_or(name, |windows| windows.tzdb_id());
     Zone::iana(&Zone::canonical_name(name)?)
+}
+
+/// The name of the Windows zone that has a zone's times from a local time on.
+pub(super) fn windows_name(zone: &Zone, from: DateTime) -> Option<&'static str> {
+    let newer = NEW_WINDOWS_ZONES.iter().find(|(_, iana)| *iana == zone.name());
+    newer.map(|(name, _)| *name).or_else(|| zone.windows_name(zone.to_timestamp(from)?))
 }
 
 /// A text without the outer whitespace and line endings that the services change.

@@ -28,7 +28,7 @@ use serde_json::{Value, json};
 
 use self::changes::{LISTING, LastList};
 use super::api::{Api, list, no_calendar, path_of, text};
-use super::event::{Fields, Recurrence, is_midnight, object, tidy, zone};
+use super::event::{Fields, Recurrence, is_midnight, object, tidy, windows_name, zone};
 use super::meeting::{Meeting, Person};
 use super::note::{self, NoteChange};
 use super::{Item, ROOM_NOTE, Service, Stored, outlook_uid, pattern, teams};
@@ -55,6 +55,7 @@ const PREFER_HTML: &str = "IdType=\"ImmutableId\", outlook.body-content-type=\"h
 const FIELDS: &str = "subject,body,location,start,end,isAllDay,isCancelled,showAs,sensitivity,recurrence,type,\
                       originalStartTimeZone,originalStart,iCalUId,attendees,organizer,isOrganizer,responseStatus,isOnlineMeeting,\
                       isDraft,hideAttendees";
+const UTC: &str = "UTC";
 /// Days around a series' start whose occurrences confirm an assumed time zone.
 const ZONE_SAMPLE: DaysAround = DaysAround { before: 1, after: 370 };
 /// The days that are searched for one occurrence. The query is in UTC, where its local day can begin earlier or end later.
@@ -220,10 +221,7 @@ impl Service for Microsoft {
     }
 
     fn body(&self, fields: &Fields) -> Result<Object, EventError> {
-        let zone = match fields.zone.as_deref().unwrap_or(self.zone.name()) {
-            "Etc/UTC" => "UTC",
-            other => other,
-        };
+        let Times { start, end, zone } = self.times(fields)?;
         let show_as = match (fields.is_free, fields.is_tentative) {
             (true, _) => "free",
             (false, true) => "tentative",
@@ -238,8 +236,8 @@ impl Service for Microsoft {
             "subject": fields.title,
             "body": { "contentType": "text", "content": body_text(fields) },
             "location": { "displayName": fields.location },
-            "start": { "dateTime": fields.start.to_string(), "timeZone": zone },
-            "end": { "dateTime": fields.end.to_string(), "timeZone": zone },
+            "start": { "dateTime": start.to_string(), "timeZone": zone },
+            "end": { "dateTime": end.to_string(), "timeZone": zone },
             "isAllDay": fields.zone.is_none(),
             "showAs": show_as,
             "sensitivity": sensitivity,
@@ -351,6 +349,28 @@ impl Microsoft {
             zone: options.zone(),
             lacks_occurrence_lists: AtomicBool::new(false),
         })
+    }
+
+    /// Graph accepts every Windows zone, but only about 100 IANA names ("dateTimeTimeZone resource type").
+    fn times(&self, fields: &Fields) -> Result<Times, EventError> {
+        let Fields { start, end, .. } = *fields;
+        let Some(clock) = fields.clock() else {
+            // Whole days are the same in every zone.
+            let zone = windows_name(&self.zone, start).unwrap_or(UTC);
+            return Ok(Times { start, end, zone });
+        };
+        if let Some(zone) = windows_name(&clock, start) {
+            return Ok(Times { start, end, zone });
+        }
+
+        // A single event has the same instants in UTC. A series would miss its zone's clock changes.
+        if !fields.recurrence.rules.is_empty() {
+            return Err(EventError::NoOutlookZone(clock.name().to_owned()));
+        }
+        let in_utc = |local| {
+            clock.to_timestamp(local).map(|at| Zone::utc().to_local(at)).ok_or(EventError::NoTime)
+        };
+        Ok(Times { start: in_utc(start)?, end: in_utc(end)?, zone: UTC })
     }
 
     fn meeting(&self, event: &Value) -> Option<Meeting> {
@@ -486,6 +506,13 @@ impl Microsoft {
         }
         Ok(stored)
     }
+}
+
+/// An event's start and end, in a zone that Graph accepts.
+struct Times {
+    start: DateTime,
+    end: DateTime,
+    zone: &'static str,
 }
 
 /// What shows which of Fasti's events an item is. `own_uid` is the UID that its `global_id` (`iCalUId`) stands for.

@@ -160,6 +160,11 @@ pub enum EventError {
         "Outlook would show other dates, because the series starts on a day that its rule does not include; start it on its first regular day"
     )]
     StartOffRule,
+    /// The series repeats in this time zone, and no Windows zone has the same clock changes.
+    #[error(
+        "Outlook has no time zone with the clock changes of {0} since this series began; choose another zone, or start a new series"
+    )]
+    NoOutlookZone(String),
     /// The remote series repeats in this time zone, whose rules Fasti does not know.
     #[error(
         "it repeats in the unknown time zone {0:?}: choose a standard zone in the remote calendar, or set the zone option to one with the same rules"

@@ -153,6 +153,48 @@ fn a_series_in_a_custom_zone_is_right_or_refused() {
 
 #[test]
 #[ignore = "needs packages from PyPI: .ci/test has them"]
+fn a_zone_that_graph_does_not_list_keeps_its_instants() {
+    let (there, cluster) = start(Service::Microsoft);
+    let node = &cluster.nodes[0];
+    there.add_to(node, &OFTEN).unwrap();
+    // Daylight saving time starts within ten weeks. Troll station then adds two hours, which no Windows zone does.
+    let first = date(day(0).year() + 1, 2, 1).at(18, 0, 0, 0);
+    let add = |uid: &str, zone: &str, count: i64| {
+        let mut event = json!({ "title": uid, "start": first.to_string(), "timeZone": zone, "duration": "PT1H" });
+        if count > 1 {
+            event["recurrenceRules"] = json!([{ "frequency": "weekly", "count": count }]);
+        }
+        write(node, "PUT", uid, event);
+    };
+
+    let cases = [
+        ("Zurich", "Europe/Zurich", 10),
+        ("Toronto", "America/Toronto", 10),
+        ("Kyiv", "Europe/Kyiv", 10),
+        ("Troll", "Antarctica/Troll", 1),
+    ];
+    for (uid, zone, count) in cases {
+        add(uid, zone, count);
+        delivers_all(node);
+        let weeks = (0..count).map(|week| (first + week.weeks()).in_tz(zone).unwrap().timestamp());
+        let id = there.find(uid).unwrap();
+        assert_eq!(there.see(&id).starts, weeks.collect::<BTreeSet<_>>(), "{zone}");
+    }
+
+    // Outlook's names for the zones cause no edit in either direction.
+    two_polls_pass(node, &there);
+    assert_eq!(writes(&there).len(), cases.len());
+    for (uid, zone, _) in cases {
+        assert_eq!(event(node, uid)["timeZone"], zone);
+    }
+
+    add("Series", "Antarctica/Troll", 10);
+    let deliveries = || node.call(&["system", "deliveries"]).unwrap();
+    becomes(node, || deliveries().contains("Outlook has no time zone"), true);
+}
+
+#[test]
+#[ignore = "needs packages from PyPI: .ci/test has them"]
 fn googles_quota_gets_few_requests() {
     let (there, cluster) = start(Service::Google);
     let node = &cluster.nodes[0];
