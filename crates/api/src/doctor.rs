@@ -182,15 +182,15 @@ fn office_zone(status: &StatusView, network_zone: Option<&Zone>) -> Check {
         Some(network) if status.time_zone_unset && !network.is_utc() => Check::warning(
             ID,
             format!(
-                "This office has no time zone set, so its rooms' days and its mail are in UTC. The network's zone is {}.",
+                "This office has no time zone set, so its mail is in UTC, and its rooms refuse all-day bookings. The network's zone is {}.",
                 network.name()
             ),
             "Set `time-zone` to this office's zone, or to UTC if that is right, and restart the node.",
         ),
-        _ => {
-            let zone = status.time_zone.as_deref().unwrap_or("UTC");
-            Check::ok(ID, format!("This office's time zone is {zone}."))
-        }
+        _ => match &status.time_zone {
+            Some(zone) => Check::ok(ID, format!("This office's time zone is {zone}.")),
+            None => Check::ok(ID, "This office has no time zone set, and shows times in UTC."),
+        },
     }
 }
 

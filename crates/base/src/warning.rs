@@ -228,7 +228,7 @@ kinds! {
     Collision = "collision", Warn;
     /// The schedule is stored as sent, but a part of it has no effect, or another one than it says.
     Schedule = "schedule", Warn;
-    /// The time is stored as sent, but a time zone may give it other hours than its author expects.
+    /// The time is stored as sent, but daylight saving skips it, or the room's own zone would give it other hours.
     TimeZone = "time_zone", Warn;
 
     // Erasures, holds and access.

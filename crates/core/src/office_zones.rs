@@ -7,11 +7,11 @@ use fasti_calendar::Zone;
 use fasti_replication::gossip::Gossip;
 use fasti_replication::notice::{Presence, Topic};
 use fasti_replication::replica::Replica;
-use fasti_state::calendars::directory::{AnnouncedZone, Directory};
+use fasti_state::calendars::directory::Directory;
 
 pub(crate) struct OfficeZones {
     /// This office's zone, which applies before the node has announced it.
-    own: Option<AnnouncedZone>,
+    own: Option<String>,
     /// `None` before the first update.
     last_inputs: Option<Inputs>,
 }
@@ -47,13 +47,12 @@ impl OfficeZones {
     }
 }
 
-fn announced(gossip: &Gossip, office: &OfficeId) -> Option<AnnouncedZone> {
+fn announced(gossip: &Gossip, office: &OfficeId) -> Option<String> {
     let presence = gossip.latest.about(office, Topic::Presence)?.presence()?;
     zone_in(&presence.version)
 }
 
-fn zone_in(version: &str) -> Option<AnnouncedZone> {
+fn zone_in(version: &str) -> Option<String> {
     // Another release may have zones that this node's database lacks.
-    let name = Presence::zone_in(version).filter(|name| Zone::iana(name).is_some())?;
-    Some(AnnouncedZone { name, is_unset: Presence::is_zone_unset_in(version) })
+    Presence::zone_in(version).filter(|name| Zone::iana(name).is_some())
 }

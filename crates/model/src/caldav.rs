@@ -68,6 +68,6 @@ pub struct SchedulingContext {
     pub user: String,
     /// The names of all users.
     pub users: Arc<[String]>,
-    /// The IANA time zone in which a floating event books its resources.
-    pub zone: String,
+    /// The IANA time zone that the event's calendar names. A floating event books in it if the resource's office has none.
+    pub zone: Option<String>,
 }

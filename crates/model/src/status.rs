@@ -37,9 +37,9 @@ pub struct StatusView {
     pub office: OfficeId,
     /// The office's name.
     pub name: String,
-    /// The office's IANA time zone. Null if none is set and the machine's has no name.
+    /// The office's IANA time zone. Null if none is set, and the machine's is UTC or has no name.
     pub time_zone: Option<String>,
-    /// Whether the office is on UTC only because no zone is set.
+    /// Whether the office has no time zone, so that its outputs are in UTC.
     pub time_zone_unset: bool,
     /// The network's ID.
     pub network: NetworkId,

@@ -54,11 +54,27 @@ pub fn demo() -> ExitCode {
 fn run(args: Vec<OsString>) -> ExitCode {
     // An error in the arguments must be printed as JSON too, so this cannot wait for the parser.
     let json = args.iter().any(|arg| arg == "--json");
-    let done = config::parse(args).map_err(anyhow::Error::from).and_then(call);
+    let done = parse(args).and_then(call);
     match done.and_then(|text| print::out(&text).context("cannot print the output")) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => errors::report(&error, json),
     }
+}
+
+/// Parses the arguments. Only the node knows which day `today` is, and the first pass finds that node.
+fn parse(arguments: Vec<OsString>) -> anyhow::Result<Cli> {
+    let cli = config::parse(arguments.clone())?;
+    if !arguments.iter().skip(1).any(|argument| args::has_relative_day(&argument.to_string_lossy()))
+    {
+        return Ok(cli);
+    }
+
+    let dir = cli.dir.clone().or_else(|| default_dir().ok());
+    let Some(today) = dir.and_then(|dir| calls::office_zone::network_day(&dir)) else {
+        return Ok(cli);
+    };
+    args::set_network_day(today);
+    Ok(config::parse(arguments)?)
 }
 
 /// Runs the command, and returns the text to print.

@@ -331,7 +331,10 @@ impl Boston<'_> {
 }
 
 fn open(network: NetworkId, office: u8, disk: Arc<dyn Disk>, now: Now) -> Core {
-    Core::open(Config::new(network, signer(office), [office; 32]), disk, now).unwrap()
+    let mut config = Config::new(network, signer(office), [office; 32]);
+    // The office has chosen the same zone as its server.
+    config.version = fasti_replication::notice::Presence::tag_zone(&config.version, "UTC");
+    Core::open(config, disk, now).unwrap()
 }
 
 fn step(core: &mut Core, disk: &Memory, now: Now) -> Vec<Effect> {

@@ -12,42 +12,142 @@ use super::{OFTEN, becomes, day, hour, tmp, write};
 const HONOLULU: &str = "Pacific/Honolulu";
 
 #[test]
-fn an_office_that_is_on_utc_only_by_default_is_warned() {
+fn a_new_network_counts_its_days_in_its_founders_zone() {
+    let days = |node: &Node| node.api().get("/v1/policy-settings").unwrap()["time_zone"].take();
+    assert_eq!(days(&honolulu().nodes[0]), HONOLULU);
+    let of_machine = Cluster::found(&fasti().with_env("TZ", "America/Denver"), "Denver").unwrap();
+    assert_eq!(days(&of_machine.nodes[0]), "America/Denver");
+
+    // A server is set up without a zone, and gets one before the network is used.
+    let mut cluster = Cluster::found(&on_utc(), "Tokyo").unwrap();
+    assert_eq!(days(&cluster.nodes[0]), "UTC");
+    restart_in(&mut cluster.nodes[0], "asia/tokyo");
+    assert_eq!(days(&cluster.nodes[0]), "Asia/Tokyo");
+    restart_in(&mut cluster.nodes[0], HONOLULU);
+    assert_eq!(days(&cluster.nodes[0]), "Asia/Tokyo");
+
+    // A network that is in use keeps its days, at any office.
+    let mut cluster = Cluster::of(&on_utc(), &["Honolulu", "Hilo"]).unwrap();
+    for node in &mut cluster.nodes {
+        restart_in(node, HONOLULU);
+        assert_eq!(days(node), "UTC");
+    }
+}
+
+#[test]
+fn a_room_whose_office_has_no_zone_refuses_whole_days() {
     let mut cluster = Cluster::of(&on_utc(), &["Honolulu", "Hilo"]).unwrap();
     cluster.nodes[0].call(&["resource", "add", "Hall"]).unwrap();
-    assert_eq!(book_day(&cluster.nodes[0], "course", 0), Value::Null);
     assert_eq!(check(&cluster.nodes[0], "office_zone")["status"], "ok");
-
-    // The network's zone shows that UTC is probably wrong, also to another office.
+    // Neither the network's zone nor the booking office's says where the room is.
     cluster.nodes[0].call(&["policy", "time-zone", HONOLULU]).unwrap();
     cluster.wait_until_equal().unwrap();
-    let hilo = &cluster.nodes[1];
-    let room_zone = || hilo.api().get("/v1/resources").unwrap()["resources"][0]["time_zone"].take();
-    becomes(hilo, room_zone, "UTC");
-    assert!(text(&book_day(hilo, "fair", 2)[0]).contains("its office has not set a time zone"));
-    cluster.wait_until_equal().unwrap();
-    let node = &mut cluster.nodes[0];
-    assert_eq!(check(node, "office_zone")["status"], "warning");
-    assert!(text(&check(node, "booking_zones")["summary"]).contains("\"course\""));
+    restart_in(&mut cluster.nodes[1], "Asia/Tokyo");
+    assert_eq!(check(&cluster.nodes[0], "office_zone")["status"], "warning");
 
-    restart_in(node, "UTC");
+    let hall = json!({ "@type": "Participant", "roles": { "attendee": true }, "sendTo": { "imip": "mailto:hall@fasti.invalid" } });
+    let all_day = json!({ "title": "Fair", "start": format!("{}T00:00:00", day(0)), "duration": "P1D", "showWithoutTime": true });
+    let floating = json!({ "title": "Talk", "start": at_nine(), "duration": "PT1H" });
+    let shell = fasti().with_env("TZ", "America/Denver");
+    for node in &cluster.nodes {
+        let mut refusals = Vec::new();
+        for mut event in [all_day.clone(), floating.clone()] {
+            let booking = json!({ "resource": "Hall", "event": event });
+            refusals
+                .push(node.api().send("POST", "/v1/bookings", &booking).unwrap_err().to_string());
+            event["participants"] = json!({ "hall": hall });
+            refusals.push(node.api().send("POST", "/v1/events", &event).unwrap_err().to_string());
+        }
+        let args = ["booking", "add", "Hall", "--title", "Fair", "--start", &day(0).to_string()];
+        refusals.push(shell.says(node.dir(), &args).unwrap().err);
+
+        for refusal in refusals {
+            assert!(refusal.contains("Hall's office has no time zone"), "{refusal}");
+        }
+        assert!(node.titles().is_empty());
+    }
+
+    // A calendar app's event is saved, and the room declines.
+    let node = &mut cluster.nodes[0];
+    let date = day(0).strftime("%Y%m%d");
+    let event = format!(
+        "BEGIN:VCALENDAR\nVERSION:2.0\nBEGIN:VEVENT\nUID:a\nDTSTART;VALUE=DATE:{date}\nDURATION:P1D\n\
+         ATTENDEE:mailto:hall@fasti.invalid\nEND:VEVENT\nEND:VCALENDAR\n"
+    );
+    Dav::of(node, "ann").unwrap().write("a.ics", &event).unwrap();
+    assert_eq!(node.api().get("/v1/bookings").unwrap()["bookings"], json!([]));
+
+    // A request can name the zone.
+    let booking = json!({ "resource": "Hall", "event": all_day, "zone": "pacific/honolulu" });
+    let booked = node.api().send("POST", "/v1/bookings", &booking).unwrap()["bookings"][0].take();
+    assert_eq!(booked["start"], hour(0, 10).to_string());
+    assert_eq!(super::event(node, &text(&booked["uid"]))["fasti:zone"], HONOLULU);
+}
+
+#[test]
+fn an_office_can_choose_utc_and_its_bookings_survive_another_choice() {
+    let mut cluster =
+        Cluster::found(&on_utc().with_env("FASTI_TIME_ZONE", "UTC"), "Accra").unwrap();
+    let node = &mut cluster.nodes[0];
+    node.call(&["resource", "add", "Hall"]).unwrap();
+    node.call(&["policy", "time-zone", HONOLULU]).unwrap();
     assert_eq!(book_day(node, "audit", 4), Value::Null);
     for id in ["office_zone", "booking_zones"] {
         assert_eq!(check(node, id)["status"], "ok");
     }
 
-    // Settled bookings keep their hours in the right zone, and the doctor lists them.
+    // Settled bookings keep their hours, and the doctor lists them.
     let bookings = |node: &Node| node.api().get("/v1/bookings?state=settled").unwrap();
-    becomes(node, || bookings(node)["bookings"].as_array().unwrap().len(), 3);
     let before = bookings(node);
+    assert_eq!(before["bookings"][0]["start"], hour(4, 0).to_string());
     restart_in(node, HONOLULU);
     assert_eq!(bookings(node), before);
-    assert_eq!(check(node, "office_zone")["status"], "ok");
-    let listed = text(&check(node, "booking_zones")["summary"]);
-    assert!(["course", "fair", "audit"].iter().all(|uid| listed.contains(uid)), "{listed}");
+    assert!(text(&check(node, "booking_zones")["summary"]).contains("\"audit\""));
 
     let log = std::fs::read_to_string(node.log()).unwrap();
     assert!(log.lines().any(|line| line.contains("ready") && line.contains(HONOLULU)), "{log}");
+}
+
+#[test]
+fn the_api_lists_the_offices_day() {
+    let cluster = honolulu();
+    let node = &cluster.nodes[0];
+    // In UTC, this evening is on the next day.
+    let evening = format!("{}T20:00:00", day(0));
+    write(node, "PUT", "e", json!({ "start": evening, "timeZone": HONOLULU, "duration": "PT1H" }));
+
+    let agenda =
+        node.api().get(&format!("/v1/events?expand=true&from={0}&to={0}", day(0))).unwrap();
+    assert_eq!(agenda["occurrences"][0]["start"], evening);
+}
+
+#[test]
+fn a_zone_is_stored_in_its_canonical_letter_case() {
+    let cluster = honolulu();
+    let node = &cluster.nodes[0];
+    let second = format!("{}T09:00:00", day(1));
+    let series = json!({
+        "start": at_nine(), "timeZone": "america/denver", "duration": "PT1H",
+        "recurrenceRules": [{ "frequency": "daily" }], "recurrenceOverrides": { &second: { "timeZone": "ASIA/TOKYO" } },
+    });
+    write(node, "PUT", "e", series);
+    let stored = super::event(node, "e");
+    assert_eq!(stored["timeZone"], "America/Denver");
+    assert_eq!(stored["recurrenceOverrides"][&second]["timeZone"], "Asia/Tokyo");
+    write(node, "PATCH", "e", json!({ "timeZone": "america/denver" }));
+    assert_eq!(super::event(node, "e"), stored);
+
+    let meeting = json!({ "time": "09:00", "timeZone": "europe/berlin", "duration": "PT1H", "rule": "FREQ=WEEKLY" });
+    let payload = json!({ "policy_id": "A", "start_date": "2090-01-02", "fasti:meeting": meeting });
+    node.api()
+        .send("POST", "/v1/publish", &json!({ "type": "policy_start", "payload": payload }))
+        .unwrap();
+    let terms = node.api().get("/v1/policies/A/terms").unwrap();
+    assert_eq!(terms["payload"]["fasti:meeting"]["timeZone"], "Europe/Berlin");
+
+    let settings = json!({ "time_zone": "pacific/auckland" });
+    let settings = node.api().send("PATCH", "/v1/policy-settings", &settings).unwrap();
+    assert_eq!(settings["time_zone"], "Pacific/Auckland");
 }
 
 #[test]
@@ -165,37 +265,76 @@ fn a_floating_event_arrives_at_the_offices_time(service: Service) {
 }
 
 #[test]
-fn the_command_line_warns_only_if_it_reads_a_time_in_another_zone_than_the_offices() {
+fn the_command_line_reads_times_in_the_offices_zone() {
     let cluster = honolulu();
     let node = &cluster.nodes[0];
-    let run = |zone: &str, command: &str| {
-        let args: Vec<&str> = command.split(' ').collect();
-        let said = fasti().with_env("TZ", zone).says(node.dir(), &args).unwrap();
-        assert_eq!(said.status, 0, "{said:?}");
-        said.err.contains("was read in this machine's zone")
-    };
-    let event = "event add --title Review --start";
-    let meeting = "policy publish policy_start --policy A --start 2090-01-02 --meeting FREQ=WEEKLY --meeting-time 09:00";
-    for command in [
-        format!("{event} 2090-01-02T09:00").as_str(),
-        "booking add Hall --title Review --start 2090-01-02T09:00",
-        meeting,
-    ] {
-        assert!(run("UTC", command), "{command}");
-        assert!(!run("Etc/GMT+10", command), "{command}");
-    }
-    write(node, "PUT", "day", json!({ "start": "2090-01-02T00:00:00", "showWithoutTime": true }));
-    assert!(run("UTC", "event edit day start=09:00"));
+    let meeting = "--meeting FREQ=WEEKLY --meeting-time 09:00";
+    for (shell, date) in [("UTC", "2090-01-02"), ("Asia/Tokyo", "2089-01-03")] {
+        write(
+            node,
+            "PUT",
+            date,
+            json!({ "start": format!("{date}T00:00:00"), "showWithoutTime": true }),
+        );
+        for command in [
+            format!(
+                "policy publish policy_start --policy P{date} --start {date} --end {date} {meeting}"
+            ),
+            format!("event add --title Review --start {date}T10:00 --duration 1h"),
+            format!("booking add Hall --title Talk --start {date}T11:00"),
+            format!("event edit {date} start=12:00"),
+            format!("agenda --from {date}"),
+            format!("booking list --from {date}"),
+            format!("resource free Hall --from {date}"),
+        ] {
+            let said = run(node, shell, &command);
+            assert!(said.out.contains(&format!("times in {HONOLULU}")), "{command}: {said:?}");
+            assert_eq!(said.err, "", "{command}");
+        }
 
-    for command in [
-        format!("{event} 2090-01-02").as_str(),
-        format!("{event} 2090-01-02T09:00-10:00").as_str(),
-        format!("{event} 2090-01-02T09:00 --time-zone UTC").as_str(),
-        format!("{meeting} --meeting-zone UTC").as_str(),
-        "event edit day start=10:00",
-        "agenda",
-    ] {
-        assert!(!run("UTC", command), "{command}");
+        let agenda =
+            node.api().get(&format!("/v1/events?expand=true&from={date}&to={date}")).unwrap();
+        let starts =
+            agenda["occurrences"].as_array().unwrap().iter().map(|one| text(&one["starts_at"]));
+        let starts: Vec<String> = starts.collect();
+        for hour in 19..=22 {
+            assert!(starts.contains(&format!("{date}T{hour}:00:00Z")), "{hour}: {starts:?}");
+        }
+    }
+
+    let said = run(
+        node,
+        "UTC",
+        "event add --title Call --start 2091-01-02T09:00 --time-zone Europe/Berlin",
+    );
+    assert!(said.out.contains("times in Europe/Berlin"), "{said:?}");
+}
+
+#[test]
+fn the_command_line_uses_its_shells_zone_if_the_office_has_none() {
+    let cluster = Cluster::found(&on_utc(), "Core").unwrap();
+    let said =
+        run(&cluster.nodes[0], "Asia/Tokyo", "event add --title Call --start 2091-01-02T09:00");
+    assert!(said.out.contains("times in Asia/Tokyo"), "{said:?}");
+}
+
+#[test]
+fn a_policys_day_is_the_networks_and_the_command_line_says_when_it_begins() {
+    // These zones are 25 hours apart, so they never have the same date.
+    let office = on_utc().with_env("FASTI_TIME_ZONE", "Pacific/Kiritimati");
+    let cluster = Cluster::found(&office, "Kiritimati").unwrap();
+    let node = &cluster.nodes[0];
+    let shell = "Pacific/Kiritimati";
+    run(node, shell, "policy publish policy_start --policy A --start 2020-01-01");
+    assert!(!run(node, shell, "policy terms A").out.contains("midnight"));
+
+    run(node, shell, "policy time-zone Pacific/Pago_Pago");
+    run(node, shell, "policy publish policy_start --policy B --start today");
+    assert_eq!(node.api().get("/v1/policies/B/terms").unwrap()["standing"], "in_force");
+    for command in ["policy terms B", "policy show B", "policy list", "agenda"] {
+        let Said { out, .. } = run(node, shell, command);
+        assert!(out.contains("days begin at midnight in Pacific/Pago_Pago"), "{out}");
+        assert!(out.contains("01:00 in Pacific/Kiritimati"), "{out}");
     }
 }
 
@@ -215,6 +354,14 @@ fn the_command_line_ignores_the_systems_zone_database() {
     let args = ["booking", "add", "Hall", "--title", "Review", "--start", &at_nine()];
     let Said { out, .. } = user.says(node.dir(), &args).unwrap();
     assert!(out.contains(&format!("{} 09:00 - 10:00", day(0))), "{out}");
+}
+
+/// Runs a command in a shell with this zone.
+fn run(node: &Node, shell: &str, command: &str) -> Said {
+    let args: Vec<&str> = command.split(' ').collect();
+    let said = fasti().with_env("TZ", shell).says(node.dir(), &args).unwrap();
+    assert_eq!(said.status, 0, "{command}: {said:?}");
+    said
 }
 
 fn on_utc() -> Fasti {

@@ -92,16 +92,40 @@ fn a_series_that_is_split_in_a_synced_calendar_keeps_its_days() {
 }
 
 #[test]
-fn a_booking_from_before_the_zone_was_known_keeps_its_hours() {
-    // This system zone has no IANA name, so the node announces none, like release 0.6.
-    let mut cluster = Cluster::found(&fasti().with_env("TZ", "AEST-10"), "Brisbane").unwrap();
+fn a_rooms_calendar_names_the_day_that_it_cannot_book() {
+    // This system zone has no IANA name.
+    let cluster = Cluster::found(&fasti().with_env("TZ", "AEST-10"), "Brisbane").unwrap();
+    let node = &cluster.nodes[0];
+    node.call(&["resource", "add", "Hall"]).unwrap();
+    let calendar = CalendarServer::start().unwrap();
+    calendar.add("e.ics", all_day_text("e", 0, ""));
+    connect(node, "Hall", &calendar, &["--room", "Hall"]);
+
+    let status = || node.api().text("/v1/subscriptions/Hall").unwrap();
+    becomes(node, || status().contains("Hall's office has no time zone"), true);
+    assert!(claims(node).is_empty());
+}
+
+#[test]
+fn a_booking_follows_in_its_events_zone_if_the_rooms_office_has_none() {
+    let cluster = Cluster::found(&fasti().with_env("TZ", "UTC"), "Brisbane").unwrap();
+    let node = &cluster.nodes[0];
+    node.call(&["resource", "add", "Hall"]).unwrap();
+    let start = format!("{}T12:00:00", day(0));
+    write(node, "PUT", "e", json!({ "start": start, "duration": "PT1H", "timeZone": BRISBANE }));
+    book(node, "Hall", "e");
+
+    write(node, "PUT", "e", all_day(0));
+    becomes(node, || claims(node), [local_day(0)]);
+}
+
+#[test]
+fn a_booking_in_another_zone_keeps_its_hours_until_it_is_booked_again() {
+    let mut cluster = Cluster::found(&fasti().with_env("TZ", "UTC"), "Brisbane").unwrap();
     let node = &mut cluster.nodes[0];
     node.call(&["resource", "add", "Hall"]).unwrap();
-    for (uid, after) in [("course", 0), ("fair", 5)] {
-        write(node, "PUT", uid, all_day(after));
-        let warning = "Hall is booked in UTC, because its office has not announced a time zone";
-        assert_eq!(book(node, "Hall", uid)["warnings"], json!([warning]));
-    }
+    write(node, "PUT", "course", all_day(0));
+    node.call(&["booking", "add", "Hall", "--event", "course", "--time-zone", "UTC"]).unwrap();
 
     restart_in(node, BRISBANE);
     write(node, "PATCH", "course", json!({ "title": "First aid" }));
@@ -115,7 +139,7 @@ fn a_booking_from_before_the_zone_was_known_keeps_its_hours() {
     );
     app.write("course.ics", &all_day_text("course", 0, HALL)).unwrap();
     let utc_day = |after| format!("{}T00:00:00Z {}T00:00:00Z", day(after), day(after + 1));
-    assert_eq!(claims(node), [0, 5].map(utc_day));
+    assert_eq!(claims(node), [0].map(utc_day));
     let summary = text(&doctor(node)["summary"]);
     assert!(
         summary.contains(
@@ -125,8 +149,7 @@ fn a_booking_from_before_the_zone_was_known_keeps_its_hours() {
     );
 
     node.call(&["booking", "add", "Hall", "--event", "course", "--time-zone", BRISBANE]).unwrap();
-    write(node, "PUT", "fair", all_day(8));
-    assert_eq!(claims(node), [0, 8].map(local_day));
+    assert_eq!(claims(node), [local_day(0)]);
     assert_eq!(doctor(node)["status"], "ok");
 }
 

@@ -16,7 +16,7 @@ use super::event::Event;
 use super::multistatus::{PREFERENCE_APPLIED, error, forbidden_change};
 use super::path::DavPath;
 use super::properties::{content_type, http_date};
-use super::reports::zone_of_calendar;
+use super::reports::zone_named_by_calendar;
 use super::request::{Context, Refusal, prefers};
 use super::view::{Resource, View};
 use super::xml::Xml;
@@ -251,7 +251,7 @@ fn parse_upload(
     }
 
     let zone = if object.has_attendees() {
-        Zone::iana(zone_of_calendar(view, calendar)?.name())
+        zone_named_by_calendar(view, calendar)?.and_then(|zone| Zone::iana(zone.name()))
     } else {
         None
     };
@@ -268,7 +268,7 @@ fn scheduling_context(context: &Context, calendar_zone: Option<&Zone>) -> Schedu
         user: user.to_owned(),
         // The core has the accounts.
         users: [].into(),
-        zone: calendar_zone.unwrap_or(&context.zone).name().to_owned(),
+        zone: calendar_zone.map(|zone| zone.name().to_owned()),
     }
 }
 

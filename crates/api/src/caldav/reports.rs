@@ -56,7 +56,7 @@ pub(crate) async fn zone_of(
 }
 
 /// The zone that a calendar names, or else that of the request.
-pub(crate) fn zone_of_calendar(view: &View<'_>, id: &str) -> Result<Zone, DiskError> {
+fn zone_of_calendar(view: &View<'_>, id: &str) -> Result<Zone, DiskError> {
     let named = zone_named_by_calendar(view, id)?;
     Ok(named.unwrap_or_else(|| view.context.zone.clone()))
 }

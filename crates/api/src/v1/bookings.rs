@@ -129,7 +129,7 @@ pub(crate) struct BookBody {
     #[schemars(with = "Option<EventText>")]
     event: Option<Object>,
     /// The time zone for an all-day or floating event. The default is that of the event's first booking, or else the
-    /// resource's `time_zone`, or else UTC.
+    /// resource's `time_zone`. Without any, a new booking is refused.
     zone: Option<String>,
 }
 

@@ -68,7 +68,7 @@ pub(crate) struct ListQuery {
     /// List occurrences. Requires `from` and `to`.
     #[serde(default)]
     expand: bool,
-    /// Only with `expand`: the time zone of the range and of events without one. The default is UTC.
+    /// Only with `expand`: the time zone of the range and of events without one. The default is the office's.
     zone: Option<String>,
     /// The version of policies. The default is the effective version.
     version: Option<Version>,
@@ -215,7 +215,7 @@ async fn expanded(
     }
     let limit = Paging::new(params.limit, None).limit(OCCURRENCES_MAX)?.unwrap_or(PAGE_MAX);
     let version = params.version.unwrap_or_default();
-    let query = AgendaQuery { limit, version, ..range(&from, &to, params.zone)? };
+    let query = AgendaQuery { limit, version, ..range(app, &from, &to, params.zone)? };
 
     let is_audited = app.has_node_token();
     let is_staff = app.handle.viewer.role() == PersonRole::Staff;
@@ -260,11 +260,16 @@ fn exceeds_a_week(query: &AgendaQuery) -> bool {
 }
 
 /// The query for a range's agenda, with the largest limit.
-pub(crate) fn range(from: &str, to: &str, zone: Option<String>) -> Result<AgendaQuery, Problem> {
+pub(crate) fn range(
+    app: &AppState,
+    from: &str,
+    to: &str,
+    zone: Option<String>,
+) -> Result<AgendaQuery, Problem> {
     Ok(AgendaQuery {
         from: moment(Bound::From, from)?,
         to: moment(Bound::To, to)?,
-        zone: zone.unwrap_or_else(|| "UTC".into()),
+        zone: zone.unwrap_or_else(|| app.zone.name().to_owned()),
         limit: OCCURRENCES_MAX,
         version: Version::default(),
     })

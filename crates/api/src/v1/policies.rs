@@ -55,7 +55,7 @@ pub(crate) struct ListQuery {
     from: Option<String>,
     /// With `from`: the range's last day, or the local date-time before which it ends.
     to: Option<String>,
-    /// Only with a range: its time zone. The default is UTC.
+    /// Only with a range: its time zone. The default is the office's.
     zone: Option<String>,
     /// Only policies that await approval. Ignored with a range.
     #[serde(default)]
@@ -98,7 +98,7 @@ pub(crate) async fn list(
     match (from, to) {
         (None, None) if zone.is_none() => {}
         (Some(from), Some(to)) => {
-            let range = super::events::range(&from, &to, zone)?;
+            let range = super::events::range(&app, &from, &to, zone)?;
             return in_range::list(&app, range, viewpoint, after, limit).await;
         }
         _ => {

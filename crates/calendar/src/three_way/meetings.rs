@@ -5,8 +5,6 @@ use std::collections::BTreeSet;
 use jiff::SignedDuration;
 use serde_json::{Map, Value};
 
-use crate::zone::Zone;
-
 /// The members that every meeting has.
 const REQUIRED: [&str; 4] = ["time", "timeZone", "duration", "rule"];
 /// RFC 5545, section 3.3.10.
@@ -35,11 +33,6 @@ fn normalize_meeting(meeting: &mut Map<String, Value>) {
                 }
             }
             ("time", Value::String(text)) if text.get(5..) == Some(":00") => text.truncate(5),
-            ("timeZone", Value::String(text)) => {
-                if let Some(name) = Zone::canonical_name(text) {
-                    *text = name;
-                }
-            }
             ("rule", Value::String(text)) => *text = rule(text),
             ("except", Value::Array(days)) => {
                 days.sort_by_cached_key(Value::to_string);

@@ -30,7 +30,7 @@ use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{Ed25519, RULES, Signer, Verifier};
 use fasti_replication::log::row::Row;
 use fasti_replication::log::{self, Entries};
-use fasti_replication::notice::SignedNotice;
+use fasti_replication::notice::{Presence, SignedNotice};
 use fasti_replication::statement::{Admit, Invite, Role};
 use fasti_state::backup;
 use serde_json::{Value, json};
@@ -267,9 +267,11 @@ impl World {
         random[1..9].copy_from_slice(&self.requests.to_le_bytes());
         let mut config = Config::new(self.network, signer.clone(), random);
         config.bootstrap = bootstrap;
-        if !self.version.is_empty() {
-            config.version.clone_from(&self.version);
-        }
+        config.version = match self.version.is_empty() {
+            // The offices have chosen UTC, so their rooms take all-day and floating events.
+            true => Presence::tag_zone(&config.version, "UTC"),
+            false => self.version.clone(),
+        };
         config.verifier = self.verifier.clone();
         config.rules = self.rules;
         config.level = self.level;

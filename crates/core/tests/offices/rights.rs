@@ -46,7 +46,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             object: Box::new(CalendarObject::parse(body).unwrap()),
             condition: condition.clone(),
             schedule_tag: None,
-            scheduling: SchedulingContext { user: none(), users: [].into(), zone: "UTC".into() },
+            scheduling: SchedulingContext { user: none(), users: [].into(), zone: None },
         }
         .into(),
         DeleteObject { place: place("none"), condition: condition.clone(), schedule_tag: None }

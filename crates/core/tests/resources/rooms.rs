@@ -59,11 +59,7 @@ impl Offices {
             object: Box::new(CalendarObject::parse(text.as_bytes()).unwrap()),
             condition: Condition::Always,
             schedule_tag: None,
-            scheduling: SchedulingContext {
-                user: "bob".into(),
-                users: [].into(),
-                zone: "UTC".into(),
-            },
+            scheduling: SchedulingContext { user: "bob".into(), users: [].into(), zone: None },
         };
         self.world.ask(self.all[office], request).unwrap();
         self.world.deliver();

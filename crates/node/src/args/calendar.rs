@@ -265,7 +265,7 @@ pub enum EventCall {
         #[arg(long, value_name = "WHEN")]
         as_of: Option<AsOf>,
     },
-    /// List events by their start in this machine's time zone; with both --from and --to, list each occurrence
+    /// List events by their start in the office's time zone; with both --from and --to, list each occurrence
     ///
     ///   fasti event list --from 2024-04-01 --to 2024-04-30
     #[command(verbatim_doc_comment)]
@@ -403,7 +403,7 @@ pub struct AddArgs {
     /// The end instead of a duration: a time, a date and time, or the last day
     #[arg(long, value_name = "WHEN", conflicts_with_all = ["duration", "json_event"])]
     pub end: Option<Local>,
-    /// The time zone of --start, such as America/Denver [default: the system time zone]
+    /// The time zone of --start, such as America/Denver [default: the office's time zone]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
     /// The calendar to add the event to, by ID or title
@@ -511,7 +511,7 @@ pub struct BookArgs {
     /// The new event's title
     #[arg(long, required_unless_present = "event", conflicts_with = "event")]
     pub title: Option<String>,
-    /// The time zone of --start, or of an all-day or floating event [default: the system time zone for a --start with a
+    /// The time zone of --start, or of an all-day or floating event [default: the office's time zone for a --start with a
     /// time, and otherwise that of the resource's office]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
@@ -531,7 +531,7 @@ pub struct BookingsArgs {
     /// Only bookings up to this day or local date-time
     #[arg(long, value_name = "WHEN")]
     pub to: Option<Local>,
-    /// The time zone for --from, --to and displayed times [default: the system time zone]
+    /// The time zone for --from, --to and displayed times [default: the office's time zone]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
 }
@@ -547,7 +547,7 @@ pub struct FreeArgs {
     /// The last day, or a local date-time [default: the same day]
     #[arg(long, value_name = "WHEN")]
     pub to: Option<Local>,
-    /// The time zone for --from, --to and displayed times [default: the system time zone]
+    /// The time zone for --from, --to and displayed times [default: the office's time zone]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
 }
@@ -561,7 +561,7 @@ pub struct AgendaArgs {
     /// The last day, or a local date-time [default: six days later]
     #[arg(long, value_name = "WHEN")]
     pub to: Option<Local>,
-    /// The time zone for displayed times [default: the system time zone]
+    /// The time zone for displayed times [default: the office's time zone]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
     /// Filter by calendar
@@ -744,7 +744,7 @@ pub struct ImportArgs {
     /// Replace later edits, and others' or unrelated events with the same UID
     #[arg(long)]
     pub overwrite: bool,
-    /// The time zone of times without a known zone [default for spreadsheets: the system time zone]
+    /// The time zone of times without a known zone [default for spreadsheets: the office's time zone]
     #[arg(long, value_name = "ZONE")]
     pub time_zone: Option<Zone>,
     /// The date order and encoding.

@@ -30,7 +30,7 @@ pub struct PolicyTermsArgs {
     /// The meeting's start, such as 09:00; required for a new meeting
     #[arg(long, value_name = "TIME", value_parser = time_of_day, conflicts_with = "no_meeting")]
     pub meeting_time: Option<Time>,
-    /// The meeting's time zone [default for a new meeting: the system time zone]
+    /// The meeting's time zone [default for a new meeting: the office's time zone]
     #[arg(long, value_name = "ZONE", conflicts_with = "no_meeting")]
     pub meeting_zone: Option<Zone>,
     /// The meeting's length, such as 30m [default for a new meeting: 1h]

@@ -73,8 +73,8 @@ pub struct RunArgs {
     /// Do not keep the policy calendar as an Automerge document, and delete the stored one
     #[arg(long, env = "FASTI_NO_AUTOMERGE", value_parser = BoolishValueParser::new())]
     pub no_automerge: bool,
-    /// The office's time zone, such as America/Denver. Its rooms' days, its mail and its synced calendars use it
-    /// [default: the system time zone]
+    /// The office's time zone, such as America/Denver. Its rooms, commands, mail and synced calendars use it, and so does a
+    /// network that it founds [default: the system time zone, unless that is UTC]
     #[arg(long, env = "FASTI_TIME_ZONE", value_name = "ZONE")]
     pub time_zone: Option<Zone>,
     /// Refuse deliveries to loopback and private network addresses

@@ -2,12 +2,19 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::sync::OnceLock;
 
 use fasti_dates::Written;
 use jiff::civil::{Date, DateTime, Time};
 use jiff::fmt::friendly::{Spacing, SpanPrinter};
 use jiff::tz::{Offset, TimeZone, TimeZoneDatabase};
 use jiff::{Span, SpanRelativeTo, Timestamp, ToSpan as _};
+
+/// The words for days, each with its distance from today.
+const RELATIVE_DAYS: [(&str, i8); 3] = [("yesterday", -1), ("today", 0), ("tomorrow", 1)];
+
+/// Today in the network's time zone, for [`day`]. Clap's parsers take no context.
+static NETWORK_DAY: OnceLock<Date> = OnceLock::new();
 
 /// A duration, such as `30m`, `1h30m` or `7d`; `PT1H30M` (ISO 8601) means the same as `1h30m`.
 #[derive(Clone, Copy, Debug)]
@@ -131,7 +138,7 @@ impl Zone {
     }
 
     /// The rules of the system's zone. They are the bundled ones, unless it has no IANA name.
-    pub(crate) fn rules_here() -> TimeZone {
+    fn rules_here() -> TimeZone {
         Self::here().map_or_else(TimeZone::system, |zone| zone.rules())
     }
 
@@ -148,14 +155,6 @@ impl Zone {
     /// Its rules in the bundled database, which the node uses too. The system's may be older.
     pub fn rules(&self) -> TimeZone {
         TimeZoneDatabase::bundled().get(&self.0).unwrap_or(TimeZone::UTC)
-    }
-
-    /// Whether two zones show the same time throughout the next year, as Toronto and New York do.
-    pub(crate) fn agrees_with(&self, other: &Self) -> bool {
-        let own = self.rules();
-        let other = other.rules();
-        let mut days = Timestamp::now().series(24.hours()).take(366);
-        days.all(|time| own.to_offset(time) == other.to_offset(time))
     }
 }
 
@@ -303,8 +302,7 @@ impl FromStr for Local {
 
         // A relative day is replaced with its date, so that the rest parses as usual.
         let (word, rest) = text.trim().split_once(' ').unwrap_or((text.trim(), ""));
-        let relative = [("yesterday", -1), ("today", 0), ("tomorrow", 1)];
-        let relative = relative.into_iter().find(|(name, _)| word.eq_ignore_ascii_case(name));
+        let relative = RELATIVE_DAYS.into_iter().find(|(name, _)| word.eq_ignore_ascii_case(name));
         let (text, anchor) = match relative {
             Some((_, days)) => (
                 format!("{} {rest}", today.saturating_add(days.days())),
@@ -349,10 +347,27 @@ fn fraction(text: &str) -> Option<i32> {
     format!("{digits:0<9.9}").parse().ok()
 }
 
-/// Parses a day: `2024-04-01`, `1 Apr 2024` or `today`.
+/// Parses a policy's day: `2024-04-01`, `1 Apr 2024` or `today`.
+///
+/// `today` is the network's day if the node has named it, so a policy that starts today binds at once.
 pub fn day(text: &str) -> Result<Date, String> {
-    let day = text.parse().ok().filter(Local::is_day).map(|local| local.day());
-    day.ok_or_else(|| "expected a day such as 2024-04-01".into())
+    let local = text.parse().ok().filter(Local::is_day);
+    let local = local.ok_or("expected a day such as 2024-04-01")?;
+    Ok(match (local.anchor, NETWORK_DAY.get()) {
+        (Anchor::DaysFromToday(days), Some(today)) => today.saturating_add(days.days()),
+        _ => local.day(),
+    })
+}
+
+/// Whether an argument may have a day such as `today`.
+pub(crate) fn has_relative_day(argument: &str) -> bool {
+    let argument = argument.to_ascii_lowercase();
+    RELATIVE_DAYS.iter().any(|(word, _)| argument.contains(word))
+}
+
+/// Makes [`day`] count from this day.
+pub(crate) fn set_network_day(today: Date) {
+    NETWORK_DAY.get_or_init(|| today);
 }
 
 /// A point in the network's history: `now`, `beginning`, a day, or a time such as `2024-04-01T09:00`. It is in UTC

@@ -26,7 +26,7 @@ pub(crate) mod member;
 mod member_address;
 mod occurrences;
 mod office;
-mod office_zone;
+pub(crate) mod office_zone;
 mod plan;
 pub(crate) mod policy;
 pub(crate) mod repair;

@@ -246,10 +246,10 @@ pub fn status(
         !log.is_member() && gossip.peers().next().is_none()
     };
 
-    let first_key = log.origin().first_key();
+    let time_zone = calendars.directory().zone_of(&log.origin().first_key());
     StatusView {
-        time_zone: calendars.directory().zone_of(&first_key).map(str::to_owned),
-        time_zone_unset: calendars.directory().is_zone_unset(&first_key),
+        time_zone: time_zone.map(str::to_owned),
+        time_zone_unset: time_zone.is_none(),
         isolated,
         last_contact: others().filter_map(|member| member.last_seen).max(),
         disputes: Vec::new(),

@@ -32,7 +32,7 @@ pub fn shifted(state: State<'_>, resource: ResourceId, now: i64) -> Vec<String> 
         let mut claims = room.live(&uid, |author| is_owner || *author == office);
         if claims.any(|claim| room.span(claim).end > now.div_euclid(1000))
             && let Some(event) = effective::scheduled(state, &uid)
-            && let Some(warning) = room_zones::warning(state, room, &event, now)
+            && let Some(warning) = room_zones::warning(state.calendars, room, &event, now)
         {
             found.push(format!("event {uid:?} ({warning})"));
         }

@@ -46,18 +46,10 @@ impl Presence {
     /// The zone in the result of [`Self::tag_zone`].
     pub fn zone_in(version: &str) -> Option<String> {
         let (_, rest) = version.split_once(ZONE_TAG)?;
-        Some(rest.split('+').next()?.replace("%2B", "+"))
-    }
-
-    /// Notes that the zone is UTC only by default. Call it before [`Self::tag_zone`], whose tag must come first.
-    pub fn tag_unset_zone(version: &str) -> String {
-        let (program, tags) = version.split_at(version.find('+').unwrap_or(version.len()));
-        format!("{program}{UNSET_TAG}{tags}")
-    }
-
-    /// Whether a version has the tag of [`Self::tag_unset_zone`].
-    pub fn is_zone_unset_in(version: &str) -> bool {
-        version.split('+').any(|tag| tag == &UNSET_TAG[1..])
+        let mut tags = rest.split('+');
+        let name = tags.next()?;
+        // Release 0.8 also announces its machine's UTC, which is no office's zone.
+        (tags.next() != Some(UNSET_TAG)).then(|| name.replace("%2B", "+"))
     }
 
     /// The program's version without tags.
@@ -79,7 +71,7 @@ impl Presence {
 
 const TZDB_TAG: &str = "+tzdb.";
 const ZONE_TAG: &str = "+zone.";
-const UNSET_TAG: &str = "+unset";
+const UNSET_TAG: &str = "unset";
 const ROUTES_TAG: &str = "+routes";
 const CLOCKS_TAG: &str = "+clocks";
 

@@ -40,7 +40,7 @@ pub struct Config {
     /// The HTTP API, web UI and CalDAV server. The `fasti` command needs it to reach the node.
     pub http: Option<HttpConfig>,
     /// The office's IANA time zone, for its rooms' days, its mail and its synced calendars. The default is
-    /// [`HttpConfig::time_zone`] unless that is UTC, and otherwise the system's zone.
+    /// [`HttpConfig::time_zone`], or else the system's zone, unless they are UTC. A new network gets its founder's.
     pub time_zone: Option<String>,
     /// Whether to keep the policy calendar as an Automerge document. If not, a stored one is deleted.
     pub automerge: bool,

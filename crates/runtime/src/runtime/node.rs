@@ -151,7 +151,11 @@ async fn start(
     let opened = open::open(&config.dir, config.cache_bytes, &zone)?;
     let http = config.http.take().map(|http| HttpServer::bind(http, certificate, &config.dir));
     let mut http = http.transpose()?;
+    let is_new_network = opened.is_new_network()?;
     let mut parts = Components::start(&config, &options, &zone, opened, readers).await?;
+    if is_new_network {
+        zone.give_to_new_network(&parts.handle).await;
+    }
     match parts.become_ready(config, options, &zone, http.as_mut()).await {
         Ok(()) => Ok((parts, http)),
         Err(error) => {

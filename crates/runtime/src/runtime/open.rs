@@ -35,6 +35,19 @@ pub(super) struct Opened {
     pub(super) core: Core,
 }
 
+impl Opened {
+    /// Whether this office has founded the network, and nothing has happened in it since.
+    pub(super) fn is_new_network(&self) -> Result<bool, StartError> {
+        /// The founding itself, and the activation of its feature level.
+        const FOUNDING_ENTRIES: u64 = 2;
+
+        // A backup or a node that has joined lacks the entries that peers have.
+        let is_restored = self.store.setting(settings::RESTORED)?.is_some();
+        let has_joined = self.store.setting(settings::BOOTSTRAP)?.is_some();
+        Ok(!is_restored && !has_joined && self.core.entries() == FOUNDING_ENTRIES)
+    }
+}
+
 /// Opens the database and the core. Also completes a pending key rotation and detects a copied directory.
 pub(super) fn open(
     dir: &Path,

@@ -11,15 +11,6 @@ use fasti_base::ids::{OfficeId, OfficeIdentity};
 /// All addresses of each user, by any of them.
 type UsersByAddress = BTreeMap<String, Arc<[String]>>;
 
-/// The time zone that an office has announced.
-#[derive(Clone, PartialEq)]
-pub struct AnnouncedZone {
-    /// Its IANA name.
-    pub name: String,
-    /// Whether it is UTC only because the office has set none, and its machine runs on UTC.
-    pub is_unset: bool,
-}
-
 /// This office's users, and what other offices have announced about theirs.
 #[derive(Clone, Default)]
 pub struct Directory {
@@ -34,7 +25,7 @@ pub struct Directory {
     /// The primary addresses of the users who may approve, by their office's current key.
     approvers: BTreeMap<OfficeId, Vec<String>>,
     /// The IANA time zones that members have announced, by each office's first key.
-    zones: BTreeMap<OfficeId, AnnouncedZone>,
+    zones: BTreeMap<OfficeId, String>,
     has_new_zones: bool,
 }
 
@@ -82,7 +73,7 @@ impl Directory {
     }
 
     /// Replaces the offices' time zones, and notes whether any has changed.
-    pub fn set_zones(&mut self, zones: BTreeMap<OfficeId, AnnouncedZone>) {
+    pub fn set_zones(&mut self, zones: BTreeMap<OfficeId, String>) {
         self.has_new_zones |= self.zones != zones;
         self.zones = zones;
     }
@@ -94,12 +85,7 @@ impl Directory {
 
     /// The name of the time zone that an office has announced.
     pub fn zone_of(&self, first_key: &OfficeId) -> Option<&str> {
-        self.zones.get(first_key).map(|zone| zone.name.as_str())
-    }
-
-    /// Whether an office has announced no zone, or UTC only by default.
-    pub fn is_zone_unset(&self, first_key: &OfficeId) -> bool {
-        self.zones.get(first_key).is_none_or(|zone| zone.is_unset)
+        self.zones.get(first_key).map(String::as_str)
     }
 
     /// The primary addresses of other offices' users.

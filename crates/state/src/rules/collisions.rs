@@ -191,8 +191,7 @@ fn office_of_creator(log: &Replica, creator: Option<OfficeId>) -> OfficeIdentity
 /// The zone of a floating event: that of its bookings, or else this office's if it has set one, or else the network's.
 fn zone_of(state: State<'_>, event: &Event) -> Zone {
     let office = state.log.origin().first_key();
-    let directory = state.calendars.directory();
-    let own = if directory.is_zone_unset(&office) { None } else { directory.zone_of(&office) };
+    let own = state.calendars.directory().zone_of(&office);
     let known = event.schedule().booking_zone().or(own).and_then(Zone::iana);
     known.unwrap_or_else(|| state.calendars.settings().zone(state.log.graph(), &|_| true))
 }

@@ -87,6 +87,8 @@ fn reason_without_claims(
         "a confidential event cannot book a resource; make it private instead"
     } else if event.series().ok().and_then(fasti_calendar::unknown_zone).is_some() {
         "the event's time zone is unknown: choose another one"
+    } else if super::room_zones::lacks_zone(state.calendars, register, uid, event) {
+        "its office has no time zone: give the event a start and an end in a zone"
     } else {
         "not booked"
     })

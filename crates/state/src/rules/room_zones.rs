@@ -1,8 +1,10 @@
 //! The time zone in which an all-day or floating event holds its rooms.
 //!
 //! A room's day is that of its office. An event's first booking records that zone in the event, so that all offices
-//! compute the same times, even after the office changes its zone or hands the room over.
+//! compute the same times, even after the office changes its zone or hands the room over. If the office has no zone, and the
+//! request names none, the event gets no booking.
 
+use fasti_base::error::{CommandError, invalid};
 use fasti_base::ids::ResourceId;
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_booking::ResourceBookings;
@@ -15,7 +17,7 @@ use serde_json::Value;
 
 use super::bookings::Times;
 use super::invitations::Invited;
-use crate::{CalendarState, State};
+use crate::CalendarState;
 
 /// The zone of a resource's office, if that has announced one.
 pub fn of_room<'a>(calendars: &'a CalendarState, room: ResourceBookings<'_>) -> Option<&'a str> {
@@ -64,44 +66,54 @@ pub fn first_room<'a>(
     })
 }
 
-/// Says why an event's booking may miss the room's day. `now` is a Unix time in milliseconds.
+/// Whether an event's first booking of a resource would have to guess a zone. Stored bookings without one stay in UTC.
+pub fn lacks_zone(
+    calendars: &CalendarState,
+    room: ResourceBookings<'_>,
+    uid: &str,
+    event: &Event,
+) -> bool {
+    let has_zone = event.schedule().booking_zone().is_some() || of_room(calendars, room).is_some();
+    !has_zone && has_floating_time(event) && room.books(uid).next().is_none()
+}
+
+/// Refuses a booking that [lacks a zone](lacks_zone).
+pub fn check(
+    calendars: &CalendarState,
+    room: ResourceBookings<'_>,
+    uid: &str,
+    event: &Event,
+) -> Result<(), CommandError> {
+    if !lacks_zone(calendars, room, uid, event) {
+        return Ok(());
+    }
+    let problem = format!(
+        "{}'s office has no time zone, so an all-day or floating event has no definite hours there; \
+         name the booking's zone, or set that office's with `fasti run --time-zone`",
+        room.description().name
+    );
+    Err(invalid("zone", problem))
+}
+
+/// Says that an event's booking has other hours than in the room's zone. `now` is a Unix time in milliseconds.
 pub fn warning(
-    state: State<'_>,
+    calendars: &CalendarState,
     room: ResourceBookings<'_>,
     event: &Event,
     now: i64,
 ) -> Option<Warning> {
-    if !has_floating_time(event) {
+    let local = of_room(calendars, room)?;
+    let used = event.schedule().booking_zone().unwrap_or("UTC");
+    if used == local || !has_floating_time(event) {
         return None;
     }
-    let name = &room.description().name;
-    let used = event.schedule().booking_zone().unwrap_or("UTC");
-    let Some(local) = of_room(state.calendars, room) else {
-        return Some(Warning::new(
-            WarningKind::TimeZone,
-            format!("{name} is booked in {used}, because its office has not announced a time zone"),
-        ));
-    };
 
     // Two names, such as America/Toronto and America/New_York, can give the same hours.
-    let differs_in = |zone: &str| {
-        zone != used && Times::live(event, now).ok() != Times::live(&in_zone(event, zone), now).ok()
-    };
-    if differs_in(local) {
-        return Some(Warning::new(
-            WarningKind::TimeZone,
-            format!("{name} is booked in {used}, but its office is in {local}"),
-        ));
-    }
-
-    // A server on UTC says nothing about its office. If the network's days begin elsewhere, the room's probably do too.
-    let network = state.calendars.settings().zone(state.log.graph(), &|_| true);
-    let is_doubtful = state.calendars.directory().is_zone_unset(&room.owner()) && !network.is_utc();
-    is_doubtful.then(|| {
-        Warning::new(WarningKind::TimeZone, format!(
-            "{name} is booked in {used}, because its office has not set a time zone, although the network's is {}",
-            network.name()
-        ))
+    let differs = Times::live(event, now).ok() != Times::live(&in_zone(event, local), now).ok();
+    let name = &room.description().name;
+    differs.then(|| {
+        let text = format!("{name} is booked in {used}, but its office is in {local}");
+        Warning::new(WarningKind::TimeZone, text)
     })
 }
 

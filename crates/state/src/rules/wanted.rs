@@ -19,6 +19,7 @@ use fasti_policy::parts;
 use super::bookings::Times;
 use super::conflicts::moved;
 use super::invitations::Invited;
+use super::room_zones;
 use crate::State;
 
 /// The occasion on which the wanted times are worked out.
@@ -58,6 +59,11 @@ pub fn times(
     }
     if event.is_canceled() {
         return Some(Times::none_after(now));
+    }
+    // The rest of a split series continues its bookings.
+    let is_continued = matches!(demand, Demand::Inherit(_));
+    if !is_continued && room_zones::lacks_zone(state.calendars, register, uid, event) {
+        return None;
     }
 
     // An event without a duration keeps the times that were listed for it.

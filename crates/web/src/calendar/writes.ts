@@ -2,13 +2,12 @@
 // something else, and can be taken back as long as nobody has written the same since.
 
 import { Problem, announceWrite, ask, get, isPassing, post, segment, withQuery, type Answer } from '../lib/api';
-import { directory } from '../lib/directory.svelte';
 import { notices, type Undo } from '../lib/notices.svelte';
 import { agrees, contested, difference, inverse, isSame, patched } from '../lib/patch';
 import { dayZone } from '../lib/rooms';
 import { affectsPolicy, writeAndWarn, writePolicy } from '../lib/surprises';
 import { t } from '../lib/texts';
-import { localAt, momentIn, readersZone } from '../lib/time';
+import { localAt, momentIn } from '../lib/time';
 import type { ApprovalStatus, Booking, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
 import { contentOf, hasVersions } from './effective';
 
@@ -110,12 +109,7 @@ async function takeBack(uid: string, patch: JsonObject, before: JsonObject): Pro
 
 /** Books a room at the times of an event, and gives up what it had booked at others. */
 export async function book(resource: string, uid: string): Promise<Booking[]> {
-  return (await post<{ bookings: Booking[] }>('/v1/bookings', bookingOf(resource, uid))).bookings;
-}
-
-function bookingOf(resource: string, uid: string) {
-  const hasZone = directory.rooms.some((room) => room.id === resource && room.time_zone);
-  return { resource, uid, ...(!hasZone && { zone: readersZone }) };
+  return (await post<{ bookings: Booking[] }>('/v1/bookings', { resource, uid })).bookings;
 }
 
 export const release = (uid: string, resource: string) => ask('DELETE', withQuery(`/v1/bookings/${segment(uid)}`, { resource }));
@@ -152,7 +146,7 @@ export const newUid = () => Array.from(crypto.getRandomValues(new Uint8Array(16)
 /** Adds an event; the same call once more adds no second one. Gives what it has booked, and what takes it back. */
 export async function create(uid: string, event: JsonObject, room: string) {
   // A refused booking must not leave a canceled event behind.
-  if (room !== '') await post('/v1/bookings?dry_run=true', { ...bookingOf(room, uid), event });
+  if (room !== '') await post('/v1/bookings?dry_run=true', { resource: room, uid, event });
   await ask('PUT', path(uid), event, { 'if-none-match': '*' }).catch((error: unknown) => {
     if (!(error instanceof Problem && error.isStale)) throw error;
   });

@@ -68,7 +68,11 @@ pub fn book(tx: &mut Transaction<'_>, request: BookRequest) -> Result<ResourceId
         }
         let mut followed = followed_version(tx, &uid, event.as_ref())?;
         followed.extend(zone_patch.clone());
-        Times::of(&Event::new(followed), tx.time())?
+        let followed = Event::new(followed);
+        let times = Times::of(&followed, tx.time())?;
+        let room = bookings::register(tx.calendars(), &resource)?;
+        room_zones::check(tx.calendars(), room, &uid, &followed)?;
+        times
     } else {
         Times::explicit(slots)?
     };
@@ -158,7 +162,7 @@ fn default_zone(
 fn zone_warning(tx: &Transaction<'_>, resource: ResourceId, uid: &str) -> Option<Warning> {
     let event = rules::effective::scheduled(tx.state(), uid)?;
     let room = tx.calendars().bookings().register(&resource)?;
-    room_zones::warning(tx.state(), room, &event, tx.time())
+    room_zones::warning(tx.calendars(), room, &event, tx.time())
 }
 
 /// Releases one resource. Without one, releases all and cancels the event, unless that is another office's.

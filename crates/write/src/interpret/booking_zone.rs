@@ -7,9 +7,10 @@
 //! to 0.6 recorded none, and booked in UTC. Such a *legacy* booking stays in UTC until its event moves, because a zone would shift
 //! it, perhaps into another event's hours.
 
+use fasti_base::error::CommandError;
 use fasti_base::warning::Warning;
 use fasti_booking::ResourceBookings;
-use fasti_calendar::Kind;
+use fasti_calendar::{Kind, Zone};
 use fasti_events::event::{self, Leaf};
 use fasti_events::parsed::Event;
 use fasti_events::schedule::ZONE;
@@ -17,48 +18,53 @@ use fasti_events::time_fields::START;
 use fasti_state::State;
 use fasti_state::rules::{room_zones, wanted};
 
-use super::Request;
 use super::target::{EditTarget, Resolved};
+use super::{Channel, Request};
 
-/// Adds the zone if the edit needs one. Returns a warning if it books a room at hours that may not be the room's own.
+/// Adds the zone if the edit needs one. Returns a warning if it books a room at hours that are not the room's own.
+///
+/// # Errors
+/// If a program invites a room, and no zone is known. A calendar app or a file gets the room's refusal as its response.
 pub(super) fn record(
     request: Request<'_>,
     target: &EditTarget<'_>,
     resolved: &mut Resolved,
-) -> Option<Warning> {
+) -> Result<Option<Warning>, CommandError> {
     let Request { state, channel, time, .. } = request;
     let calendars = state.calendars;
     let (Resolved::Current(edits) | Resolved::Concurrent { edits, .. }) = resolved else {
-        return None;
+        return Ok(None);
     };
     // Only an app's save books its rooms even if it changes nothing.
     if edits.is_empty() && !channel.is_app() {
-        return None;
+        return Ok(None);
     }
     let uid = target.uid();
     let has_bookings = calendars.bookings().of_event(uid).next().is_some();
     if !has_bookings && !target.may_have_participants(edits) {
-        return None;
+        return Ok(None);
     }
 
     let before = target.current().map(|copy| &copy.event);
     let mut after = Event::new(event::unflatten(&event::edited(target.fields().clone(), edits)));
     if !room_zones::has_floating_time(&after) || after.is_canceled() || after.kind() != Kind::Event
     {
-        return None;
+        return Ok(None);
     }
     // Of several rooms, one decides: a booked one, or else an invited one.
-    let room = room_zones::first_room(calendars, uid, &after)?;
+    let Some(room) = room_zones::first_room(calendars, uid, &after) else { return Ok(None) };
 
     if target.fields().contains_key(ZONE) {
         // A program that replaces the whole event need not know this field.
         if edits.get(ZONE) == Some(&None) {
             edits.remove(ZONE);
-            after = room_zones::in_zone(&after, target.fields()[ZONE].as_str()?);
+            let Some(zone) = target.fields()[ZONE].as_str() else { return Ok(None) };
+            after = room_zones::in_zone(&after, zone);
         }
     } else if !edits.contains_key(ZONE)
         && books_new_hours(state, room, uid, before, &after)
-        && let Some(zone) = room_zones::of_room(calendars, room)
+        && let Some(zone) =
+            room_zones::of_room(calendars, room).or_else(|| booked_zone(room, uid, before?))
     {
         edits.insert(ZONE.into(), Some(Leaf::Text(zone.into())));
         after = room_zones::in_zone(&after, zone);
@@ -69,7 +75,16 @@ pub(super) fn record(
     let invited = wanted::invited_unless_canceled(state, uid, Some(&after)).ids();
     let mut added =
         invited.difference(&invited_before).filter_map(|id| calendars.bookings().register(id));
-    added.find_map(|room| room_zones::warning(state, room, &after, time))
+    if matches!(channel, Channel::Api) {
+        added.clone().try_for_each(|room| room_zones::check(calendars, room, uid, &after))?;
+    }
+    Ok(added.find_map(|room| room_zones::warning(calendars, room, &after, time)))
+}
+
+/// The IANA zone of an event that has booked a room. If the event becomes an all-day one, its booking can follow in that zone.
+fn booked_zone<'a>(room: ResourceBookings<'_>, uid: &str, event: &'a Event) -> Option<&'a str> {
+    let zone = event.schedule().time_zone().filter(|name| Zone::iana(name).is_some())?;
+    room.books(uid).next().map(|_| zone)
 }
 
 /// Whether an edit asks for new hours. A new title does not, even if the room's owner has canceled the booking.

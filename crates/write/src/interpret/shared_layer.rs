@@ -53,7 +53,7 @@ pub(super) fn edit(
     // Other changes restore or choose stored values, which must stay exactly as they were.
     let may_book = !matches!(channel, Channel::Other);
     if may_book {
-        warnings.extend(booking_zone::record(request, &target, &mut resolved));
+        warnings.extend(booking_zone::record(request, &target, &mut resolved)?);
     }
     warnings.extend(office_warnings);
 

@@ -39,7 +39,6 @@ fn the_bookings_of_an_older_release_stay_settled_and_the_doctor_lists_shifted_on
         assert_eq!(settled(&cluster), before);
     }
     assert_eq!(check(&cluster.nodes[0], "office_zone")["status"], "warning");
-    await_shifted(&cluster.nodes[0], &SHIFTED);
 
     // The operators follow the doctor's advice.
     for node in &mut cluster.nodes {

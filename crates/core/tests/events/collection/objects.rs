@@ -10,7 +10,7 @@ use super::*;
 fn put(uid: &str, title: &str, to: Place, condition: Condition) -> Command {
     let body = TALK.replace("talk@app", uid).replace("SUMMARY:Talk", &format!("SUMMARY:{title}"));
     let object = Box::new(CalendarObject::parse(body.as_bytes()).unwrap());
-    let scheduling = SchedulingContext { user: "ann".into(), users: [].into(), zone: "UTC".into() };
+    let scheduling = SchedulingContext { user: "ann".into(), users: [].into(), zone: None };
     PutObject { place: to, object, condition, schedule_tag: None, scheduling }.into()
 }
 
@@ -118,8 +118,7 @@ fn an_organizers_upload_keeps_unseen_responses_unless_the_due_date_changes() {
              ATTENDEE;PARTSTAT={response}:mailto:bob@example.org\nEND:VTODO\nEND:VCALENDAR\n"
         );
         let object = Box::new(CalendarObject::parse(body.as_bytes()).unwrap());
-        let scheduling =
-            SchedulingContext { user: "ann".into(), users: [].into(), zone: "UTC".into() };
+        let scheduling = SchedulingContext { user: "ann".into(), users: [].into(), zone: None };
         let (place, condition) = (place("default", "task.ics"), Condition::Always);
         PutObject { place, object, condition, schedule_tag, scheduling }
     };

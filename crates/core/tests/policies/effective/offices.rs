@@ -147,11 +147,7 @@ impl Offices {
             object: Box::new(CalendarObject::parse(text.as_bytes()).unwrap()),
             condition: Condition::Matches(vec![item.etag]),
             schedule_tag: None,
-            scheduling: SchedulingContext {
-                user: "bob".into(),
-                users: [].into(),
-                zone: "UTC".into(),
-            },
+            scheduling: SchedulingContext { user: "bob".into(), users: [].into(), zone: None },
         }
     }
 

@@ -12,8 +12,9 @@ use serde_json::{Value, json};
 use unicode_width::UnicodeWidthStr as _;
 
 use super::occurrences::{self, Collision, Occurrences};
+use super::office_zone;
 use super::{calendar, conflicts};
-use crate::args::{AgendaArgs, Zone};
+use crate::args::AgendaArgs;
 use crate::cli::client::Client;
 use crate::cli::print::{BOLD, DIM, GREEN, PLAIN, RED, YELLOW, clean, pretty};
 use crate::cli::response::EventFields;
@@ -41,7 +42,7 @@ struct Occurrence {
 }
 
 pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::Result<String> {
-    let zone = Zone::or_here(args.time_zone.as_ref());
+    let zone = office_zone::choose(client, args.time_zone.as_ref());
     let today = zone.rules().to_datetime(Timestamp::now()).date();
     let from = args.from.as_ref().map_or_else(|| today.into(), |from| from.in_zone(&zone.rules()));
     let first_day = from.day();
@@ -51,15 +52,13 @@ pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::
     };
     let from = from.as_str();
     let to = to.as_str();
-    let zone = zone.as_str();
 
     let Occurrences::<Occurrence> { mut items, more } =
-        occurrences::fetch(client, from, to, zone, Version::Effective)?;
+        occurrences::fetch(client, from, to, zone.as_str(), Version::Effective)?;
     let is_selected = calendar::selector(client, args.calendar.as_deref())?;
     items.retain(|item| is_selected(EventFields::of(&item.fields.event).calendar));
     if json {
-        let facts =
-            json!({ "zone": zone, "from": from, "to": to, "occurrences": items, "more": more });
+        let facts = json!({ "zone": zone.as_str(), "from": from, "to": to, "occurrences": items, "more": more });
         return Ok(pretty(&facts));
     }
 
@@ -73,7 +72,10 @@ pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::
     if more {
         let _ = writeln!(out, "more events follow; request fewer days");
     }
-    let _ = writeln!(out, "{DIM}times in {}{DIM:#}", clean(zone));
+    out += &office_zone::line(&zone);
+    if items.iter().any(|item| facts.stages.contains_key(&item.fields.uid)) {
+        out += &office_zone::policy_days(client, &zone);
+    }
     Ok(out)
 }
 

@@ -8,7 +8,8 @@ use fasti_runtime::folder::{self, audit};
 use jiff::{Timestamp, ToSpan as _};
 use serde::Deserialize;
 
-use crate::args::{AuditArgs, Zone};
+use super::office_zone;
+use crate::args::AuditArgs;
 use crate::cli::client::Client;
 use crate::cli::print::{Cell, RED, cell, clean, styled, table, time, word};
 
@@ -31,7 +32,11 @@ struct User {
 
 pub(crate) fn audit(dir: &Path, args: &AuditArgs, json: bool) -> anyhow::Result<String> {
     folder::require_node(dir)?;
-    let zone = Zone::rules_here();
+    let zone = office_zone::choose_offline(Client::open(dir).ok());
+    if !json && (args.from.is_some() || args.to.is_some()) {
+        anstream::eprintln!("the period is in {}", zone.as_str());
+    }
+    let zone = zone.rules();
     let from = match &args.from {
         Some(from) => from.start(&zone)?,
         None => Timestamp::now().checked_sub((7 * 24).hours())?,

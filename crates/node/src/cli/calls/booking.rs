@@ -18,7 +18,7 @@ use super::{office_zone, room_zone};
 use crate::args::{BookArgs, BookingCall, BookingsArgs, EventTimes, Local, Zone};
 use crate::cli::client::{Client, parameters, read};
 use crate::cli::print::{
-    BOLD, Cell, DIM, GREEN, RED, YELLOW, cell, clean, pretty, styled, table, warnings, word,
+    BOLD, Cell, GREEN, RED, YELLOW, cell, clean, pretty, styled, table, warnings, word,
 };
 use crate::cli::response::{Open, Whole};
 
@@ -57,25 +57,21 @@ pub(crate) fn call(client: &Client, call: BookingCall, json: bool) -> anyhow::Re
         BookingCall::Cancel { uid } => {
             let path = format!("/v1/bookings/{}", path_segment(&uid));
             let response = client.delete(&path)?;
-            booked(client, &response, &Zone::or_here(None), json)
+            booked(client, &response, &office_zone::choose(client, None), json)
         }
     }
 }
 
 fn add(client: &Client, args: BookArgs, json: bool) -> anyhow::Result<String> {
-    let room_zone = room_zone::find(client, &args.resource)?;
     let is_whole_days = args.start.as_ref().is_some_and(Local::is_day);
-    let zone = match (&args.time_zone, &room_zone) {
-        (None, Some(zone)) if is_whole_days => zone.clone(),
-        (given, _) => Zone::or_here(given.as_ref()),
+    let zone = match (&args.time_zone, is_whole_days) {
+        (None, true) => room_zone::require(client, &args.resource)?,
+        (given, _) => office_zone::choose(client, given.as_ref()),
     };
-
-    let uses_system_zone =
-        args.time_zone.is_none() && args.start.as_ref().is_some_and(Local::needs_zone);
 
     let mut body = json!({ "resource": args.resource });
     // Otherwise the node chooses, and an event that is already booked keeps its zone.
-    if args.time_zone.is_some() || room_zone.is_none() {
+    if args.time_zone.is_some() {
         body["zone"] = json!(zone.as_str());
     }
     match (args.event, args.start) {
@@ -89,9 +85,6 @@ fn add(client: &Client, args: BookArgs, json: bool) -> anyhow::Result<String> {
         (None, None) => {}
     }
     let response = client.post("/v1/bookings", &body)?;
-    if uses_system_zone {
-        office_zone::warn_if_different(client, "--time-zone ");
-    }
     booked(client, &response, &zone, json)
 }
 
@@ -105,7 +98,7 @@ fn booked(client: &Client, response: &Value, zone: &Zone, json: bool) -> anyhow:
 }
 
 fn list(client: &Client, args: &BookingsArgs, json: bool) -> anyhow::Result<String> {
-    let zone = Zone::or_here(args.time_zone.as_ref());
+    let zone = office_zone::choose(client, args.time_zone.as_ref());
     let from = args.from.as_ref().map(|from| from.start(&zone.rules())).transpose()?;
     let to = args.to.as_ref().map(|to| to.end(&zone.rules())).transpose()?;
     let filters = parameters(&[
@@ -162,8 +155,7 @@ fn describe(client: &Client, bookings: &[Whole<Booking>], zone: &Zone) -> anyhow
     for booking in bookings.filter(|booking| booking.state.is(BookingState::Displaced)) {
         out += &displacement(booking, &rules);
     }
-    let _ = writeln!(out, "{DIM}times in {}{DIM:#}", zone.as_str());
-    Ok(out)
+    Ok(out + &office_zone::line(zone))
 }
 
 /// Why a booking is displaced, who has the time, and when the resource is free.

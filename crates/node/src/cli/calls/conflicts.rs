@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 
 use self::card::SIDE_DIGITS;
 pub(crate) use self::listed::{Conflict, Side};
-use crate::args::{self, ConflictsCall};
+use crate::args::ConflictsCall;
 use crate::cli::client::{Client, read, write_path};
 use crate::cli::print::{
     BOLD, DRY_RUN, cell, clean, effects, plain, pretty, signer, table, warnings,
@@ -90,7 +90,7 @@ fn choice_on_day(client: &Client, id: &str, keep: &Value) -> anyhow::Result<Opti
         return Ok(None);
     }
 
-    let zone = reader_zone();
+    let zone = reader_zone(client);
     // A field that holds a day accepts any day.
     choices.retain(|choice| choice.value.is_none() || choice.time.is_some());
     choices.retain(|choice| card::first_day(choice, &zone) == Some(day));
@@ -164,9 +164,10 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
         return Ok(format!("no conflicts to resolve\n{footer}"));
     }
 
+    let zone = reader_zone(client);
     let mut paragraphs = Vec::new();
     for conflict in &conflicts {
-        paragraphs.push(describe(client, conflict)?);
+        paragraphs.push(describe(client, conflict, &zone)?);
     }
     if next.is_some() {
         paragraphs.push("More conflicts will be listed after you resolve some of these.\n".into());
@@ -178,13 +179,20 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
 pub(super) fn of_policy(client: &Client, uid: &str) -> anyhow::Result<String> {
     let path = format!("/v1/conflicts?uid={}", path_segment(uid));
     let conflicts: Vec<Conflict> = client.all(&path, "conflicts")?;
-    conflicts.iter().map(|conflict| Ok(format!("\n{}", describe(client, conflict)?))).collect()
+    if conflicts.is_empty() {
+        return Ok(String::new());
+    }
+
+    let zone = reader_zone(client);
+    conflicts
+        .iter()
+        .map(|conflict| Ok(format!("\n{}", describe(client, conflict, &zone)?)))
+        .collect()
 }
 
 /// The problem, the commands that resolve it, and the choices.
-fn describe(client: &Client, conflict: &Conflict) -> anyhow::Result<String> {
+fn describe(client: &Client, conflict: &Conflict, zone: &Zone) -> anyhow::Result<String> {
     let card = conflict.card()?;
-    let zone = reader_zone();
 
     let mut out = format!("{BOLD}{}: {}{BOLD:#}", clean(&conflict.title), clean(&card.label));
     if !conflict.uid.is_empty() {
@@ -192,8 +200,8 @@ fn describe(client: &Client, conflict: &Conflict) -> anyhow::Result<String> {
     }
     let blocks = if card.blocks_approval { "; this blocks its approval" } else { "" };
     let _ = writeln!(out, "\n{}{blocks}", clean(&card.problem));
-    out += &background(conflict, &zone);
-    out += &author_times(conflict, &zone);
+    out += &background(conflict, zone);
+    out += &author_times(conflict, zone);
     for other in &card.conflicts {
         let _ = writeln!(
             out,
@@ -215,11 +223,11 @@ fn describe(client: &Client, conflict: &Conflict) -> anyhow::Result<String> {
     }
     let _ = writeln!(out, "resolve: fasti conflicts resolve {}, with one of", clean(&conflict.id));
     let terms = versions::terms(client, conflict);
-    Ok(out + &card::choices(&card, &terms, conflict.offers_its_values(), &zone))
+    Ok(out + &card::choices(&card, &terms, conflict.offers_its_values(), zone))
 }
 
-fn reader_zone() -> Zone {
-    Zone::iana(args::Zone::or_here(None).as_str()).unwrap_or_else(Zone::utc)
+fn reader_zone(client: &Client) -> Zone {
+    Zone::iana(super::office_zone::choose(client, None).as_str()).unwrap_or_else(Zone::utc)
 }
 
 /// A line for each value whose author stated a time, by which it ranks.

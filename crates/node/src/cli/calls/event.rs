@@ -60,18 +60,18 @@ pub(crate) fn call(
     match call {
         EventCall::Add(args) => {
             let path = write_path("/v1/events", args.dry_run);
-            let uses_system_zone =
-                args.time_zone.is_none() && args.start.as_ref().is_some_and(Local::needs_zone);
+            let needs_zone = args.start.as_ref().is_some_and(Local::needs_zone);
+            let mut zone = None;
             let event = match &args.json_event {
                 Some(file) => read_event(file)?,
-                None => new_event(args)?,
+                None => {
+                    let office = || office_zone::find(&client().ok()?);
+                    zone = args.time_zone.clone().or_else(office).or_else(Zone::here);
+                    new_event(args, zone.as_ref())?
+                }
             };
-            let client = client()?;
-            let response = client.post(&path, &event)?;
-            if uses_system_zone {
-                office_zone::warn_if_different(&client, "--time-zone ");
-            }
-            written(&response, json)
+            let text = written(&client()?.post(&path, &event)?, json)?;
+            Ok(office_zone::with_line(text, zone.as_ref().filter(|_| needs_zone), json))
         }
         EventCall::Show { uid, as_of } => {
             let needs_caveat = as_of.is_none() && !json;
@@ -85,14 +85,16 @@ pub(crate) fn call(
             list::list(&client()?, from, to, version(working_copies), json)
         }
         EventCall::Edit(EditArgs { uid, assignments, merge, if_match, dry_run, reason }) => {
-            let mut uses_system_zone = false;
+            let mut zone = None;
             let patch = match merge {
                 Some(patch) => patch,
                 None => {
                     let mut patch = merge_patch(assignments)?;
-                    let names_zone = patch.contains_key("timeZone");
-                    edited_times::resolve(&mut patch, || client()?.get(&path(&uid)))?;
-                    uses_system_zone = !names_zone && patch.contains_key("timeZone");
+                    zone = edited_times::resolve(
+                        &mut patch,
+                        || client()?.get(&path(&uid)),
+                        || office_zone::choose_offline(client().ok()),
+                    )?;
                     patch
                 }
             };
@@ -103,10 +105,7 @@ pub(crate) fn call(
                 if_match.as_deref(),
                 Some(&patch),
             )?;
-            if uses_system_zone {
-                office_zone::warn_if_different(&client()?, "timeZone=");
-            }
-            written(&response, json)
+            Ok(office_zone::with_line(written(&response, json)?, zone.as_ref(), json))
         }
         EventCall::Cancel { uid, if_match, dry_run, reason } => {
             let path = explained_path(&path(&uid), dry_run, reason.text.as_deref());
@@ -254,18 +253,20 @@ fn status(status: Option<&str>, caveat: Option<&Caveat>) -> Cell {
 }
 
 /// The event that the options of `fasti event add` describe. Days without times make an all-day event.
-fn new_event(args: AddArgs) -> anyhow::Result<Value> {
+///
+/// `chosen` is the command's time zone. Without one, a time floats.
+fn new_event(args: AddArgs, chosen: Option<&Zone>) -> anyhow::Result<Value> {
     let mut event = json!({ "@type": "Event", "title": args.title });
     let mut duration = args.duration.map(|duration| duration.iso());
     let mut zone = args.time_zone;
     if let Some(start) = args.start {
-        let period = EventTimes::new(&start, args.end.as_ref(), Zone::or_here(zone.as_ref()))?;
+        let period = EventTimes::new(&start, args.end.as_ref(), Zone::or_here(chosen))?;
         event["start"] = json!(period.start);
         duration = period.duration.or(duration);
         if start.is_day() && args.end.as_ref().is_none_or(Local::is_day) {
             event["showWithoutTime"] = json!(true);
             duration = duration.or_else(|| Some("P1D".into()));
-        } else if zone.is_some() || Zone::here().is_some() || start.has_offset() {
+        } else if chosen.is_some() || start.has_offset() {
             zone = Some(period.zone);
         }
     }

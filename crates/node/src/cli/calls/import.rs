@@ -18,7 +18,7 @@ use fasti_model::command::ReasonOutcome;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::args::{FileFormatArgs, ImportArgs, PolicyImportArgs, SourceArgs, Zone};
+use crate::args::{FileFormatArgs, ImportArgs, PolicyImportArgs, SourceArgs};
 use crate::cli::client::{Client, Problem, Refused, read};
 use crate::cli::print::{self, clean};
 use crate::cli::streams;
@@ -93,7 +93,7 @@ pub(crate) fn events(
 ) -> anyhow::Result<String> {
     let mut options = options(Subject::Events, &args.format);
     options.zone = args.time_zone.as_ref().map(|zone| zone.as_str().to_owned());
-    options.default_zone = Zone::or_here(None).as_str().to_owned();
+    options.default_zone = super::office_zone::choose_offline(client().ok()).as_str().to_owned();
     let scope = parameter("calendar", args.calendar.as_deref())
         + &parameter("owner", args.owner.as_deref());
     options.overwrites = args.overwrite;

@@ -24,9 +24,9 @@ pub(crate) fn greet(dir: &Path) -> anyhow::Result<()> {
         anstream::stdout(),
         "Web UI: {page}/\nLog in: {link}\n        (valid once, for {minutes} minutes; run fasti login for a new link)"
     )?;
-    if let Some(zone) = office_zone::find(&client) {
-        writeln!(anstream::stdout(), "Time zone: {}", zone.as_str())?;
-    }
+    let zone = office_zone::find(&client);
+    let zone = zone.as_ref().map_or("none; set one with --time-zone", |zone| zone.as_str());
+    writeln!(anstream::stdout(), "Time zone: {zone}")?;
     Ok(())
 }
 

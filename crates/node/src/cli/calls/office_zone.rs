@@ -1,31 +1,82 @@
-//! The office's time zone, which can differ from that of the command line's user.
+//! The time zone in which commands read and show times: that of `--time-zone`, or else the office's, or else the shell's.
+//!
+//! The office's comes before the shell's, because an operator's shell on a server is usually on UTC.
 
+use std::path::Path;
+
+use fasti_model::command::PolicySettingsView;
+use jiff::Timestamp;
+use jiff::civil::Date;
 use serde::Deserialize;
 
 use crate::args::Zone;
 use crate::cli::client::Client;
-use crate::cli::print::warning;
+use crate::cli::print::DIM;
 
 /// `GET /v1/status`
 #[derive(Deserialize)]
 struct Status {
-    /// `None` if the machine's zone has no IANA name.
     time_zone: Option<String>,
+    /// A node of release 0.8 also names its machine's UTC.
+    #[serde(default)]
+    time_zone_unset: bool,
 }
 
-/// `None` if the node does not say, or the token may not ask.
+/// The zone for a command whose option names this one, or none.
+pub(super) fn choose(client: &Client, asked: Option<&Zone>) -> Zone {
+    Zone::or_here(asked.cloned().or_else(|| find(client)).as_ref())
+}
+
+/// The zone for a command that also works without a running node.
+pub(super) fn choose_offline(client: Option<Client>) -> Zone {
+    Zone::or_here(client.as_ref().and_then(find).as_ref())
+}
+
+/// The office's zone. `None` if it has none, or the token may not ask.
 pub(super) fn find(client: &Client) -> Option<Zone> {
-    client.fetch::<Status>("/v1/status").ok()?.time_zone?.parse().ok()
+    let status: Status = client.fetch("/v1/status").ok()?;
+    if status.time_zone_unset { None } else { status.time_zone?.parse().ok() }
 }
 
-/// Warns if the office's clocks differ from this machine's, in whose zone a command has written a time. `option` names a zone.
-pub(super) fn warn_if_different(client: &Client, option: &str) {
-    let here = Zone::or_here(None);
-    if let Some(office) = find(client).filter(|office| !office.agrees_with(&here)) {
-        warning(&format!(
-            "the time was read in this machine's zone, {}; for the office's, use {option}{}",
-            here.as_str(),
-            office.as_str()
-        ));
+/// The line that names the zone of a command's times.
+pub(super) fn line(zone: &Zone) -> String {
+    format!("{DIM}times in {}{DIM:#}\n", zone.as_str())
+}
+
+/// Adds the zone in which a write's time was read, if it needed one, to the text about that write.
+pub(super) fn with_line(text: String, zone: Option<&Zone>, json: bool) -> String {
+    match zone {
+        Some(zone) if !json => text + &line(zone),
+        _ => text,
     }
+}
+
+/// A line that says when policies' days begin, unless that is at midnight in `zone`.
+///
+/// For example, a network counts its days in Denver. At noon on a policy's first day in Auckland, it is still upcoming.
+pub(super) fn policy_days(client: &Client, zone: &Zone) -> String {
+    let describe = |settings: PolicySettingsView| {
+        let network: Zone = settings.time_zone.parse().ok()?;
+        let tomorrow = settings.today.parse::<Date>().ok()?.tomorrow().ok()?;
+        let midnight: Timestamp = network.rules().to_timestamp(tomorrow.into()).ok()?;
+        let local = zone.rules().to_datetime(midnight);
+        (local != tomorrow.into()).then(|| {
+            format!(
+                "{DIM}policies' days begin at midnight in {}: {tomorrow} begins at {} in {}{DIM:#}\n",
+                network.as_str(),
+                local.strftime("%F %R"),
+                zone.as_str()
+            )
+        })
+    };
+    settings(client).and_then(describe).unwrap_or_default()
+}
+
+/// The current day of policies, if the node in this directory runs.
+pub(crate) fn network_day(dir: &Path) -> Option<Date> {
+    settings(&Client::open(dir).ok()?)?.today.parse().ok()
+}
+
+fn settings(client: &Client) -> Option<PolicySettingsView> {
+    client.fetch("/v1/policy-settings").ok()
 }

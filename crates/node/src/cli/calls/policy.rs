@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 
 pub(super) use self::facts::title;
 use self::facts::{shown, signatures, stage, term_facts};
+use super::office_zone;
 use crate::args::{ApprovalArgs, PolicyCall, PolicyListArgs, ReasonArgs, Switch, TermsQueryArgs};
 use crate::cli::client::{Client, explained_path, parameters, read};
 use crate::cli::print::{
@@ -92,7 +93,7 @@ fn show(client: &Client, id: &str, json: bool) -> anyhow::Result<String> {
     }
     let dated: DatedPolicy = read(&response)?;
     let conflicts = super::conflicts::of_policy(client, &dated.policy.uid)?;
-    Ok(shown(&response, false)? + &conflicts)
+    Ok(shown(&response, false)? + &policy_days(client) + &conflicts)
 }
 
 /// The differences between the versions `from` and `to`. With `against`, `from` is a version of that other policy.
@@ -202,7 +203,7 @@ fn terms(client: &Client, args: TermsQueryArgs, json: bool) -> anyhow::Result<St
     let dispute =
         "approvers decided differently, and only one decision applies; see fasti conflicts";
     facts.extend(terms.disputed.then(|| ("disputed", styled(dispute, RED))));
-    Ok(card(&terms.policy, facts))
+    Ok(card(&terms.policy, facts) + &policy_days(client))
 }
 
 fn query<const N: usize>(parameters: [(&str, Option<String>); N]) -> String {
@@ -253,7 +254,12 @@ fn list(client: &Client, args: PolicyListArgs, json: bool) -> anyhow::Result<Str
     if names_day_or_office {
         text += &in_force_summary(&policies);
     }
-    Ok(text)
+    Ok(text + &policy_days(client))
+}
+
+/// Says when the days of standings begin, if the user's begin at another time.
+fn policy_days(client: &Client) -> String {
+    office_zone::policy_days(client, &office_zone::choose(client, None))
 }
 
 fn row(dated: &DatedPolicy) -> [Cell; 8] {

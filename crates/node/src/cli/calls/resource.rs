@@ -11,8 +11,9 @@ use serde_json::{Map, Value, json};
 
 use super::booking::span;
 use super::member;
+use super::office_zone;
 use super::room_zone::{Resource, Resources};
-use crate::args::{Duration, FreeArgs, Local, ResourceCall, TermsArgs, Zone};
+use crate::args::{Duration, FreeArgs, Local, ResourceCall, TermsArgs};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{Cell, DIM, YELLOW, cell, pretty, render, render_write, styled, table};
 
@@ -101,7 +102,7 @@ struct FreePeriods {
 }
 
 fn free(client: &Client, args: &FreeArgs, json: bool) -> anyhow::Result<String> {
-    let zone = Zone::or_here(args.time_zone.as_ref());
+    let zone = office_zone::choose(client, args.time_zone.as_ref());
     let rules = zone.rules();
     let today = || Local::from(rules.to_datetime(Timestamp::now()).date());
     let from = args.from.clone().unwrap_or_else(today);

@@ -2,12 +2,14 @@
 //!
 //! `fasti resource` lists them. `fasti booking` needs the zone, because an all-day booking covers the day where the room is.
 
+use anyhow::Context as _;
 use fasti_model::command::OwnerView;
 use fasti_replication::bodies::resource::Terms;
 use serde::Deserialize;
 
 use crate::args::Zone;
 use crate::cli::client::Client;
+use crate::cli::print::clean;
 
 /// `GET /v1/resources`
 #[derive(Deserialize)]
@@ -35,9 +37,19 @@ pub(super) fn all(client: &Client) -> anyhow::Result<Vec<Resource>> {
     Ok(resources)
 }
 
-/// The time zone of the resource with this name or ID.
-pub(super) fn find(client: &Client, name: &str) -> anyhow::Result<Option<Zone>> {
-    let mut resources = all(client)?.into_iter();
-    let found = resources.find(|resource| resource.name == name || resource.id == name);
-    Ok(found.and_then(|resource| resource.time_zone?.parse().ok()))
+/// The time zone in which the resource with this name or ID has its days.
+pub(super) fn require(client: &Client, name: &str) -> anyhow::Result<Zone> {
+    let resources = all(client)?;
+    let is_named = |resource: &&Resource| resource.name == name || resource.id == name;
+    // The node refuses an unknown name, whatever the zone.
+    let Some(resource) = resources.iter().find(is_named) else { return Ok(Zone::or_here(None)) };
+
+    let zone = resource.time_zone.as_ref().and_then(|zone| zone.parse().ok());
+    zone.with_context(|| {
+        format!(
+            "{}'s office has no time zone, so its day has no definite hours; \
+             add --time-zone, or set that office's with `fasti run --time-zone`",
+            clean(&resource.name)
+        )
+    })
 }

@@ -4,7 +4,8 @@ use fasti_model::command::UndoOutcome;
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::args::{UndoArgs, Zone};
+use super::office_zone;
+use crate::args::UndoArgs;
 use crate::cli::client::{Client, read};
 use crate::cli::print::{Cell, RED, cell, effects, pretty, signer, styled, table, warnings};
 
@@ -17,7 +18,11 @@ struct Undone {
 }
 
 pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Result<String> {
-    let zone = Zone::rules_here();
+    let zone = office_zone::choose(client, None);
+    if !json && !args.since.has_offset() {
+        anstream::eprintln!("the period is in {}", zone.as_str());
+    }
+    let zone = zone.rules();
     let until = args.until.as_ref().map(|until| until.end(&zone)).transpose()?;
     let body = json!({
         "person": args.person.clone().unwrap_or_default(),

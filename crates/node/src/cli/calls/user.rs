@@ -8,7 +8,8 @@ use fasti_events::address::in_uri;
 use serde_json::{Value, json};
 
 use self::responses::{ChangedUser, Credentials, HandOver, NewPassword, Revocation, User, Users};
-use crate::args::{AccountCall, Local, UserCall, Zone};
+use super::office_zone;
+use crate::args::{AccountCall, Local, UserCall};
 use crate::cli::client::Client;
 use crate::cli::print::{DRY_RUN, clean, pretty, render_write, time};
 use crate::cli::response::Whole;
@@ -20,7 +21,7 @@ pub(crate) fn call(client: &Client, call: UserCall, json: bool) -> anyhow::Resul
                 "name": name,
                 "addresses": addresses,
                 "reuse_addresses": reuse_addresses,
-                "expires": expires.as_ref().map(milliseconds).transpose()?,
+                "expires": expires.map(|end| milliseconds(client, &end)).transpose()?,
             });
             // The node has the default.
             if let Some(role) = role {
@@ -70,7 +71,7 @@ fn account(client: &Client, call: AccountCall, json: bool) -> anyhow::Result<Str
             edit(client, &name, &json!({ "disabled": true }), "is disabled", json)
         }
         AccountCall::Expire { name, when, .. } => {
-            let expires = when.as_ref().map(milliseconds).transpose()?;
+            let expires = when.map(|end| milliseconds(client, &end)).transpose()?;
             let result = match expires {
                 Some(end) => format!("expires at {}", time(end)),
                 None => "never expires".into(),
@@ -156,8 +157,8 @@ fn without(mut assigned: Vec<String>, removed: &[String]) -> anyhow::Result<Vec<
 }
 
 /// The end of a day or a local time, in Unix milliseconds.
-fn milliseconds(end: &Local) -> anyhow::Result<i64> {
-    Ok(end.end(&Zone::rules_here())?.as_millisecond())
+fn milliseconds(client: &Client, end: &Local) -> anyhow::Result<i64> {
+    Ok(end.end(&office_zone::choose(client, None).rules())?.as_millisecond())
 }
 
 fn path(name: &str) -> String {

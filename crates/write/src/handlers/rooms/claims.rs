@@ -222,9 +222,7 @@ pub(crate) fn request(
     let calendars = tx.calendars();
     let Some(mut event) = effective::scheduled(tx.state(), uid) else { return Ok(()) };
     let room = bookings::register(calendars, &resource)?;
-    // An office that syncs a room's calendar is probably near the room.
-    let own_zone = calendars.directory().zone_of(&tx.log().origin().first_key());
-    let zone = room_zones::of_room(calendars, room).or(own_zone).map(str::to_owned);
+    let zone = room_zones::of_room(calendars, room).map(str::to_owned);
 
     let upcoming = |tx: &Transaction<'_>, event: &Event| {
         times(tx, resource, uid, event, Demand::Request)

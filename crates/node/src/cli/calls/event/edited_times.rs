@@ -11,11 +11,14 @@ use serde_json::{Value, json};
 use crate::args::{Duration, EventTimes, Local, Zone};
 use crate::cli::response::EventFields;
 
-/// Rewrites `start`, `due`, `end` and `duration` as JSCalendar has them. `fetch` returns the event.
+/// Rewrites `start`, `due`, `end` and `duration` as JSCalendar has them. Returns the zone of those times, if the edit has any.
+///
+/// `fetch` returns the event, and `default_zone` the zone for an event without one.
 pub(super) fn resolve(
     patch: &mut Object,
     fetch: impl FnOnce() -> anyhow::Result<Value>,
-) -> anyhow::Result<()> {
+    default_zone: impl FnOnce() -> Zone,
+) -> anyhow::Result<Option<Zone>> {
     if let Some(Value::String(text)) = patch.get_mut("duration")
         && !text.starts_with('P')
     {
@@ -26,7 +29,7 @@ pub(super) fn resolve(
     let due = typed_time(patch, "due")?;
     let end = typed_time(patch, "end")?;
     if start.is_none() && due.is_none() && end.is_none() {
-        return Ok(());
+        return Ok(None);
     }
     if end.is_some() && patch.contains_key("duration") {
         bail!("set either end or duration");
@@ -41,11 +44,13 @@ pub(super) fn resolve(
         bail!("the event has no IANA time zone; give the time without an offset");
     }
 
+    let is_floating = own_zone.is_none();
+    let zone = own_zone.and_then(Result::ok).unwrap_or_else(default_zone);
     let mut edit = Edit {
         is_all_day: patch.get("showWithoutTime").map_or(stored.is_all_day, |flag| *flag == true),
-        is_floating: own_zone.is_none(),
-        zone: Zone::or_here(own_zone.and_then(Result::ok).as_ref()),
-        patch,
+        is_floating,
+        zone: zone.clone(),
+        patch: &mut *patch,
     };
     if let Some(start) = start {
         edit.set_time("start", &start, stored.start);
@@ -53,10 +58,12 @@ pub(super) fn resolve(
     if let Some(due) = due {
         edit.set_time("due", &due, stored.due);
     }
-    match end {
-        Some(end) => edit.set_end(&end, stored.start),
-        None => Ok(()),
+    if let Some(end) = end {
+        edit.set_end(&end, stored.start)?;
     }
+
+    let event_zone = patch.get("timeZone").map_or(stored.time_zone, Value::as_str);
+    Ok(event_zone.is_some_and(|name| name.eq_ignore_ascii_case(zone.as_str())).then_some(zone))
 }
 
 /// The time in the patch under this name, unless JSCalendar accepts it as it is. An `end` always needs converting.
@@ -75,7 +82,7 @@ struct Edit<'a> {
     is_all_day: bool,
     /// Whether the event has no time zone.
     is_floating: bool,
-    /// The event's zone, or else this machine's.
+    /// The event's zone, or else the command's.
     zone: Zone,
 }
 

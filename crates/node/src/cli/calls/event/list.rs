@@ -1,4 +1,4 @@
-//! `fasti event list`: events by their start in this machine's time zone. With both `--from` and `--to`, each occurrence of a series
+//! `fasti event list`: events by their start in the office's time zone. With both `--from` and `--to`, each occurrence of a series
 //! has its own row.
 
 use std::collections::BTreeMap;
@@ -16,6 +16,7 @@ use serde_json::{Value, json};
 use super::{all, start_text, status, unadopted};
 use crate::args::{Local, Zone};
 use crate::cli::calls::occurrences;
+use crate::cli::calls::office_zone;
 use crate::cli::client::Client;
 use crate::cli::print::{DIM, cell, pretty, table};
 use crate::cli::response::{EventFields, ListedEvent, Whole};
@@ -46,8 +47,12 @@ pub(super) fn list(
     version: Version,
     json: bool,
 ) -> anyhow::Result<String> {
-    // Programs get the same times on every machine.
-    let zone = if json { "UTC".parse().map_err(anyhow::Error::msg)? } else { Zone::or_here(None) };
+    let zone = match office_zone::find(client) {
+        Some(zone) => zone,
+        // Programs get the same times on every machine.
+        None if json => "UTC".parse().map_err(anyhow::Error::msg)?,
+        None => Zone::or_here(None),
+    };
     let rules = zone.rules();
     let from = from.map(|time| time.in_zone(&rules));
     let to = to.map(|time| time.in_zone(&rules));

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 
 use super::policy_path;
 use crate::args::{PolicyTermsArgs, Zone};
+use crate::cli::calls::office_zone;
 use crate::cli::client::{Client, Refused};
 use crate::cli::response::WorkingCopy;
 
@@ -22,8 +23,8 @@ use crate::cli::response::WorkingCopy;
 pub(super) struct Sources {
     /// The ETag of the version whose skipped days the payload extends.
     pub(super) version: Option<String>,
-    /// Whether a new meeting got this machine's time zone.
-    pub(super) has_local_zone: bool,
+    /// The time zone of a new meeting whose options name none.
+    pub(super) zone: Option<Zone>,
 }
 
 /// Completes the meeting in a payload that already has the options' own values.
@@ -58,8 +59,10 @@ pub(super) fn complete(
             "this policy has no meeting to change; add one with --meeting"
         );
         ensure!(meeting.contains_key("time"), "a new meeting needs --meeting-time");
-        sources.has_local_zone = !meeting.contains_key("timeZone");
-        meeting.entry("timeZone").or_insert_with(|| json!(Zone::or_here(None).as_str()));
+        if !meeting.contains_key("timeZone") {
+            let zone = sources.zone.insert(office_zone::choose(client, None));
+            meeting.insert("timeZone".into(), json!(zone.as_str()));
+        }
         meeting.entry("duration").or_insert_with(|| json!("PT1H"));
     }
 

@@ -88,16 +88,13 @@ pub(super) fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow:
             return Err(message.map_or(error, anyhow::Error::msg));
         }
     };
-    if meeting.has_local_zone {
-        office_zone::warn_if_different(client, "--meeting-zone ");
-    }
     if let Some(before) = before
         && before == read::<Version>(&response)?
     {
         warnings(&response);
         return Ok(format!("{} is unchanged\n", args.policy));
     }
-    written(&response, json)
+    Ok(office_zone::with_line(written(&response, json)?, meeting.zone.as_ref(), json))
 }
 
 /// Adds the options' fields to those of `--data`. For example, both can name deadlines.

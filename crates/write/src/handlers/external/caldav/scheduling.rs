@@ -113,8 +113,11 @@ impl Upload<'_> {
         if is_changed && let Some((_, changed)) = ical::read_parsed(&[calendar]).events.pop() {
             event = changed;
         }
-        if invites_resources && self.needs_calendars_zone(&event) {
-            event.entry(ZONE).or_insert(json!(self.context.zone));
+        if invites_resources
+            && let Some(zone) = &self.context.zone
+            && self.needs_calendars_zone(&event)
+        {
+            event.entry(ZONE).or_insert(json!(zone));
         }
         event
     }

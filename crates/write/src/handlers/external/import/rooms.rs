@@ -14,14 +14,16 @@ use fasti_base::ids::ResourceId;
 use fasti_calendar::ical;
 use fasti_events::origin::is_invited_elsewhere;
 use fasti_events::overrides;
+use fasti_events::parsed::Event;
 use fasti_events::participant::Response;
 use fasti_events::place::says_when;
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
 use fasti_model::{CopyOwner, ImportEdit};
 use fasti_policy::parts;
+use fasti_state::rules::bookings::Times;
 use fasti_state::rules::invitations::Invited;
-use fasti_state::rules::{bookings, history};
+use fasti_state::rules::{bookings, history, room_zones};
 use serde_json::json;
 
 use super::context::{Context, Imported};
@@ -55,10 +57,32 @@ pub fn import_from_room(
         claims::release(tx, uid, &[room])?;
         return organizer::moved_away(tx, edit).map(Imported::from);
     }
+    check_zone(tx, edit, room)?;
     match edit.owner.invitee() {
         Some(address) => import_invitation(tx, edit, cx, room, address),
         None => import_event(tx, edit, cx, room),
     }
+}
+
+/// Refuses an upcoming all-day or floating item if no zone gives its hours. Otherwise it would show in the calendar without a booking.
+fn check_zone(
+    tx: &Transaction<'_>,
+    edit: &ImportEdit,
+    room: ResourceId,
+) -> Result<(), CommandError> {
+    let Some(event) = edit.event.as_ref().filter(|event| !is_canceled(event)) else {
+        return Ok(());
+    };
+    let room = bookings::register(tx.calendars(), &room)?;
+    let event = Event::new(event.clone());
+    let Err(refusal) = room_zones::check(tx.calendars(), room, &edit.uid, &event) else {
+        return Ok(());
+    };
+
+    let is_upcoming = Times::of(&event, tx.time()).is_ok_and(|times| !times.is_over(tx.time()));
+    let has_stored_zone =
+        tx.event(&edit.uid).is_ok_and(|stored| stored.event.schedule().booking_zone().is_some());
+    if is_upcoming && !has_stored_zone { Err(refusal) } else { Ok(()) }
 }
 
 /// Imports an item that is not an invitation.
