@@ -223,6 +223,10 @@ pub struct OccurrenceView {
     /// The end in UTC.
     #[schemars(extend("format" = "date-time"))]
     pub ends_at: String,
+    /// Whether this release lacks the event's time zone. The times are then the event's local ones, as if it were floating, and
+    /// are probably wrong. Absent if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unknown_zone: bool,
     /// The event with this occurrence's overrides applied. Absent if there are none.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "EventText")]

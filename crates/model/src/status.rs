@@ -30,6 +30,33 @@ pub struct OfficeLinks {
     pub peers: Vec<OfficeId>,
 }
 
+/// A time zone that is not in this release's database.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct UnknownZone {
+    /// Its IANA name.
+    pub zone: String,
+    /// The ID of the policy whose meeting this office neither shows nor confirms. Null if the zone is the network's.
+    pub policy: Option<String>,
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub _non_exhaustive: (),
+}
+
+impl UnknownZone {
+    /// The consequence for this office, as a clause.
+    pub fn consequence(&self) -> String {
+        let zone = &self.zone;
+        match &self.policy {
+            Some(id) => format!(
+                "the meeting of policy {id} is in {zone}, so this office neither shows nor confirms it"
+            ),
+            None => format!(
+                "the network's days begin in {zone}, and this office counts them in another zone"
+            ),
+        }
+    }
+}
+
 /// A summary of a node's state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatusView {
@@ -41,6 +68,9 @@ pub struct StatusView {
     pub time_zone: Option<String>,
     /// Whether the office has no time zone, so that its outputs are in UTC.
     pub time_zone_unset: bool,
+    /// The time zones that policies need and this release lacks. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown_zones: Vec<UnknownZone>,
     /// The network's ID.
     pub network: NetworkId,
     /// A digest that is equal on two nodes if and only if they hold the same entries.

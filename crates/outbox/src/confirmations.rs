@@ -2,7 +2,8 @@
 //!
 //! A version is named by its entries: edits and approvals. A system has a version once it has accepted that content, and none of
 //! the policy's generated events (its meeting and deadlines) is outstanding. A version is confirmed once one system has it, and
-//! no system without it has a delivery of that policy outstanding.
+//! no system without it has a delivery of that policy outstanding. An office that lacks the time zone of a policy's meeting cannot
+//! deliver that meeting, so it confirms nothing of the policy.
 
 use std::collections::BTreeSet;
 
@@ -48,11 +49,21 @@ struct SystemCopy {
     entries: Vec<Index>,
 }
 
+/// Notes the policies whose meetings this office cannot show, for its confirmations and its status.
+pub(crate) fn follow_unknown_zones(outbox: &mut Outbox, state: State<'_>) {
+    let uids = || state.calendars.dated().unknown_zones().keys();
+    if !uids().eq(&outbox.without_meeting) {
+        outbox.without_meeting = uids().cloned().collect();
+        outbox.status_changed = true;
+    }
+}
+
 /// Checks the policies that this step affected. Its changes must be queued.
 pub fn take(outbox: &mut Outbox, state: State<'_>, recent: &mut RecentPolicies) -> Confirmations {
     let affected = std::mem::take(&mut outbox.confirmations_to_check);
-    let policies: BTreeSet<String> =
+    let mut policies: BTreeSet<String> =
         affected.iter().filter_map(|uid| policy_of(outbox, state, uid)).collect();
+    policies.retain(|uid| !outbox.without_meeting.contains(uid));
 
     let mut confirmed = Confirmations::default();
     for uid in &policies {

@@ -9,6 +9,7 @@ use fasti_replication::notice::systems::{Filter, Systems};
 use fasti_replication::replica::Replica;
 use sha2::{Digest as _, Sha256};
 
+use crate::Outbox;
 use crate::queue::Queue;
 use crate::remarks::Remark;
 
@@ -26,6 +27,9 @@ pub(crate) enum Flag<'a> {
     FormerRecipient,
     /// It also gets the unended policies that predate its subscription.
     GetsUnended,
+    /// It lacks the meeting of the policy with this UID, whose time zone the office does not know. This holds for all systems, so
+    /// the flag has no system's name.
+    LacksMeeting(&'a str),
 }
 
 impl Flag<'_> {
@@ -37,22 +41,21 @@ impl Flag<'_> {
             // Offices on release 0.8 use 2 and 3.
             Self::FormerRecipient => (4, ""),
             Self::GetsUnended => (5, ""),
+            Self::LacksMeeting(uid) => (6, uid),
         };
         let digest = Sha256::new().chain_update(b"fasti/system-flag/1\0").chain_update([tag]);
         EntryHash(digest.chain_update(system).chain_update([0]).chain_update(uid).finalize().into())
     }
 }
 
-/// The flags of these queues that fit in a number of bytes. Systems with few flags come first, so that one cannot crowd them out.
-pub(crate) fn of_queues<'a>(
-    queues: impl Iterator<Item = &'a Queue>,
-    bytes_max: usize,
-) -> Vec<EntryHash> {
-    let mut by_system: Vec<Vec<EntryHash>> = queues.map(of_queue).collect();
+/// The flags of an office's systems that fit in a number of bytes. Systems with few flags come first, so that one cannot crowd them out.
+pub(crate) fn of_outbox(outbox: &Outbox, bytes_max: usize) -> Vec<EntryHash> {
+    let of_office = outbox.without_meeting.iter().map(|uid| Flag::LacksMeeting(uid).digest(""));
+    let mut by_system: Vec<Vec<EntryHash>> = outbox.queues.values().map(of_queue).collect();
     by_system.sort_by_key(Vec::len);
 
     let count_max = FLAGS_MAX.min(bytes_max / size_of::<EntryHash>());
-    by_system.into_iter().flatten().take(count_max).collect()
+    of_office.chain(by_system.into_iter().flatten()).take(count_max).collect()
 }
 
 /// [`Flag::NoOtherOutdated`] is last, so a truncated list lacks it.

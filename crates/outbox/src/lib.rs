@@ -168,6 +168,8 @@ pub struct Outbox {
     /// The day on which [`rooms::follow`] last checked all meetings.
     rooms_checked_on: Option<Date>,
     token_expiries: TokenExpiries,
+    /// The UIDs of the policies whose meetings this office cannot show, because it lacks their time zones.
+    without_meeting: BTreeSet<String>,
 }
 
 impl Outbox {
@@ -190,6 +192,7 @@ impl Outbox {
             redirected: BTreeSet::new(),
             rooms_checked_on: None,
             token_expiries: TokenExpiries::default(),
+            without_meeting: BTreeSet::new(),
             exchanged: BTreeSet::new(),
             confirmations_to_check: BTreeSet::new(),
             pages,
@@ -259,6 +262,7 @@ impl Outbox {
         }
 
         self.follow_tokens(now);
+        confirmations::follow_unknown_zones(self, state);
         if self.subscriptions_changed {
             self.begin_progress(first_new, now);
         }

@@ -87,6 +87,11 @@ impl OfficeStatus {
         self.heads_and_flags.contains(&flag.digest(&system.name))
     }
 
+    /// Whether the office cannot show the meeting of the policy with this UID.
+    pub(crate) fn lacks_meeting(&self, uid: &str) -> bool {
+        self.heads_and_flags.contains(&Flag::LacksMeeting(uid).digest(""))
+    }
+
     /// Keeps the systems that are sent policies, or still have some from the time when they were.
     pub(crate) fn retain_policy_holders(&mut self) {
         let mut systems = std::mem::take(&mut self.systems);

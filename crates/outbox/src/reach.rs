@@ -228,6 +228,10 @@ pub(crate) fn systems_of(
             Coverage::Missed | Coverage::None => {}
         }
     }
+
+    if status.lacks_meeting(&concern.current.source) {
+        systems.listed.iter_mut().for_each(|system| system.status = SystemStatus::Pending);
+    }
     systems
 }
 

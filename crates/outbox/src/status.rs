@@ -103,7 +103,7 @@ pub fn systems(outbox: &Outbox, log: &Replica) -> Systems {
 
     let mut heads = log.graph().heads();
     heads.truncate(ACK_HEADS_MAX);
-    let flags = flags::of_queues(outbox.queues.values(), bytes_left);
+    let flags = flags::of_outbox(outbox, bytes_left);
     Systems { heads: [heads, flags].concat(), systems, more }
 }
 

@@ -77,6 +77,13 @@ pub(crate) fn meeting_on(meetings: &MeetingsByPeriod, day: Date) -> Option<&Anch
     meeting.as_ref()
 }
 
+/// A time zone of a policy's meeting that this release's database lacks. That meeting has no series here.
+pub fn unknown_zone(policy: &Object) -> Option<&str> {
+    let meetings = amendments::values(policy, &MEETING);
+    let mut zones = meetings.filter_map(|(_, list)| list[0]["timeZone"].as_str());
+    zones.find(|name| Zone::iana(name).is_none())
+}
+
 impl Meeting {
     /// The members of its JSON form.
     pub const MEMBERS: [&str; 7] =

@@ -18,14 +18,22 @@ use jiff::civil::Date;
 #[derive(Clone, Default)]
 pub struct Settings {
     zones: BTreeMap<Index, Zone>,
+    /// The names that are not in this release's time zone database. They have no effect.
+    unknown_zones: BTreeMap<Index, String>,
     requirements: BTreeMap<Index, bool>,
 }
 
 impl Settings {
     pub(crate) fn insert(&mut self, at: Index, setting: &Setting) {
         match setting {
-            // A name that is not a known IANA zone is ignored.
-            Setting::TimeZone(name) => self.zones.extend(Zone::iana(name).map(|zone| (at, zone))),
+            Setting::TimeZone(name) => match Zone::iana(name) {
+                Some(zone) => {
+                    self.zones.insert(at, zone);
+                }
+                None => {
+                    self.unknown_zones.insert(at, name.clone());
+                }
+            },
             Setting::RequireApproval(is_on) => {
                 self.requirements.insert(at, *is_on);
             }
@@ -42,6 +50,14 @@ impl Settings {
         let live = live(graph, &self.zones, includes).into_iter();
         let newest = live.max_by_key(|at| (graph.node(*at).time, graph.node(*at).hash));
         newest.map_or_else(Zone::utc, |at| self.zones[&at].clone())
+    }
+
+    /// A zone that an admin has set and no later setting has replaced, if this release lacks it.
+    pub fn unknown_zone(&self, graph: &Graph) -> Option<&str> {
+        let known = live(graph, &self.zones, &|_| true);
+        let mut unknown = live(graph, &self.unknown_zones, &|_| true).into_iter();
+        let current = unknown.find(|at| !graph.is_ancestor(*at, &known))?;
+        Some(&self.unknown_zones[&current])
     }
 
     /// Whether the included entries require approval. Among concurrent settings, the requirement wins.

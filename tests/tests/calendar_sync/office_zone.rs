@@ -264,6 +264,27 @@ fn a_floating_event_arrives_at_the_offices_time(service: Service) {
     assert!(node.api().text("/v1/subscriptions").unwrap().contains(HONOLULU));
 }
 
+for_both_services!(a_floating_time_does_not_stand_in_for_an_unknown_zone);
+
+fn a_floating_time_does_not_stand_in_for_an_unknown_zone(service: Service) {
+    let calendar = StandIn::start(service, 1000, tmp()).unwrap();
+    let cluster = honolulu();
+    let node = &cluster.nodes[0];
+    calendar.add_to(node, &OFTEN).unwrap();
+    write(
+        node,
+        "PUT",
+        "e",
+        json!({ "title": "Review", "start": at_nine(), "timeZone": "America/Newtown" }),
+    );
+
+    let deliveries = || node.call(&["subscription", "deliveries"]).unwrap();
+    becomes(node, || deliveries().contains("does not know the time zone"), true);
+    assert!(calendar.titles().is_empty());
+    let agenda = node.call(&["agenda", "--from", &day(0).to_string()]).unwrap();
+    assert!(agenda.contains("unknown zone America/Newtown"), "{agenda}");
+}
+
 #[test]
 fn the_command_line_reads_times_in_the_offices_zone() {
     let cluster = honolulu();

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::level::Level;
-use fasti_model::command::{DisputeView, MemberView, StatusView};
+use fasti_model::command::{DisputeView, MemberView, StatusView, UnknownZone};
 use fasti_replication::statement::Role;
 
 use super::{Check, Facts, list};
@@ -312,6 +312,15 @@ pub(super) fn versions(status: &StatusView) -> Check {
 
 pub(super) fn time_zones(status: &StatusView) -> Check {
     const ID: &str = "time_zones";
+    if !status.unknown_zones.is_empty() {
+        let consequences: Vec<String> =
+            status.unknown_zones.iter().map(UnknownZone::consequence).collect();
+        return Check::error(
+            ID,
+            format!("This release lacks a time zone: {}.", consequences.join("; ")),
+            "Upgrade this node. `fasti event check` lists the other events in unknown zones.",
+        );
+    }
     match differing(status, |member| member.tzdb.as_deref()) {
         Some((own, others)) => Check::warning(
             ID,
@@ -378,6 +387,17 @@ mod tests {
         let counts = "events entries awaited merging missing unverified conflicts to_decide deferred rejected forks elsewhere";
         counts.split(' ').for_each(|name| status[name] = json!(0));
         serde_json::from_value(status).unwrap()
+    }
+
+    #[test]
+    fn a_policy_whose_zone_is_unknown_is_named() {
+        let mut status = status(&[]);
+        let unknown = json!([{ "zone": "America/Newtown", "policy": "SAFE-1" }]);
+        status.unknown_zones = serde_json::from_value(unknown).unwrap();
+
+        let check = time_zones(&status);
+        assert_eq!(check.status, CheckStatus::Error);
+        assert!(check.summary.contains("policy SAFE-1 is in America/Newtown"));
     }
 
     #[test]

@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use fasti_calendar::{ADDED, Object, Rule, Series, Zone, ical};
+use fasti_calendar::{ADDED, Object, Problem, Rule, Series, Zone, ical};
 use fasti_events::status::Status;
 use fasti_outbound::digest::hashed;
 use fasti_outbound::error::EventError;
@@ -82,7 +82,7 @@ impl Event {
         Self { main, changed: BTreeMap::new(), meeting: None, rooms: BTreeMap::new() }
     }
 
-    /// Converts from JSCalendar. An event without a well-known time zone gets the `office`'s.
+    /// Converts from JSCalendar. An event with a custom time zone or none gets the `office`'s.
     pub(super) fn of(event: &Object, office: &Zone) -> Result<Self, EventError> {
         let overrides = event.get(OVERRIDES).and_then(Value::as_object).into_iter().flatten();
         let has_range = overrides.clone().any(|(_, patch)| patch.get("fasti:range").is_some());
@@ -97,6 +97,15 @@ impl Event {
             event.get("recurrenceRules").map(|rules| list(rules).to_vec()).unwrap_or_default();
 
         let series = Series::new(Arc::new(event.clone())).map_err(EventError::invalid)?;
+        // In the office's zone, the event would be at another time.
+        for problem in series.problems() {
+            if let Problem::Zone { name, .. } = problem
+                && zone(name.trim_start_matches('/')).is_none()
+            {
+                return Err(EventError::MissingZone(name.clone()));
+            }
+        }
+
         let mut converted = Self::new(main);
         for (id, patch) in overrides {
             let Ok(id) = id.parse::<DateTime>() else { continue };

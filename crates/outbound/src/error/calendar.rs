@@ -160,6 +160,11 @@ pub enum EventError {
         "Outlook would show other dates, because the series starts on a day that its rule does not include; start it on its first regular day"
     )]
     StartOffRule,
+    /// The event is in this time zone, which this release lacks.
+    #[error(
+        "this release does not know the time zone {0:?}; upgrade this node, or give the event another zone"
+    )]
+    MissingZone(String),
     /// The series repeats in this time zone, and no Windows zone has the same clock changes.
     #[error(
         "Outlook has no time zone with the clock changes of {0} since this series began; choose another zone, or start a new series"

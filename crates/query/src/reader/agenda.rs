@@ -14,7 +14,7 @@ use std::sync::Arc;
 
 use fasti_base::disk::DiskError;
 use fasti_base::error::{CommandError, invalid};
-use fasti_calendar::{Agenda, AgendaItem, Kind, Series, Zone};
+use fasti_calendar::{Agenda, AgendaItem, Anchor, Kind, Series, Zone};
 use fasti_events::schedule::Schedule;
 use fasti_model::{
     AgendaQuery, AgendaView, Attendance, CollisionQuery, EventText, EventView, OccurrenceView,
@@ -229,6 +229,7 @@ impl Listed {
             end: format(end),
             starts_at: occurrence.starts_at.to_string(),
             ends_at: occurrence.ends_at.to_string(),
+            unknown_zone: occurrence.anchor == Anchor::UnknownZone && !is_all_day,
             event: own_version.map(|own| own.event),
         }
     }

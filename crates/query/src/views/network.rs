@@ -9,7 +9,8 @@ use fasti_base::actor::Actor;
 use fasti_base::ids::{Digest, EntryHash, OfficeId};
 use fasti_base::person::PersonRole;
 use fasti_model::{
-    Act, Deliveries, FormerMemberView, KeptView, MemberView, OfficeLinks, StatusView, UnusedTicket,
+    Act, Deliveries, FormerMemberView, KeptView, MemberView, OfficeLinks, StatusView, UnknownZone,
+    UnusedTicket,
 };
 use fasti_replication::bodies::retention::Kept;
 use fasti_replication::gossip::Gossip;
@@ -225,6 +226,22 @@ fn lag(log: &Replica, ack: Option<&Acknowledgement>, wall: i64) -> i64 {
     missing.map(|at| wall.saturating_sub(graph.node(at).time)).max().unwrap_or(0)
 }
 
+/// The time zones that this release lacks: the network's, and those of the first policies' meetings.
+fn unknown_zones(state: State<'_>) -> Vec<UnknownZone> {
+    const POLICIES_MAX: usize = 100;
+
+    let view = |zone: &str, policy: Option<&str>| UnknownZone {
+        zone: zone.to_owned(),
+        policy: policy.map(str::to_owned),
+        _non_exhaustive: (),
+    };
+    let of_network = state.calendars.settings().unknown_zone(state.log.graph());
+    let of_policies = state.calendars.dated().unknown_zones().iter().take(POLICIES_MAX);
+    let of_policies = of_policies
+        .map(|(uid, zone)| view(zone, Some(fasti_policy::candidate_id(uid).unwrap_or(uid))));
+    of_network.map(|zone| view(zone, None)).into_iter().chain(of_policies).collect()
+}
+
 /// The node's status. The caller adds the numbers of conflicts, and the disputes.
 pub fn status(
     state: State<'_>,
@@ -250,6 +267,7 @@ pub fn status(
     StatusView {
         time_zone: time_zone.map(str::to_owned),
         time_zone_unset: time_zone.is_none(),
+        unknown_zones: unknown_zones(state),
         isolated,
         last_contact: others().filter_map(|member| member.last_seen).max(),
         disputes: Vec::new(),

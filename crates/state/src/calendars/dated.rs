@@ -12,6 +12,7 @@
 //! ```text
 //! "policies/day"                       the day and the zone of the last check
 //! "policies/valid/" | UID              the days for which the stored effective version holds
+//! "policies/unknown-zone/" | UID       the time zone of its meeting, which this release lacks
 //! "policies/sign-offs"                 the premises of all stored sign-off requests
 //! "policies/sign-offs/" | UID          the days for which its stored sign-off requests hold
 //! "policies/draft/" | tag              no value
@@ -22,16 +23,20 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use fasti_base::disk::{Disk, DiskError, Pages, Table, read};
+use fasti_base::disk::{Disk, DiskError, Pages, Table, key_text, read};
 use fasti_base::person::Tag;
+use fasti_calendar::Zone;
 use fasti_policy::{self as policy, marks};
 use fasti_replication::log::graph::Index;
 use fasti_replication::statement::{EventEdit, Statement};
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 
+use super::rows::Effective;
+
 const DAY: &[u8] = b"policies/day";
 const VALID: &[u8] = b"policies/valid/";
+const UNKNOWN_ZONE: &[u8] = b"policies/unknown-zone/";
 const SIGN_OFF_PREMISES: &[u8] = b"policies/sign-offs";
 const SIGN_OFFS_VALID: &[u8] = b"policies/sign-offs/";
 pub(super) const DRAFT: &[u8] = b"policies/draft/";
@@ -74,11 +79,20 @@ pub struct DatedIndex {
     /// A copy of the `SIGN_OFF_PREMISES` row, which every step compares. The *premises* are the facts on which all sign-off
     /// requests depend. `None` makes the next comparison report a change.
     sign_off_premises: Option<Vec<u8>>,
+    /// A copy of the `UNKNOWN_ZONE` rows, by UID.
+    unknown_zones: BTreeMap<String, String>,
 }
 
 impl DatedIndex {
     pub(super) fn open(pages: Pages) -> Self {
+        let mut unknown_zones = BTreeMap::new();
+        pages.each(Table::Meta, UNKNOWN_ZONE, |key, zone| {
+            let Some(uid) = key.strip_prefix(UNKNOWN_ZONE) else { return false };
+            unknown_zones.insert(key_text(uid), key_text(zone));
+            true
+        });
         Self {
+            unknown_zones,
             checked: pages.read_as(Table::Meta, DAY),
             sign_off_premises: pages.read(Table::Meta, SIGN_OFF_PREMISES),
             pages,
@@ -104,16 +118,24 @@ impl DatedIndex {
         self.today = today;
     }
 
-    /// The policies whose effective versions a new day or zone may have outdated. The clock can also go back.
+    /// The policies whose meetings this office cannot show, by UID, each with the time zone that this release lacks.
+    pub fn unknown_zones(&self) -> &BTreeMap<String, String> {
+        &self.unknown_zones
+    }
+
+    /// The policies whose effective versions a new day, zone or zone database may have outdated. The clock can also go back.
     pub(crate) fn take_due(&mut self, zone: &str) -> BTreeSet<String> {
+        let learned = self.unknown_zones.iter().filter(|(_, name)| Zone::iana(name).is_some());
+        let mut due: BTreeSet<String> = learned.map(|(uid, _)| uid.clone()).collect();
+
         let today = stored(self.today);
         let last_check = self.checked.as_ref().filter(|(_, last_zone)| last_zone == zone);
         if last_check.is_some_and(|(day, _)| *day == today) {
-            return BTreeSet::new();
+            return due;
         }
 
         let is_new_zone = last_check.is_none();
-        let due = self.outdated(VALID, is_new_zone);
+        due.extend(self.outdated(VALID, is_new_zone));
         let sign_offs = self.outdated(SIGN_OFFS_VALID, is_new_zone);
         self.stale_sign_offs.extend(sign_offs);
 
@@ -137,9 +159,19 @@ impl DatedIndex {
         uids
     }
 
-    /// `None` says that the policy's effective version depends on neither the day nor the zone.
-    pub(crate) fn set_validity(&mut self, uid: &str, days: Option<&Range<Date>>) {
-        self.set_days(VALID, uid, days);
+    /// Records what would outdate a policy's effective version. `None` says that the policy does not exist.
+    pub(crate) fn set_validity(&mut self, uid: &str, effective: Option<&Effective>) {
+        self.set_days(VALID, uid, effective.and_then(|effective| effective.validity.as_ref()));
+
+        let zone = effective.and_then(|effective| effective.unknown_zone.clone());
+        if self.unknown_zones.get(uid) != zone.as_ref() {
+            let key = [UNKNOWN_ZONE, uid.as_bytes()].concat();
+            update(&mut self.pages, &key, zone.clone().map(String::into_bytes));
+            match zone {
+                Some(zone) => self.unknown_zones.insert(uid.to_owned(), zone),
+                None => self.unknown_zones.remove(uid),
+            };
+        }
     }
 
     /// `None` says that the policy has no sign-off requests.

@@ -113,6 +113,8 @@ pub struct Effective {
     /// The days on which this version stays correct, because the policy has the same terms and standing as today. `None` if
     /// neither the day nor the time zone matters.
     pub(crate) validity: Option<std::ops::Range<jiff::civil::Date>>,
+    /// The time zone of a meeting that this office must show but cannot, because this release lacks that zone.
+    pub(crate) unknown_zone: Option<String>,
 }
 
 /// An [`Effective`] in [`Table::Meta`], under [`effective_key`]. The default has no row.

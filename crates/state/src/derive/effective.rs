@@ -71,7 +71,7 @@ pub(super) fn outdated<'a>(
         let effective = derive_and_keep(State::new(log, calendars), records, &copy);
         let is_current = calendars.projection().has_effective(uid, &effective)
             && !calendars.dated().has_expired(uid);
-        calendars.dated_mut().set_validity(uid, effective.validity.as_ref());
+        calendars.dated_mut().set_validity(uid, Some(&effective));
 
         let versions = Some((copy, effective));
         if !is_current || !changed_parts(calendars, uid, &versions).is_empty() {

@@ -99,8 +99,8 @@ pub(super) fn store(
 
     // Only a policy, or an event with approvals, can change with the day.
     if calendars.needs_receipts(uid) {
-        let validity = versions.as_ref().and_then(|(_, effective)| effective.validity.as_ref());
-        calendars.dated_mut().set_validity(uid, validity);
+        let effective = versions.as_ref().map(|(_, effective)| effective);
+        calendars.dated_mut().set_validity(uid, effective);
     }
 
     let rsvps = room_news::current_rsvps(State::new(log, calendars), &versions);

@@ -60,7 +60,13 @@ fn derive(record: &PolicyRecord<'_>) -> Effective {
     let mut event = for_today(record, office);
     let mut parts = parts_at(record, office);
 
-    let notes = notes(record, office);
+    let is_hidden = !record.shown_timeline().ever_covers(&record.scope.state.log.origin());
+    let unknown_zone = unknown_zone(record).filter(|_| !is_hidden);
+
+    let mut notes = notes(record, office);
+    if let Some(zone) = &unknown_zone {
+        notes.push(format!("This calendar lacks the policy's meeting until this office's Fasti knows the time zone {zone}."));
+    }
     if let Some(description) = readable::description(&event, &notes) {
         readable::set_description(event.to_mut(), &description, &notes);
     }
@@ -82,10 +88,18 @@ fn derive(record: &PolicyRecord<'_>) -> Effective {
         event: event.map(|event| with_joint_etag(working, event)),
         parts: parts.collect(),
         approval,
-        is_hidden: !record.shown_timeline().ever_covers(&record.scope.state.log.origin()),
+        is_hidden,
         is_draft: false,
         validity: validity(record, office),
+        unknown_zone,
     }
+}
+
+/// The time zone of the policy's meeting, if this release lacks it. A canceled policy needs no meeting.
+fn unknown_zone(record: &PolicyRecord<'_>) -> Option<String> {
+    let event = unlabeled(record);
+    let zone = policy::meeting::unknown_zone(&event)?;
+    (!Status::has_cancellation(&event)).then(|| zone.to_owned())
 }
 
 /// The effective version with its status, before amendments, labels and notes are applied.

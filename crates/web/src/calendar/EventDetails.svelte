@@ -67,6 +67,7 @@
     <Icon name="clock" />
     <p>{describeTimes(form)}{form.isTentative ? ` (${t.event.tentative})` : ''} {#if !form.isWholeDays}<span class="quiet">{zones}</span>{/if}</p>
   </div>
+  {@render line('warning', edit.occurrence.unknown_zone ? t.event.unknownZone(event.timeZone ?? '') : '')}
   {#each collisionsOf(edit) as text (text)}{@render line('warning', text)}{/each}
   {@render line('repeat', rules)}
   {#if form.link}

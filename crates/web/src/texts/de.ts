@@ -325,6 +325,7 @@ const de: Texts = {
     overlapsMeeting: (policy) => `Überschneidet sich mit einem Pflichttermin der Regelung ${policy}`,
     roomTaken: (room) => `${room} ist belegt`,
     roomAsked: (room) => `${room} ist angefragt`,
+    unknownZone: (zone: string) => `Dieser Standort kennt die Zeitzone ${zone} nicht. Angezeigt wird die dortige Ortszeit.`,
     roomDay: (zone: string) => `Der Raum wird von Mitternacht bis Mitternacht in ${zone} gebucht.`,
     roomOfOne: 'Ein anderer Raum löst ihn aus der Serie.',
     pending: (title) => `Ihre Änderung an „${title}“ wartet auf Genehmigung. Kalender zeigen weiter die genehmigte Fassung.`,

@@ -332,6 +332,7 @@ const en = {
     overlapsMeeting: (policy: string) => `Overlaps a required meeting of policy ${policy}`,
     roomTaken: (room: string) => `${room} is unavailable`,
     roomAsked: (room: string) => `${room} requested`,
+    unknownZone: (zone: string) => `This office does not know the time zone ${zone}. The time shown is the local time there.`,
     roomDay: (zone: string) => `The room’s day runs from midnight to midnight in ${zone}.`,
     roomOfOne: 'Changing the room makes this a separate event.',
     pending: (title: string) => `Your change to “${title}” is pending approval. Calendars still show the approved version.`,

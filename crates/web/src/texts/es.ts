@@ -325,6 +325,7 @@ const es: Texts = {
     overlapsMeeting: (policy) => `Coincide con una reunión obligatoria de la norma ${policy}`,
     roomTaken: (room) => `${room}: no disponible`,
     roomAsked: (room) => `${room}: por confirmar`,
+    unknownZone: (zone: string) => `Esta oficina no conoce la zona horaria ${zone}. Se muestra la hora local de allí.`,
     roomDay: (zone: string) => `La sala se reserva de medianoche a medianoche en ${zone}.`,
     roomOfOne: 'Otra sala lo separa de su serie.',
     pending: (title) => `Su cambio en «${title}» está pendiente de aprobación. Los calendarios siguen mostrando la versión aprobada.`,

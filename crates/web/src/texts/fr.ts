@@ -325,6 +325,7 @@ const fr: Texts = {
     overlapsMeeting: (policy) => `Chevauche une réunion obligatoire de la règle ${policy}`,
     roomTaken: (room) => `${room} : indisponible`,
     roomAsked: (room) => `${room} : à confirmer`,
+    unknownZone: (zone: string) => `Ce bureau ne connaît pas le fuseau horaire ${zone}. L’heure affichée est l’heure locale de ce fuseau.`,
     roomDay: (zone: string) => `La salle est réservée de minuit à minuit, heure de ${zone}.`,
     roomOfOne: 'Une autre salle le sort de sa série.',
     pending: (title) => `Votre modification de « ${title} » est en attente d’approbation. Les calendriers affichent toujours la version approuvée.`,

@@ -1,9 +1,12 @@
 //! The report and the delivery status count a system only for content that it accepted.
 
+use fasti_base::field::{Leaf, canonical};
 use fasti_model::command::{AsOf, EditSubscription, Reach, VersionReport};
 use fasti_model::systems::{Attempt, Outcome, SubscriptionEdit};
+use fasti_replication::statement::EventEdit;
 
 use super::*;
+use crate::common::mallory::Mallory;
 use crate::common::planned;
 use crate::common::records::{heal, isolate};
 use crate::common::systems::{answer, sent, taken};
@@ -185,4 +188,33 @@ fn an_office_that_lacks_one_of_two_concurrent_edits_is_unconfirmed() {
     isolate(&mut network.world, network.branch);
     network.world.link(network.core, network.other);
     assert_eq!(network.counts(), (0, 0, 1));
+}
+
+#[test]
+fn an_office_names_a_meeting_whose_zone_it_lacks_and_does_not_confirm_it() {
+    let mut network = Network::with(WEBHOOK, "{}", Filter::default());
+    network.run([start()]);
+    assert_eq!(network.counts(), (1, 1, 1));
+    let Network { core, branch, other, .. } = network;
+    let meeting = |zone: &str| json!({ "time": "09:00", "timeZone": zone, "duration": "PT1H", "rule": "FREQ=WEEKLY" });
+
+    // The third office runs a later release, whose database has a new zone.
+    let mut later = Mallory::in_world_of(&mut network.world, &[core, branch, other]);
+    let meetings = Leaf::Json(canonical(&json!([meeting("America/Newtown")])));
+    let fields = vec![("fasti:policy/meetings".into(), Some(meetings))];
+    let link = later.editing(EventEdit { fields, ..later.edit() });
+    later.write(&mut network.world, core, link);
+    network.run([]);
+
+    for _ in 0..2 {
+        let [unknown] = &network.world.status(branch).unknown_zones[..] else { panic!() };
+        assert_eq!((unknown.policy.as_deref(), &*unknown.zone), (Some("A"), "America/Newtown"));
+        assert_eq!(network.counts(), (0, 0, 1));
+        network.world.restart(branch);
+        network.run([]);
+    }
+
+    network.run([update(json!({ "fasti:meeting": meeting("America/Denver") }))]);
+    assert!(network.world.status(branch).unknown_zones.is_empty());
+    assert_eq!(network.counts(), (1, 1, 1));
 }

@@ -36,6 +36,8 @@ struct Occurrence {
     start: String,
     end: String,
     #[serde(default)]
+    unknown_zone: bool,
+    #[serde(default)]
     event: Value,
     #[serde(default)]
     collisions: Vec<Collision>,
@@ -50,6 +52,7 @@ pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::
         Some(to) => to.in_zone(&zone.rules()),
         None => first_day.checked_add(FURTHER_DAYS.days())?.into(),
     };
+    let shows_today = (first_day..=to.day()).contains(&today);
     let from = from.as_str();
     let to = to.as_str();
 
@@ -73,7 +76,8 @@ pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::
         let _ = writeln!(out, "more events follow; request fewer days");
     }
     out += &office_zone::line(&zone);
-    if items.iter().any(|item| facts.stages.contains_key(&item.fields.uid)) {
+    // A policy that begins today here may still be upcoming.
+    if shows_today && items.iter().any(|item| facts.stages.contains_key(&item.fields.uid)) {
         out += &office_zone::policy_days(client, &zone);
     }
     Ok(out)
@@ -178,6 +182,10 @@ fn notes(
     if let Some(view) = stage {
         let is_settled = view.stage.is_adopted() && !view.pending && !view.disputed;
         notes.push((view.to_string(), if is_settled { GREEN } else { YELLOW }));
+    }
+    if occurrence.unknown_zone {
+        let zone = clean(event.time_zone.unwrap_or_default());
+        notes.push((format!("local time in unknown zone {zone}"), RED));
     }
     if facts.conflicts.contains(&occurrence.uid) {
         notes.push(("conflict".into(), RED));

@@ -101,6 +101,12 @@ fn network(node: &StatusView) -> Vec<Fact> {
         facts.extend(level::facts(&node.level));
     }
     facts.extend(time_zones(&node.members).map(|text| ("time zones", text)));
+    for unknown in &node.unknown_zones {
+        facts.push((
+            "unknown zone",
+            styled(format!("{}; upgrade this node", unknown.consequence()), RED),
+        ));
+    }
     facts
 }
 
