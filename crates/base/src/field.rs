@@ -76,6 +76,8 @@ pub fn keys(path: &str) -> impl DoubleEndedIterator<Item = String> {
 }
 
 /// Canonical JSON: no spaces, keys sorted, arrays in their order.
+///
+/// Numbers have `serde_json`'s form, which the protocol specifies. Its vectors notice if an update changes that form.
 pub fn canonical(value: &Value) -> Vec<u8> {
     serde_json::to_vec(&Sorted(value)).unwrap_or_default()
 }
@@ -189,6 +191,13 @@ mod tests {
     fn canonical_json_sorts_keys_but_not_arrays() {
         let value = json!({ "b": [2, { "d": 1, "c": 1 }], "a": null });
         assert_eq!(canonical(&value), br#"{"a":null,"b":[2,{"c":1,"d":1}]}"#);
+    }
+
+    /// The expected text is that of `JSON.stringify` in Node.js.
+    #[test]
+    fn canonical_json_escapes_only_what_it_must() {
+        let value = json!("\"\\/\u{8}\t\n\u{c}\r\u{1f}é");
+        assert_eq!(canonical(&value), r#""\"\\/\b\t\n\f\r\u001fé""#.as_bytes());
     }
 
     #[test]

@@ -266,6 +266,27 @@ mod tests {
         assert_eq!(found, ["o’neil@a.org"]);
     }
 
+    /// Offices compare hashes of names, so all builds must find the same tokens and forms. These come from the Unicode tables of
+    /// Rust and of `unicode-normalization`. See "Unicode tables" in `CONTRIBUTING.md`.
+    #[test]
+    fn names_keep_their_forms_in_unicode_18() {
+        // The other planes are unassigned or private.
+        let characters = ('\0'..='\u{3ffff}').chain('\u{e0000}'..='\u{e0fff}');
+        let mut digest = Sha256::new();
+        for character in characters {
+            // The lowercase form of Σ depends on whether a cased letter precedes it.
+            let name = format!("a{character}Σ {character}Σ");
+            digest.update(format!("{} {}", tokens(&name).len(), normalize(&name)));
+        }
+
+        let recorded = "06093faa75ba49ddc2bd1a4913abea4a1b1cbaf92a3a1dcf2fbf9254211ea238";
+        assert_eq!(
+            hex::encode(digest.finalize()),
+            recorded,
+            "this build changes the hashes of some names"
+        );
+    }
+
     #[test]
     fn other_forms_never_displace_a_name() {
         let names: BTreeSet<_> =

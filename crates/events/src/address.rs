@@ -156,4 +156,23 @@ mod tests {
         assert_eq!(of_person("Ann@example.org", "Denver"), "ann@example.org");
         assert!(slug("会議室").is_ascii() && slug("会議室") != slug("応接室"));
     }
+
+    /// Events store these addresses, so all builds must derive the same ones. See "Unicode tables" in `CONTRIBUTING.md`.
+    #[test]
+    fn names_keep_their_addresses_in_unicode_18() {
+        // The other planes are unassigned or private.
+        let characters = ('\0'..='\u{3ffff}').chain('\u{e0000}'..='\u{e0fff}');
+        let mut digest = Sha256::new();
+        for character in characters {
+            digest.update(of_resource(&format!("a{character}"), None));
+            digest.update(of_person(&format!("{character}@a"), ""));
+        }
+
+        let recorded = "caaf53fb3c79a6f8e878f2d0f47354314abdecdb7d428123774e94f322f1e337";
+        assert_eq!(
+            hex::encode(digest.finalize()),
+            recorded,
+            "this build changes the addresses of some names"
+        );
+    }
 }

@@ -159,6 +159,11 @@ fn computed() -> BTreeMap<String, String> {
     let want = Message::Want { fetch: 7, entries: 2, part: Part::WHOLE, from: vec![(log, 2)] };
     put("want.frame", hex::encode(want.encode()));
     put("notice", notice(&founder, log.incarnation, frontier, edit));
+    for name in documented().keys() {
+        let Some(number) = name.strip_prefix("number.") else { continue };
+        let canonical = fasti_base::field::canonical(&serde_json::from_str(number).unwrap());
+        put(name, String::from_utf8(canonical).unwrap());
+    }
     check_types(network, office);
     vectors
 }
