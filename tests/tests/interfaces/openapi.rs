@@ -43,7 +43,7 @@ fn schemathesis_finds_no_response_that_contradicts_the_description() {
     let receiver = System::start(0).unwrap();
     // hooks.py sends requests to these objects. They also keep lists from being empty.
     api.publish("YSP-2024", "2024-04-01", "Youth sports").unwrap();
-    let event = json!({ "uid": "meeting", "start": "2124-04-01T09:00:00", "duration": "PT1H" });
+    let event = json!({ "uid": "meeting", "start": "2124-04-01T09:00:00", "timeZone": "UTC", "duration": "PT1H" });
     for (path, body) in [
         ("/v1/resources", json!({ "name": "Hall" })),
         ("/v1/bookings", json!({ "resource": "Hall", "event": event })),

@@ -38,8 +38,7 @@ fn restore(node: &mut Node, file: &str) {
 }
 
 fn book(node: &Node, uid: &str, hour: u8) -> anyhow::Result<Value> {
-    let event =
-        json!({ "uid": uid, "start": format!("2090-05-01T{hour}:00:00"), "duration": "PT1H" });
+    let event = json!({ "uid": uid, "start": format!("2090-05-01T{hour}:00:00"), "timeZone": "UTC", "duration": "PT1H" });
     node.api().send("POST", "/v1/bookings", &json!({ "resource": "Hall", "event": event }))
 }
 
