@@ -32,10 +32,11 @@ struct User {
 
 pub(crate) fn audit(dir: &Path, args: &AuditArgs, json: bool) -> anyhow::Result<String> {
     folder::require_node(dir)?;
-    let zone = office_zone::choose_offline(Client::open(dir).ok());
-    if !json && (args.from.is_some() || args.to.is_some()) {
-        anstream::eprintln!("the period is in {}", zone.as_str());
-    }
+    // Without a period, the log can be read while the node does not respond.
+    let has_period = args.from.is_some() || args.to.is_some();
+    let client = if has_period { Client::open(dir).ok() } else { None };
+    let zone = office_zone::choose_offline(client);
+    let footer = if has_period { office_zone::period_line(&zone) } else { String::new() };
     let zone = zone.rules();
     let from = match &args.from {
         Some(from) => from.start(&zone)?,
@@ -67,10 +68,10 @@ pub(crate) fn audit(dir: &Path, args: &AuditArgs, json: bool) -> anyhow::Result<
         return lines.collect();
     }
     if found.is_empty() {
-        return Ok("no records at this office in that period; use --from to look further back. Each office has its own audit log\n".into());
+        return Ok("no records at this office in that period; use --from to look further back. Each office has its own audit log\n".to_owned() + &footer);
     }
     let rows = found.iter().map(|(at, record)| row(*at, record));
-    Ok(table(["TIME", "USER", "SOURCE", "ACTION", "OUTCOME"], rows.collect()))
+    Ok(table(["TIME", "USER", "SOURCE", "ACTION", "OUTCOME"], rows.collect()) + &footer)
 }
 
 fn with_time(record: Record) -> anyhow::Result<(Timestamp, Record)> {

@@ -43,6 +43,11 @@ pub(super) fn line(zone: &Zone) -> String {
     format!("{DIM}times in {}{DIM:#}\n", zone.as_str())
 }
 
+/// The line that names the zone in which a command's period was read.
+pub(super) fn period_line(zone: &Zone) -> String {
+    format!("{DIM}the period is in {}{DIM:#}\n", zone.as_str())
+}
+
 /// Adds the zone in which a write's time was read, if it needed one, to the text about that write.
 pub(super) fn with_line(text: String, zone: Option<&Zone>, json: bool) -> String {
     match zone {

@@ -19,9 +19,8 @@ struct Undone {
 
 pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Result<String> {
     let zone = office_zone::choose(client, None);
-    if !json && !args.since.has_offset() {
-        anstream::eprintln!("the period is in {}", zone.as_str());
-    }
+    let footer =
+        if args.since.has_offset() { String::new() } else { office_zone::period_line(&zone) };
     let zone = zone.rules();
     let until = args.until.as_ref().map(|until| until.end(&zone)).transpose()?;
     let body = json!({
@@ -43,7 +42,7 @@ pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Resu
             !is_elsewhere,
             "nothing was undone, because the edits were made at another office"
         );
-        return Ok("nothing to undo at this office\n".into());
+        return Ok(format!("nothing to undo at this office\n{footer}"));
     }
     let mut rows = Vec::new();
     for outcome in &events {
@@ -51,7 +50,7 @@ pub(crate) fn undo(client: &Client, args: &UndoArgs, json: bool) -> anyhow::Resu
         let results = results(outcome, args.preview).into_iter();
         rows.extend(results.map(|result| [cell(&event.uid), cell(&event.title), result]));
     }
-    Ok(table(["EVENT", "TITLE", "RESULT"], rows) + &effects(&response)?)
+    Ok(table(["EVENT", "TITLE", "RESULT"], rows) + &effects(&response)? + &footer)
 }
 
 /// The changes to one event that were undone, and then those that were not.
