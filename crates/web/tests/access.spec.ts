@@ -93,7 +93,7 @@ async function fill(core: Office) {
   await core.api.post('/v1/resources', { data: { name: 'Hall', capacity: 1 } });
   for (const title of ['Choir', 'Chess']) {
     const event = { '@type': 'Event', title, start: `${DAY}T13:00:00`, timeZone: 'America/Denver', duration: 'PT1H', 'fasti:calendar': 'hall' };
-    await core.api.post('/v1/bookings', { data: { resource: 'Hall', event } });
+    await core.api.post(`/v1/bookings?confirm=${title === 'Chess'}`, { data: { resource: 'Hall', event } });
   }
   await core.api.post('/v1/subscriptions', { data: { name: 'CRM', callback_url: process.env.FASTI_CLOSED_ORIGIN, kind: 'webhook', start: 'beginning' } });
   await at('08', 'Gym opens', 'sports');

@@ -250,7 +250,7 @@ test('an event is marked if its room is taken or it overlaps a required meeting'
   await core.post('/v1/resources', { name: 'Atrium' });
   await core.post('/v1/bookings', { resource: 'Atrium', uid: 'holder', event: on('Audit', `${day}T09:00`) });
   await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'FIT', title: 'Fitness', start_date: day, end_date: day, 'fasti:meeting': meeting } });
-  await core.post('/v1/events', on('Workshop', `${day}T09:30`, { locations: { 1: { name: 'Atrium' } } }));
+  await core.post('/v1/events?confirm=true', on('Workshop', `${day}T09:30`, { locations: { 1: { name: 'Atrium' } } }));
   await core.post('/v1/events', on('Interview', `${day}T13:30`));
   await core.page.setViewportSize({ width: 1280, height: 760 });
   await core.calendar('Week', day);

@@ -161,7 +161,11 @@ test('Today asks only the person who lost the room', async () => {
   await bob.page.reload();
   await draft(bob, 'Chess 10-11');
   await bob.panel.getByLabel('Room').selectOption({ index: 1 });
-  await save(bob, 'Chess');
+  await bob.save();
+  await expect(bob.page.getByRole('dialog', { name: 'Check these effects' })).toContainText(/Hall is taken at .*; it is free from/);
+  expect((await core.get('/v1/search?words=chess')).events).toEqual([]);
+  await bob.choose('Continue anyway');
+  await expect.poll(async () => (await core.get('/v1/bookings?state=displaced')).bookings).toHaveLength(1);
   await bob.go('today');
   await expect(bob.page.getByRole('article', { name: 'Chess' })).toContainText('needs a room');
   await dora.go('today');

@@ -236,7 +236,7 @@ test('the calendar reads every page of bookings, and follows policies without lo
   const day = '2033-05-02';
   for (const [room, title] of [['North', 'Chess'], ['South', 'Choir'], ['South', 'Drama']]) {
     if (title !== 'Drama') await core.post('/v1/resources', { name: room });
-    await core.post('/v1/bookings', { resource: room, event: { ...event(title!, 0, '09:00'), start: `${day}T09:00:00` } });
+    await core.post(`/v1/bookings?confirm=${title === 'Drama'}`, { resource: room, event: { ...event(title!, 0, '09:00'), start: `${day}T09:00:00` } });
   }
   await page.route('**/v1/bookings?*', (route) => route.continue({ url: `${route.request().url()}&limit=1` }));
   await denver.calendar('Day', day);

@@ -267,6 +267,7 @@ test('a clash in a series is shown before saving, and marks only its own day', {
   await expect(core.panel.getByRole('status').filter({ hasText: 'Hall' })).toHaveText(`Hall is taken on ${day}.`);
   await picture(core, 'review-clash');
   await core.save();
+  await core.choose('Continue anyway');
   await core.calendar('Day', dayFromToday(9));
   await expect(core.event('Budget')).toHaveAccessibleName(/^\[Room taken\] Budget, /);
   await core.calendar('Day', dayFromToday(16));

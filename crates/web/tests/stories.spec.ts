@@ -404,6 +404,15 @@ test('room availability is shown before saving; a time is found, and the room ch
   const booked = async () => (await core.get('/v1/bookings?state=settled')).bookings.filter((it: any) => it.title === 'Interview').map((it: any) => it.resource_name);
   await expect.poll(booked).toEqual(['Attic']);
 
+  // The room that it leaves is taken at the new time, which needs no question.
+  await core.post('/v1/bookings', { resource: 'Attic', event: event('Audit', 1, '16:00') });
+  await expect(denver.event('Audit')).toBeVisible();
+  await denver.edit(denver.event('Interview'));
+  await denver.panel.getByLabel('Start time').fill('16:00');
+  await room.selectOption({ label: 'Room 1 — available' });
+  await denver.save();
+  await expect.poll(booked).toEqual(['Room 1']);
+
   await core.calendar('Week');
   await core.add('Tea every other Friday at noon in a free room');
   const { event: tea } = (await core.get('/v1/search?words=tea&version=working')).events[0];

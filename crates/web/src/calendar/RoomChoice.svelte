@@ -54,7 +54,7 @@
   const own = reading(() => year && uid && withQuery('/v1/bookings', { uid, resource: room }), (page: { bookings: Booking[] }) => page.bookings);
   const clashes = $derived.by(() => {
     if (free.value?.resource !== room || (uid && !own.value)) return [];
-    const held = (own.value ?? []).filter(({ state, resource }) => state === 'settled' && resource === room).map(({ start, end }) => ({ start: localAt(start), end: localAt(end) }));
+    const held = (own.value ?? []).filter(({ state, resource }) => (state === 'settled' || state === 'tentative') && resource === room).map(({ start, end }) => ({ start: localAt(start), end: localAt(end) }));
     const isWholeDays = span?.isWholeDays ?? false;
     const wanted = laterDates.map((date) => hoursOf({ ...date, isWholeDays }, zone));
     return clashesOf(wanted, [...gapsOf(free.value), ...held]).map(({ start }) => atDay(isWholeDays ? rezoned(start, readersZone, zone) : start));

@@ -10,7 +10,7 @@
 </script>
 
 <option value="">{t.event.noRoom}</option>
-{#each byOffice(rooms) as group (group.id)}
+{#each byOffice(rooms.filter(({ id, retired }) => !retired || id === chosen)) as group (group.id)}
   <optgroup label={group.office}>
     {#each [...group.rooms].sort(freeFirst) as room (room.id)}
       <option value={room.id}>{room.id === chosen ? roomLabel(room) : [room.name, truths[room.id]?.text].filter(Boolean).join(' — ')}</option>

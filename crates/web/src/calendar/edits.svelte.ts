@@ -7,6 +7,7 @@ import { directory } from '../lib/directory.svelte';
 import { notices, type Undo } from '../lib/notices.svelte';
 import { isSame } from '../lib/patch';
 import { login } from '../lib/session.svelte';
+import { leavingRoom } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { recall, store } from '../lib/typed.svelte';
 import type { Booking, JsonObject, Occurrence } from '../lib/types';
@@ -157,18 +158,20 @@ export class Edit {
     this.#isPending = false;
     // Another room would copy the occurrence to an event that has no approval.
     if (wanted.room !== before.room && this.#meant(scope) === 'one' && hasVersions(this.occurrence)) throw new Error(t.event.wrong.wholeSeries);
+    // The old room may be taken at the new time.
+    const beforeRoomChange = <T>(write: () => Promise<T>) => (before.room !== '' && wanted.room !== before.room ? leavingRoom(write) : write());
     try {
       const patchOf = (it: Occurrence) => changes(fields, before, it, this.#meant(scope));
       this.#formerIds.push(this.id);
       if (this.#meant(scope) === 'following') {
-        const { first, isSaved, undo } = await split(this.occurrence, this.nextUid, (series) => changes(fields, before, series, 'all'), over);
+        const { first, isSaved, undo } = await beforeRoomChange(() => split(this.occurrence, this.nextUid, (series) => changes(fields, before, series, 'all'), over));
         this.occurrence = first;
         undos.push(undo);
         over = undefined;
         if (isSaved) this.before = fields;
       }
       if (!isSame(fields, this.before)) {
-        undos.unshift(await this.#change(patchOf, over));
+        undos.unshift(await beforeRoomChange(() => this.#change(patchOf, over)));
         this.before = fields;
       }
       if (wanted.room !== before.room) {

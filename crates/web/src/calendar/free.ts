@@ -78,6 +78,9 @@ export function clashesOf(wanted: Gap[], open: Gap[]): Gap[] {
 
 export type Truth = { isFree: true; text: string } | { isFree: false; taken: string; text: string; next: string | null };
 
+const namesRoom = (event: CalendarEvent | undefined, { name }: Resource): boolean =>
+  Object.values(event?.locations ?? {}).some((place) => place.name?.trim().toLowerCase() === name.toLowerCase());
+
 /** What can be said of a room before anybody saves. */
 export function truthOf(resource: Resource, bookings: Booking[], wanted: Span, uid: string | undefined, event?: CalendarEvent): Truth {
   const span = hoursOf(wanted, dayZone(resource, event));
@@ -88,6 +91,8 @@ export function truthOf(resource: Resource, bookings: Booking[], wanted: Span, u
   if (holds.some(isOwn)) return { isFree: true, text: t.event.isYours };
   const gaps = gapsOf(resource);
   if (gaps.some((it) => it.start <= span.start && it.end >= span.end)) return { isFree: true, text: t.event.isFree };
+  // The node counts the event's own location among the times that are not free.
+  if (!who && namesRoom(event, resource)) return { isFree: true, text: t.event.isYours };
   const length = wall(span.end) - wall(span.start);
   // What is over helps nobody.
   const earliest = Math.max(wall(span.start), Math.ceil(wall(localNow()) / QUARTER) * QUARTER);

@@ -3,7 +3,7 @@
 import { Problem, ask, explain, isPassing, segment } from '../lib/api';
 import type { Undo } from '../lib/notices.svelte';
 import { contested, isSame, replacing } from '../lib/patch';
-import { remindOf, type Warned } from '../lib/surprises';
+import { leavingRoom, remindOf, type Warned } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { unwall, wall } from '../lib/time';
 import type { CalendarEvent, JsonObject, Occurrence } from '../lib/types';
@@ -91,7 +91,8 @@ const rejoin = (original: Occurrence, preceding: Seen, first: Occurrence): Undo 
   if (!isAsLeft) return false;
   const later = overridesFrom(original);
   const restored = ['recurrenceRules', 'excludedRecurrenceRules', 'relatedTo'].map((name) => [name, replacing(old.event[name], original.master[name])]);
-  await change(original.uid, old, { ...Object.fromEntries(restored), ...(later.length > 0 && { recurrenceOverrides: Object.fromEntries(later) }) });
+  // The new series has the room until it is removed.
+  await leavingRoom(() => change(original.uid, old, { ...Object.fromEntries(restored), ...(later.length > 0 && { recurrenceOverrides: Object.fromEntries(later) }) }));
   await remove(first.uid);
   for (const room of rooms) await book(room, original.uid);
   return true;

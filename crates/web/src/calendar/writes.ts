@@ -1,7 +1,7 @@
 // Changing events. Each change says only what it changes, goes over what others changed meanwhile as long as that is
 // something else, and can be taken back as long as nobody has written the same since.
 
-import { Problem, announceWrite, ask, get, isPassing, post, segment, withQuery, type Answer } from '../lib/api';
+import { Problem, announceWrite, ask, get, post, segment, withQuery, type Answer } from '../lib/api';
 import { notices, type Undo } from '../lib/notices.svelte';
 import { agrees, contested, difference, inverse, isSame, patched } from '../lib/patch';
 import { dayZone } from '../lib/rooms';
@@ -145,15 +145,15 @@ export const newUid = () => Array.from(crypto.getRandomValues(new Uint8Array(16)
 
 /** Adds an event; the same call once more adds no second one. Gives what it has booked, and what takes it back. */
 export async function create(uid: string, event: JsonObject, room: string) {
-  // A refused booking must not leave a canceled event behind.
-  if (room !== '') await post('/v1/bookings?dry_run=true', { resource: room, uid, event });
-  await ask('PUT', path(uid), event, { 'if-none-match': '*' }).catch((error: unknown) => {
-    if (!(error instanceof Problem && error.isStale)) throw error;
-  });
-  const bookings = room === '' ? [] : await book(room, uid).catch(async (error: unknown) => {
-    if (!isPassing(error)) await remove(uid);
-    throw error;
-  });
+  let bookings: Booking[] = [];
+  if (room === '') {
+    await ask('PUT', path(uid), event, { 'if-none-match': '*' }).catch((error: unknown) => {
+      if (!(error instanceof Problem && error.isStale)) throw error;
+    });
+  } else {
+    // One request, so that a refused booking leaves no event behind.
+    ({ bookings } = await post<{ bookings: Booking[] }>('/v1/bookings', { resource: room, uid, event }));
+  }
   const isUntouched = () => look(uid).then((now) => WRITTEN.every((name) => isSame(now.event[name], event[name])));
   return { bookings, isUntouched, undo: async () => (await isUntouched()) && Boolean(await remove(uid)) };
 }

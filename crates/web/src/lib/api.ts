@@ -50,10 +50,10 @@ export function whenLoggedOut(then: () => void) {
   onLoggedOut = then;
 }
 
-let onUnconfirmed: ((effects: string[]) => Promise<void>) | undefined;
+let onUnconfirmed: ((effects: string[], codes: string[]) => Promise<void>) | undefined;
 
-/** Called with the effects for which the node refuses a write. Unless it throws, the write is confirmed and sent again. */
-export function whenUnconfirmed(then: (effects: string[]) => Promise<void>) {
+/** Called with the effects for which the node refuses a write, and their codes. Unless it throws, the write is confirmed and sent again. */
+export function whenUnconfirmed(then: (effects: string[], codes: string[]) => Promise<void>) {
   onUnconfirmed = then;
 }
 
@@ -94,10 +94,10 @@ export async function ask<T = unknown>(
   }
   if ((response.ok || response.status === 412) && method !== 'GET' && path !== '/v1/session' && path !== '/v1/merge' && (!response.ok || !/[?&]dry_run=true$/.test(path))) onWritten();
   if (response.ok) return { body: answer as T, text, etag };
-  const problem = (answer ?? {}) as { type?: string; detail?: string; warnings?: string[] };
+  const problem = (answer ?? {}) as { type?: string; detail?: string; warnings?: string[]; warning_codes?: string[] };
   const kind = (problem.type ?? '').replace('urn:fasti:problem:', '');
   if (kind === 'needs-confirmation' && onUnconfirmed) {
-    await onUnconfirmed(problem.warnings ?? []);
+    await onUnconfirmed(problem.warnings ?? [], problem.warning_codes ?? []);
     return ask<T>(method, confirmed(path), body, headers);
   }
   if (response.status === 401 && path !== '/v1/session') {

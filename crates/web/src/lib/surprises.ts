@@ -50,9 +50,24 @@ export function warningsOf({ warnings = [], warning_codes: codes = [] }: Warned,
   return readable(wanted).filter((text) => !text.includes('fasti:'));
 }
 
+let isLeavingRoom = false;
+
+/** Runs a write whose next request ends its collisions, as when a meeting gets another time and then another room. */
+export async function leavingRoom<T>(write: () => Promise<T>): Promise<T> {
+  isLeavingRoom = true;
+  try {
+    return await write();
+  } finally {
+    isLeavingRoom = false;
+  }
+}
+
 /** Throws `Declined` unless the user accepts the effects. */
-export async function confirmEffects(effects: string[]): Promise<void> {
-  const answer = await confirm({ title: t.review.surprising, warnings: readable(effects), action: t.review.saveAnyway });
+export async function confirmEffects(effects: string[], codes: string[] = []): Promise<void> {
+  const lasting = effects.filter((_, index) => !isLeavingRoom || codes[index] !== 'room_taken');
+  if (isLeavingRoom && lasting.length === 0) return;
+
+  const answer = await confirm({ title: t.review.surprising, warnings: readable(lasting), action: t.review.saveAnyway });
   if (!answer) throw new Declined();
 }
 
