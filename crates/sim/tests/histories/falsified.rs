@@ -11,6 +11,7 @@ use super::oracles::erasure::Texts;
 use super::oracles::evidence::{self, Audits};
 use super::oracles::invitations::{self, InviteeEdit, Responses};
 use super::oracles::network_document::Served;
+use super::oracles::occupancy::{self, RoomRequest, Shown};
 use super::oracles::outcomes::{self, Sent, SentTimes};
 use super::oracles::refusals::{self, Untouched};
 use super::oracles::resends::Publication;
@@ -43,6 +44,35 @@ fn a_booking_of_another_zones_day_is_found() {
         world.settle();
         rooms::check_day(&mut world, ROOM, Core.zone(), day, findings);
     });
+}
+
+#[test]
+fn a_label_that_a_refusal_could_have_prevented_is_found() {
+    let mut world = World::new();
+    world.add_room(Core);
+    let start = format!("{}T09:00:00", FIRST_DAY.last_of_month());
+    let event = json!({ "title": "Talk", "start": start, "duration": "PT1H", "timeZone": ZONE });
+    let [before, after] = ["first", "later"].map(|uid| {
+        let body = json!({ "resource": ROOM, "uid": uid, "event": event });
+        world.expect(BOB, "POST /v1/bookings?confirm=true", &body);
+        world.settle();
+        [Shown::read(&mut world, Core)]
+    });
+
+    // The oracle is told whether the second booking was confirmed, and which one came first.
+    for (fault, falsified) in
+        [(occupancy::NOT_REFUSED, (false, "first")), (occupancy::ROOM_LOST, (true, "later"))]
+    {
+        assert_finds(fault, [(true, "first"), falsified], |(is_confirmed, earlier), findings| {
+            let request = RoomRequest {
+                moves: None,
+                is_confirmed,
+                is_public: true,
+                is_earlier_booking: &|object| object.uid() == earlier,
+            };
+            occupancy::check_request(&request, &before, &after, findings);
+        });
+    }
 }
 
 #[test]

@@ -818,7 +818,7 @@ fn moving_a_displaced_occurrence_ends_its_conflict_at_once() {
     assert_passes(&[
         Step::AddRoom(Denver),
         Step::CreateEvent { by: bob(Denver), uid: "briefing", event: single },
-        Step::CreateEvent { by: bob(Core), uid: "course", event: series },
+        confirmed(Step::CreateEvent { by: bob(Core), uid: "course", event: series }),
         Step::Resolve { by: Actor(Core, User::Ann), choice: 2 },
     ]);
 }

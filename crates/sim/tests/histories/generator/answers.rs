@@ -31,7 +31,7 @@ fn with_answer(step: Step, give_up_chance: f64, rng: &mut Rng) -> Step {
     }
 }
 
-/// Calendars cannot answer a question. Creating an event or booking a room never needs one.
+/// Calendars cannot answer a question.
 fn may_surprise(step: &Step) -> bool {
     matches!(
         step,
@@ -46,6 +46,8 @@ fn may_surprise(step: &Step) -> bool {
             | Step::ImportEdition { .. }
             | Step::Decide { .. }
             | Step::DecideOne { .. }
+            | Step::CreateEvent { .. }
+            | Step::Book { .. }
             | Step::EditEvent { .. }
             | Step::CancelEvent { .. }
             | Step::Undo { .. }
@@ -56,6 +58,6 @@ fn may_surprise(step: &Step) -> bool {
             | Step::AsStaff(..)
             | Step::EndWork { .. }
             | Step::SendBack { .. }
-            | Step::Occupy(OccupancyStep::Request { .. })
+            | Step::Occupy(OccupancyStep::Create { .. } | OccupancyStep::Request { .. })
     )
 }

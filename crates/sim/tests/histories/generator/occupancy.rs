@@ -98,12 +98,16 @@ impl Generator {
     }
 
     fn change_plan(&mut self, plans: &Plans) {
-        let Some((by, uid)) = self.rng.pick(&plans.events).cloned() else { return };
+        let Some((mut by, uid)) = self.rng.pick(&plans.events).cloned() else { return };
         let (line, body) = match self.rng.below(5) {
             0 => (format!("DELETE /v1/events/{uid}"), Value::Null),
             1 => (format!("DELETE /v1/bookings/{uid}?resource={SUITE}"), Value::Null),
             2 => (format!("PATCH /v1/events/{uid}"), json!({ "title": self.text("Title") })),
             _ => {
+                // Any office may move a meeting.
+                if self.rng.chance(0.5) {
+                    by.0 = self.office();
+                }
                 let day = self.thursday(&[1, 2]);
                 let start = self.start_on(day);
                 let time = json!({ "start": start, "duration": "PT1H", "timeZone": ZONE, "showWithoutTime": null });

@@ -1,8 +1,11 @@
 //! Whatever calendars show as occupied is occupied, for rooms and for people, in the next two years.
 //!
 //! These checks read only the calendars that a reader's app gets, and never a booking's state.
+//!
+//! A label is for a collision that a user confirmed, or that an office could not know of. Among connected offices, it excuses
+//! nothing else, and the event that booked first never gets it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
@@ -19,7 +22,13 @@ pub(crate) const OVERFULL: Fault =
 pub(crate) const NEEDLESS_LABEL: Fault =
     Fault(Rule::RoomsHaveOneHolder, "an event without a rival is labeled");
 pub(crate) const NOT_WARNED: Fault =
-    Fault(Rule::RoomsHaveOneHolder, "a write overfills a room without a warning");
+    Fault(Rule::RoomsHaveOneHolder, "a lower capacity overfills a room without a warning");
+pub(crate) const NOT_REFUSED: Fault =
+    Fault(Rule::RoomsHaveOneHolder, "a write takes a full room without a confirmation");
+pub(crate) const NEEDLESS_REFUSAL: Fault =
+    Fault(Rule::RoomsHaveOneHolder, "a confirmed collision shows in no calendar");
+pub(crate) const ROOM_LOST: Fault =
+    Fault(Rule::RoomsHaveOneHolder, "a booked occurrence loses its room to a later request");
 pub(crate) const WRONG_BUSY_TIME: Fault =
     Fault(Rule::RoomsHaveOneHolder, "busy times differ from a person's calendar");
 
@@ -31,6 +40,18 @@ pub(crate) struct Room {
     pub(crate) name: &'static str,
     pub(crate) owner: Office,
     pub(crate) capacity: usize,
+}
+
+/// A successful write that asks for the room, or for a time in it.
+pub(crate) struct RoomRequest<'a> {
+    /// The event that it moves. `None` if it only adds to the room.
+    pub(crate) moves: Option<&'a str>,
+    /// Whether its author confirmed that the room is taken.
+    pub(crate) is_confirmed: bool,
+    /// Whether the readers' apps show its label.
+    pub(crate) is_public: bool,
+    /// The events that had booked the room before.
+    pub(crate) is_earlier_booking: &'a dyn Fn(&Calendar) -> bool,
 }
 
 /// The calendars of an office's reader.
@@ -45,6 +66,10 @@ impl Shown {
         let objects = views::app_calendar(world, Actor(office, User::Rita)).into_values().collect();
         // Tomorrow may have begun in the room's zone.
         Self { office, objects, first_day: world.today() + 2.days() }
+    }
+
+    pub(crate) fn has(&self, uid: &str) -> bool {
+        self.objects.iter().any(|object| object.uid() == uid)
     }
 
     pub(crate) fn check_capacity(&self, room: Room, findings: &mut Findings) {
@@ -76,6 +101,19 @@ impl Shown {
         {
             findings.add(NOT_WARNED, format!("{} now shows {crowd:#?}", self.office));
         }
+    }
+
+    /// The rest of each label that says that the room is taken, by its event's UID.
+    fn taken_labels(&self) -> BTreeMap<&str, (&Calendar, String)> {
+        let mut labels = BTreeMap::new();
+        for object in &self.objects {
+            if let Some(first) = self.upcoming(object).first()
+                && let Some(days) = label_days(first, "[Room taken")
+            {
+                labels.insert(object.uid(), (object, days.to_owned()));
+            }
+        }
+        labels
     }
 
     fn in_room(&self, room: Room) -> Vec<Occurrence> {
@@ -137,6 +175,55 @@ pub(crate) fn check_labels(offices: &[Shown], room: Room, findings: &mut Finding
     }
 }
 
+/// Compares the labels at each office before and after a request. Needs a network that was connected and settled at both times.
+pub(crate) fn check_request(
+    request: &RoomRequest<'_>,
+    before: &[Shown],
+    after: &[Shown],
+    findings: &mut Findings,
+) {
+    for (before, after) in before.iter().zip(after) {
+        let old_labels = before.taken_labels();
+        for (uid, (object, days)) in after.taken_labels() {
+            let old_days = old_labels.get(uid).map(|(_, days)| days.as_str());
+            if !names_new_day(old_days, &days) {
+                continue;
+            }
+
+            // The time that a move frees may go to an earlier request that waited for it, and so cost a third event its room.
+            let is_moved = request.moves == Some(uid);
+            if request.moves.is_some() && !is_moved && !old_labels.is_empty() {
+                continue;
+            }
+
+            let subject = format!("{} shows {uid} as [Room taken{days}]", after.office);
+            // A meeting that waits can move within the time that it waited for.
+            let was_waiting = is_moved && old_days.is_some();
+            if !request.is_confirmed && !was_waiting {
+                findings.add(NOT_REFUSED, subject);
+            } else if !is_moved && (request.is_earlier_booking)(object) {
+                findings.add(ROOM_LOST, subject);
+            }
+        }
+    }
+
+    let has_label = after.iter().any(|shown| !shown.taken_labels().is_empty());
+    if request.is_confirmed && request.is_public && !has_label {
+        findings.add(NEEDLESS_REFUSAL, "No event is labeled".to_owned());
+    }
+}
+
+/// Whether a label certainly covers a day that the earlier one did not. One without days covers all, and a long one omits some.
+fn names_new_day(before: Option<&str>, after: &str) -> bool {
+    let Some(before) = before else { return true };
+    let is_complete = !before.is_empty() && !before.ends_with(" more");
+    is_complete && listed_days(after).iter().any(|day| !listed_days(before).contains(day))
+}
+
+fn listed_days(label: &str) -> Vec<Date> {
+    label.split([' ', ',']).filter_map(|word| word.parse().ok()).collect()
+}
+
 /// Every office gives the same busy times for a reader, who creates no events. Needs a connected and settled network.
 pub(crate) fn check_busy_times(world: &mut World, own: &Shown, findings: &mut Findings) {
     let expected = own.busy_times();
@@ -175,7 +262,7 @@ fn crowds(all: &[Occurrence], room: Room) -> impl Iterator<Item = Vec<&Occurrenc
 /// A label lists no days, or the first three and how many more there are.
 fn is_labeled(occurrence: &Occurrence) -> bool {
     let Some(days) = label_days(occurrence, "[Room ") else { return false };
-    let listed: Vec<Date> = days.split(' ').filter_map(|word| word.parse().ok()).collect();
+    let listed = listed_days(days);
     let Some(last_listed) = listed.last() else { return true };
 
     // In another office's zone, an all-day event begins or ends on its own date.

@@ -25,8 +25,8 @@ pub(crate) const NOT_SHOWN: Fault =
     Fault(Rule::RoomsHaveOneHolder, "a booked event does not show its room");
 pub(crate) const STORED: Fault =
     Fault(Rule::RoomsHaveOneHolder, "a shown room is stored as a location");
-pub(crate) const NO_WARNING: Fault =
-    Fault(Rule::RoomsHaveOneHolder, "naming the taken room as a location gets no warning");
+pub(crate) const NOT_REFUSED: Fault =
+    Fault(Rule::RoomsHaveOneHolder, "naming the taken room as a location needs no confirmation");
 const BOOKER_NOT_WARNED: Fault =
     Fault(Rule::RoomsHaveOneHolder, "booking a typed room in a calendar leaves no note");
 pub(crate) const UNLABELED: Fault = Fault(
@@ -61,10 +61,11 @@ impl Locations {
         }
         self.0.insert(uid.into());
         // A location names only a room of the event's office.
-        if world.room_owner == Some(by.0) && !response.warnings().contains(ROOM) {
+        if world.room_owner == Some(by.0) && response.is_success() && response.confirmed.is_empty()
+        {
             let start: DateTime = text(&event["start"]).parse().unwrap();
             if let Some(holder) = bookings(world, by.0).iter().find(|held| held.start == start) {
-                findings.add(NO_WARNING, format!("{uid} collides with {holder:?}"));
+                findings.add(NOT_REFUSED, format!("{uid} collides with {holder:?}"));
             }
         }
     }

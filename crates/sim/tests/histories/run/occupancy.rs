@@ -1,17 +1,23 @@
 //! Steps that compete for a room of their own. The oracle looks at every office after each.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::json;
 
 use super::Run;
-use crate::histories::oracles::occupancy::{self, Room, Shown};
+use crate::histories::icalendar::Calendar;
+use crate::histories::oracles::occupancy::{self, Room, RoomRequest, Shown};
 use crate::histories::step::{OccupancyStep, Office, SUITE, Step};
 use crate::histories::world::{Response, items, text};
 
 impl Run {
     pub(super) fn compete_for_suite(&mut self, history: &[Step]) {
         let mut owner = None;
+        // The ordinary events that have booked the room.
+        let mut booked = BTreeSet::new();
+        // The calendars after the last step, if all offices were connected then.
+        let mut connected: Option<[Shown; 3]> = None;
         for (index, step) in history.iter().enumerate() {
             self.answer = step.answer();
             let Step::Occupy(step) = step.act() else { continue };
@@ -20,15 +26,59 @@ impl Run {
             }
             let Some(owner) = owner else { continue };
 
-            if let Some(response) = self.occupy(step, owner) {
+            let response = self.occupy(step, owner);
+            if let Some(response) = &response {
                 let notes = format!("{} {}", text(&response.json["detail"]), response.warnings());
                 self.responses[index] = Some((response.status, notes));
             }
             self.settle();
             // Bookings follow a series three seconds after its last edit.
             self.settle();
-            self.check_occupancy(owner);
+            let offices = self.check_occupancy(owner);
+
+            if let Some(response) = response.filter(Response::is_success) {
+                if let Some(before) = &connected {
+                    self.check_request(step, &response, &booked, [before, &offices]);
+                }
+                note_booking(step, &mut booked);
+            }
+            connected = self.world.network.is_connected().then_some(offices);
         }
+    }
+
+    /// Checks a successful write, if it asks for the room or for a time in it.
+    fn check_request(
+        &mut self,
+        step: &OccupancyStep,
+        response: &Response,
+        booked: &BTreeSet<String>,
+        [before, after]: [&[Shown; 3]; 2],
+    ) {
+        let (moves, is_public) = match step {
+            OccupancyStep::Create { event, .. } => (None, event["privacy"].is_null()),
+            OccupancyStep::Request { line, body, .. } if !body["start"].is_null() => {
+                (line.strip_prefix("PATCH /v1/events/"), false)
+            }
+            OccupancyStep::Request { line, body, .. }
+                if line == "POST /v1/bookings" || body["type"] == "policy_start" =>
+            {
+                (None, false)
+            }
+            _ => return,
+        };
+
+        // An office that books the room for a policy's meeting is a later request, although the meeting is older.
+        let books_meeting =
+            matches!(step, OccupancyStep::Request { line, .. } if line == "POST /v1/bookings");
+        let is_earlier_booking = |object: &Calendar| {
+            let is_meeting = object.description().contains("Required by policy");
+            let was_shown = before.iter().any(|shown| shown.has(object.uid()));
+            booked.contains(object.uid()) || (is_meeting && was_shown && !books_meeting)
+        };
+        let is_confirmed = response.confirmed.iter().any(|code| code == "room_taken");
+        let request =
+            RoomRequest { moves, is_confirmed, is_public, is_earlier_booking: &is_earlier_booking };
+        occupancy::check_request(&request, before, after, &mut self.findings);
     }
 
     fn occupy(&mut self, step: &OccupancyStep, owner: Office) -> Option<Response> {
@@ -40,9 +90,11 @@ impl Run {
             OccupancyStep::SetCapacity(capacity) => {
                 let line = format!("PATCH /v1/resources/{SUITE}");
                 let body = json!({ "capacity": capacity });
-                return Some(self.expect_warning(owner, owner, |run| {
-                    run.world.send(owner.operator(), &line, &body)
-                }));
+                return Some(
+                    self.expect_warning(owner, |run| {
+                        run.world.send(owner.operator(), &line, &body)
+                    }),
+                );
             }
             OccupancyStep::Create { by, uid, event, books } => {
                 let (line, body) = if *books {
@@ -51,9 +103,8 @@ impl Run {
                 } else {
                     (format!("PUT /v1/events/{uid}"), event.clone())
                 };
-                return Some(
-                    self.expect_warning(by.0, owner, |run| run.world.send(*by, &line, &body)),
-                );
+                let send = |run: &mut Self, line: &str| run.world.send(*by, line, &body);
+                return Some(self.send_and_answer(*by, &line, send));
             }
             OccupancyStep::Request { by, line, body } => {
                 let send = |run: &mut Self, line: &str| run.world.send(*by, line, body);
@@ -72,23 +123,23 @@ impl Run {
         None
     }
 
-    /// Sends a write, which needs a warning if it overfills the room in its office's calendars.
+    /// Sends a write, which needs a warning if it overfills the room in its owner's calendars.
     fn expect_warning(
         &mut self,
-        office: Office,
         owner: Office,
         write: impl FnOnce(&mut Self) -> Response,
     ) -> Response {
-        let before = Shown::read(&mut self.world, office);
+        let before = Shown::read(&mut self.world, owner);
         let response = write(self);
 
-        let room = self.suite(office, owner);
-        let after = Shown::read(&mut self.world, office);
+        let room = self.suite(owner, owner);
+        let after = Shown::read(&mut self.world, owner);
         after.check_warning(&before, room, &response, &mut self.findings);
         response
     }
 
-    fn check_occupancy(&mut self, owner: Office) {
+    /// Returns each office's calendars.
+    fn check_occupancy(&mut self, owner: Office) -> [Shown; 3] {
         let offices = Office::ALL.map(|office| Shown::read(&mut self.world, office));
         for (office, shown) in Office::ALL.into_iter().zip(&offices) {
             let room = self.suite(office, owner);
@@ -102,6 +153,7 @@ impl Run {
                 occupancy::check_busy_times(&mut self.world, shown, &mut self.findings);
             }
         }
+        offices
     }
 
     /// The room with the capacity that an office knows of.
@@ -110,5 +162,18 @@ impl Run {
         let listed = items(&list["resources"]).iter().find(|room| room["name"] == SUITE).unwrap();
         let capacity = listed["terms"]["capacity"].as_u64().unwrap() as usize;
         Room { name: SUITE, owner, capacity }
+    }
+}
+
+/// Updates the UIDs of the events that have booked the room, after a successful step.
+fn note_booking(step: &OccupancyStep, booked: &mut BTreeSet<String>) {
+    match step {
+        OccupancyStep::Create { uid, books: true, .. } => {
+            booked.insert(uid.clone());
+        }
+        OccupancyStep::Request { line, .. } => {
+            booked.retain(|uid| *line != format!("DELETE /v1/bookings/{uid}?resource={SUITE}"));
+        }
+        _ => {}
     }
 }
