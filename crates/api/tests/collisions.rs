@@ -42,6 +42,18 @@ fn warnings(user: &User<'_>, request: &str, body: Value) -> Value {
     predicted
 }
 
+/// Like [`warnings`], for a write that is refused for its room until it is confirmed.
+#[track_caller]
+fn confirmed(user: &User<'_>, request: &str, body: Value) -> Value {
+    for query in ["?dry_run=true", ""] {
+        let refusal = user.send(&format!("{request}{query}"), body.clone());
+        assert_eq!(refusal.status, 409, "{request}: {}", refusal.text);
+        assert_eq!(refusal.json()["warning_codes"], json!(["room_taken"]), "{request}");
+        assert!(refusal.text.contains("it is free from"), "{}", refusal.text);
+    }
+    user.ok(&format!("{request}?confirm=true"), body)["warnings"].take()
+}
+
 #[test]
 fn each_write_of_an_event_or_a_booking_names_its_collisions() {
     let node = TestNode::start();
@@ -50,21 +62,24 @@ fn each_write_of_an_event_or_a_booking_names_its_collisions() {
     let room = json!(["Hall is taken at 2090-03-28 09:30 America/Denver"]);
     let meeting =
         json!(["it overlaps a required meeting of policy FIT at 2090-03-27 09:30 America/Denver"]);
-    assert_eq!(warnings(&sam, "PUT /v1/events/a", in_hall(hour("A", "28T09:30"))), room);
+    assert_eq!(confirmed(&sam, "PUT /v1/events/a", in_hall(hour("A", "28T09:30"))), room);
     // The policy's meeting is in the Hall, although it is too far ahead to be booked.
     assert_eq!(
-        warnings(&sam, "PATCH /v1/events/a", json!({"start": "2090-03-27T09:30:00"})),
+        confirmed(&sam, "PATCH /v1/events/a", json!({"start": "2090-03-27T09:30:00"})),
         json!(["Hall is taken at 2090-03-27 09:30 America/Denver", meeting[0]])
     );
     let first = sam.get("/v1/events/a/history")["edits"][0]["entry"].take();
-    assert_eq!(warnings(&sam, "POST /v1/events/a/restore", json!({"as_of": first})), room);
+    assert_eq!(confirmed(&sam, "POST /v1/events/a/restore", json!({"as_of": first})), room);
     assert_eq!(warnings(&sam, "POST /v1/events", hour("B", "21T09:30")), Value::Null);
 
     let booking = json!({"resource": "Hall", "uid": "c", "event": hour("C", "28T09:30")});
-    assert_eq!(sam.ok("POST /v1/bookings?dry_run=true", booking.clone())["dry_run"], true);
+    assert_eq!(
+        sam.ok("POST /v1/bookings?dry_run=true&confirm=true", booking.clone())["dry_run"],
+        true
+    );
     assert_eq!(sam.get("/v1/bookings?uid=c")["bookings"], json!([]));
     let typed = "another event has Hall as its location, without a booking, at 2090-03-28 09:30 America/Denver";
-    assert_eq!(warnings(&sam, "POST /v1/bookings", booking), json!([room[0], typed]));
+    assert_eq!(confirmed(&sam, "POST /v1/bookings", booking), json!([room[0], typed]));
 
     let mut daily = hour("Daily", "24T14:00");
     daily["recurrenceRules"] = json!([{"frequency": "daily", "count": 4}]);
@@ -83,11 +98,30 @@ fn each_write_of_an_event_or_a_booking_names_its_collisions() {
     let calendar = [("content-type", "text/calendar")];
     let saved = sam.request("PUT /dav/calendars/default/app.ics", &calendar, &text);
     assert!(saved.header("fasti-warning").contains("Hall is taken"), "{:?}", saved.headers);
-    for query in ["?dry_run=true", ""] {
+    for (query, status) in [("?dry_run=true", 409), ("", 409), ("?confirm=true", 200)] {
         let file = text.replace("UID:app", "UID:file@example.org\r\nSUMMARY:File");
         let report = office.request(&format!("POST /v1/import/events{query}"), &calendar, &file);
+        assert_eq!(report.status, status, "{}", report.text);
         assert!(report.text.contains(room[0].as_str().unwrap()), "{}", report.text);
     }
+}
+
+#[test]
+fn each_item_of_a_batch_is_refused_for_the_earlier_ones() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let items = [("first", "22T09:00"), ("second", "22T09:30"), ("third", "22T10:00")].map(
+        |(uid, start)| {
+            let mut event = in_hall(hour(uid, start));
+            event["uid"] = json!(uid);
+            event
+        },
+    );
+    let answer = office.send("POST /v1/events", json!(items));
+    assert!(answer.text.contains("room_taken"), "{}", answer.text);
+
+    let status = |uid| office.send(&format!("GET /v1/events/{uid}"), Value::Null).status;
+    assert_eq!(["first", "second", "third"].map(status), [200, 404, 200]);
 }
 
 #[test]
@@ -100,7 +134,7 @@ fn the_approver_sees_a_pending_moves_collisions_before_signing() {
     let moved =
         json!({"recurrenceOverrides": {"2090-03-27T09:00:00": {"start": "2090-03-28T09:00:00"}}});
     let request = format!("PATCH /v1/events/{}-meeting", part_family("policy-FIT"));
-    let warned = warnings(&bob, &request, moved);
+    let warned = confirmed(&bob, &request, moved);
     assert!(
         warned.as_array().unwrap().contains(&json!(format!("if approved, {taken}"))),
         "{warned}"
@@ -118,7 +152,7 @@ fn marks_disclose_no_private_event_and_change_nothing() {
     let node = TestNode::start();
     let office = office(&node);
     let (sam, bob) = (office.add("sam", "staff"), office.add("bob", "editor"));
-    for (uid, privacy) in [("open", "public"), ("private", "private"), ("secret", "secret")] {
+    for (uid, privacy) in [("private", "private"), ("secret", "secret"), ("open", "public")] {
         let mut event = in_hall(hour("Doctor", "22T09:00"));
         event["privacy"] = json!(privacy);
         sam.ok(&format!("PUT /v1/events/{uid}"), event);
@@ -127,7 +161,11 @@ fn marks_disclose_no_private_event_and_change_nothing() {
     let before = open();
     let mut holder = hour("Interview", "22T09:00");
     holder["privacy"] = json!("private");
-    bob.ok("POST /v1/bookings", json!({"resource": "Hall", "uid": "holder", "event": holder}));
+    confirmed(
+        &bob,
+        "POST /v1/bookings",
+        json!({"resource": "Hall", "uid": "holder", "event": holder}),
+    );
     let mark = |uid| json!({"uid": uid, "recurrence_id": null, "kind": "room", "name": "Hall"});
     assert_eq!(sam.get(AGENDA)["collisions"], json!(["open", "private", "secret"].map(mark)));
     assert_eq!(bob.get(AGENDA)["collisions"], json!([mark("open")]));

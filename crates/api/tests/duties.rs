@@ -88,9 +88,9 @@ fn a_displaced_booking_goes_to_its_owner_and_then_to_operators() {
     let start = start.strftime("%Y-%m-%dT09:00:00").to_string();
     let event =
         json!({ "title": "Review", "start": start, "timeZone": "Etc/UTC", "duration": "PT1H" });
-    for user in &users[..2] {
-        user.ok("POST /v1/bookings", json!({ "resource": "Hall", "event": event }));
-    }
+    let booking = json!({ "resource": "Hall", "event": event });
+    users[0].ok("POST /v1/bookings", booking.clone());
+    users[1].ok("POST /v1/bookings?confirm=true", booking);
     let conflict = office.duties();
     assert!(conflict.starts_with("resolve "), "{conflict}");
     assert_eq!(users.each_ref().map(User::duties), ["", conflict.as_str(), ""]);

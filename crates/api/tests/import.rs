@@ -299,7 +299,10 @@ fn a_room_is_booked_in_the_real_zone_and_never_in_a_guessed_one() {
     book(event("Europe/Berlim")).assert_problem(422, "invalid", "Europe/Berlim");
     import(&node, "events", &case("zone-commas.ics"));
     assert_eq!(book(json!({ "uid": "a@example.org" })).json()["bookings"][0]["state"], "settled");
-    assert_eq!(book(event("Europe/Berlin")).json()["bookings"][0]["state"], "displaced");
+    let mut rival = event("Europe/Berlin");
+    rival["resource"] = json!("Hall");
+    let waiting = json(&node, "POST /v1/bookings?confirm=true", &rival.to_string());
+    assert_eq!(waiting.json()["bookings"][0]["state"], "displaced");
 }
 
 #[test]

@@ -55,7 +55,7 @@ fn pages_of_bookings_cover_every_room_once() {
         json!({"start": format!("{second}T09:30:00"), "duration": "PT1H", "timeZone": "Etc/UTC"});
     json(
         &node,
-        "POST /v1/bookings",
+        "POST /v1/bookings?confirm=true",
         &json!({"resource": "B", "uid": "late", "event": event}).to_string(),
     );
 

@@ -116,7 +116,10 @@ fn add_secrets(node: &TestNode, owner: &str, day: &str) {
     for prefix in ["a", "event-0", "event-1", "event-2", "z"] {
         write(&format!("PUT /v1/events/{prefix}-{SECRET}"), event("secret"));
     }
-    write("POST /v1/bookings", json!({ "resource": "Room", "event": event("private") }));
+    write(
+        "POST /v1/bookings?confirm=true",
+        json!({ "resource": "Room", "event": event("private") }),
+    );
     write("PUT /v1/events/was-public", json!({ "start": "2036-04-01T09:00:00" }));
     write("PUT /v1/events/was-public", event("secret"));
 }

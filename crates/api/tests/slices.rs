@@ -57,8 +57,8 @@ fn double_book(node: &TestNode) {
     for room in 0..ROOMS {
         let name = format!("Room {room}");
         write(node, "POST /v1/resources", &json!({ "name": name }));
-        for _ in 0..2 {
-            write(node, "POST /v1/bookings", &json!({ "resource": name, "event": event }));
+        for request in ["POST /v1/bookings", "POST /v1/bookings?confirm=true"] {
+            write(node, request, &json!({ "resource": name, "event": event }));
         }
     }
 }

@@ -224,6 +224,8 @@ kinds! {
 
     // Rooms and time zones.
 
+    /// A meeting would get a room that is taken at its time, or retired.
+    RoomTaken = "room_taken", Confirm;
     /// The event is saved, but another one has its room or its time.
     Collision = "collision", Warn;
     /// The schedule is stored as sent, but a part of it has no effect, or another one than it says.

@@ -3,7 +3,7 @@
 //! A booking has one claim for each occurrence of its event. The fold goes through the claims in the order that the
 //! resource's owner decided, and allocates each.
 
-use fasti_replication::bodies::resource::Slot;
+use fasti_replication::bodies::resource::{Slot, Terms};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -46,6 +46,20 @@ impl Span {
         self.start < other.end && other.start < self.end
     }
 
+    /// Whether all of `other` lies within this span.
+    pub fn contains(self, other: Span) -> bool {
+        self.start <= other.start && other.end <= self.end
+    }
+
+    /// The span with a resource's buffers before and after it.
+    #[must_use]
+    pub fn with_buffers(self, terms: Terms) -> Span {
+        Span {
+            start: self.start.saturating_sub(terms.before.into()),
+            end: self.end.saturating_add(terms.after.into()),
+        }
+    }
+
     /// The shortest span that includes both.
     #[must_use]
     pub fn hull(self, other: Span) -> Span {
@@ -83,6 +97,8 @@ pub enum Why {
     TooMany,
     /// The waiting list for its time was full.
     Crowded,
+    /// The resource was retired at its turn.
+    Retired,
 }
 
 /// The allocation of a claim that the fold has reached.

@@ -133,6 +133,17 @@ impl Fold {
                 let name = description.name.as_bytes();
                 rows.put(&Kind::Name.key(&[&resource.to_be_bytes(), name]), &());
             }
+            Action::Extend(book) => {
+                let booked = rows.edit(resource, *book);
+                booked.awaits_grant = right == Right::Lapsed;
+                booked.by_former_owner = right == Right::Lapsed;
+                // Only an owner can claim for another office.
+                if right == Right::None {
+                    booked.claims.iter_mut().for_each(|claim| claim.is_given_up = true);
+                    booked.is_applied = true;
+                }
+            }
+            Action::Retire(_) => {}
             Action::Assign { .. } => return false,
         }
         right == Right::Owner
@@ -145,7 +156,8 @@ impl Fold {
                 self.held.terms = description.terms;
                 self.description = (**description).clone();
             }
-            Action::Book(book) => self.apply_booking(rows, *book, true),
+            Action::Retire(is_retired) => self.held.set_retired(rows, *is_retired),
+            Action::Book(book) | Action::Extend(book) => self.apply_booking(rows, *book, true),
             Action::Grant(requests) => {
                 for book in granted(rows, self.held.resource, requests) {
                     self.apply_booking(rows, book, false);
@@ -181,7 +193,7 @@ impl Fold {
         }
 
         for key in booked.keys() {
-            self.held.claim(rows, key, booked.author, booked.span(key));
+            self.held.claim(rows, key, booked.author, booked.span(key), &freed);
         }
         for span in freed {
             self.held.offer(rows, span);

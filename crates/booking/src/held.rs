@@ -12,6 +12,7 @@ use fasti_replication::log::graph::Index;
 use serde::{Deserialize, Serialize};
 
 use super::claim::{ClaimState, Claimed, Key, Span, Why};
+use super::load::{Load, Usage};
 use super::rows::{Kind, Rows};
 use super::times::Times;
 
@@ -47,14 +48,26 @@ impl ClaimTotals {
     }
 
     /// Allocates a new claim. It is held if there is capacity, and otherwise waits, within the limits.
-    pub(super) fn claim(&mut self, rows: &mut Rows, key: Key, author: OfficeId, span: Span) {
+    ///
+    /// `exchanged` has the times that its entry gives up for it. A retired resource grants no others.
+    pub(super) fn claim(
+        &mut self,
+        rows: &mut Rows,
+        key: Key,
+        author: OfficeId,
+        span: Span,
+        exchanged: &[Span],
+    ) {
         if self.claimed(rows, key).is_some() {
             return;
         }
-        let taken = self.with_buffers(span);
+        let taken = span.with_buffers(self.terms);
+        let is_new_time = !exchanged.iter().any(|old| old.contains(taken));
         let state = if self.open.get(&author).is_some_and(|open| *open >= OPEN_MAX) {
             ClaimState::Out(Why::TooMany)
-        } else if self.is_free(rows, taken, self.terms.capacity) {
+        } else if is_new_time && rows.is_retired(self.resource) {
+            ClaimState::Out(Why::Retired)
+        } else if self.is_free(rows, key, taken, self.terms.capacity) {
             ClaimState::Held
         } else if self.waiting.overlapping(rows, taken, WAITING_MAX).len() < WAITING_MAX {
             self.note_waiting(rows, key);
@@ -86,25 +99,45 @@ impl ClaimTotals {
         self.set(rows, key, claimed);
     }
 
-    /// Extends a span by the buffers before and after it.
-    fn with_buffers(&self, span: Span) -> Span {
-        let Terms { before, after, .. } = self.terms;
-        Span { start: span.start - i64::from(before), end: span.end + i64::from(after) }
-    }
-
-    /// Whether fewer than `capacity` claims are held at every moment of a span.
-    fn is_free(&self, rows: &Rows, span: Span, capacity: u32) -> bool {
-        if capacity == 1 {
-            return self.holding.overlapping(rows, span, 1).is_empty();
+    /// Whether a claim fits beside the held ones. `reach` is its time with buffers.
+    fn is_free(&self, rows: &Rows, key: Key, reach: Span, capacity: u32) -> bool {
+        // Most claims need no look at the holders' events.
+        let limit = if capacity == 1 { 1 } else { usize::MAX };
+        let holders = self.holding.overlapping(rows, reach, limit);
+        if Load::of_separate(holders.into_iter().map(|(_, held)| held)).peak(reach) < capacity {
+            return true;
         }
-        Self::has_room(self.holding.overlapping(rows, span, usize::MAX).into_iter(), span, capacity)
+        if !rows.booking(self.resource, key.book).shares_buffers() {
+            return false;
+        }
+
+        let mut claims = self.holding.overlapping(rows, reach, usize::MAX);
+        claims.push((key, reach));
+        self.load(rows, &claims).peak(reach) <= capacity
     }
 
-    /// Whether a new claim would be held if some others were released.
+    /// The load of some claims, each with its buffered time.
+    fn load(&self, rows: &Rows, claims: &[(Key, Span)]) -> Load {
+        let bookings: Vec<_> =
+            claims.iter().map(|(key, _)| rows.booking(self.resource, key.book)).collect();
+        Load::of(claims.iter().zip(&bookings).map(|((key, reach), booked)| Usage {
+            uid: &booked.uid,
+            span: booked.span(*key),
+            reach: *reach,
+        }))
+    }
+
+    /// Whether a new claim would be held if some others were released in exchange.
     pub(super) fn fits(&self, rows: &Rows, span: Span, is_released: impl Fn(Key) -> bool) -> bool {
-        let span = self.with_buffers(span);
-        let holders = self.holding.overlapping(rows, span, usize::MAX).into_iter();
-        Self::has_room(holders.filter(|(key, _)| !is_released(*key)), span, self.terms.capacity)
+        let reach = span.with_buffers(self.terms);
+        let holders = self.holding.overlapping(rows, reach, usize::MAX).into_iter();
+        let (released, kept): (Vec<_>, Vec<_>) = holders.partition(|(key, _)| is_released(*key));
+
+        let is_new_time = !released.iter().any(|(_, old)| old.contains(reach));
+        if is_new_time && rows.is_retired(self.resource) {
+            return false;
+        }
+        Load::of_separate(kept.into_iter().map(|(_, held)| held)).peak(reach) < self.terms.capacity
     }
 
     /// Whether a held claim would not fit within the present capacity, after the holders that keep their time before it.
@@ -119,60 +152,21 @@ impl ClaimTotals {
             let is_ahead = other.nth < own.nth || other.capacity <= capacity;
             is_ahead && !rows.booking(self.resource, key.book).is_given_up(*key)
         });
-        !Self::has_room(ahead.map(|(key, other)| (key, other.span)), own.span, capacity)
+        let mut claims: Vec<(Key, Span)> = ahead.map(|(key, other)| (key, other.span)).collect();
+        claims.push((key, own.span));
+        self.load(rows, &claims).peak(own.span) > capacity
     }
 
-    /// Sweeps over the starts (+1) and ends (-1) of the taken spans, and checks that their count stays below `capacity`.
-    fn has_room(taken: impl Iterator<Item = (Key, Span)>, span: Span, capacity: u32) -> bool {
-        let mut edges: Vec<(i64, i32)> =
-            taken.flat_map(|(_, held)| [(held.start.max(span.start), 1), (held.end, -1)]).collect();
-        // At the same moment, ends sort before starts.
-        edges.sort_unstable();
-        let mut in_use = 0;
-        edges.into_iter().all(|(_, change)| {
-            in_use += change;
-            in_use < capacity as i32
-        })
-    }
-
-    /// The maximal spans inside `within` in which a booking fits, allowing for its buffers.
-    pub(super) fn free(&self, rows: &Rows, within: Span) -> Vec<Span> {
-        let Terms { capacity, before, after } = self.terms;
-        let all = self.with_buffers(within);
-        let taken = self.holding.overlapping(rows, all, usize::MAX).into_iter();
-        // A sweep over the starts (+1) and ends (-1) of the held claims finds the gaps with spare capacity.
-        let mut edges: Vec<(i64, i64)> =
-            taken.flat_map(|(_, held)| [(held.start.max(all.start), 1), (held.end, -1)]).collect();
-        // This last edge closes a gap that is still open at the end.
-        edges.push((all.end, i64::from(capacity)));
-        edges.sort_unstable();
-
-        let mut free = Vec::new();
-        let mut in_use = 0;
-        let mut free_since = Some(all.start);
-        for (at, change) in edges {
-            in_use += change;
-            let is_full = in_use >= i64::from(capacity);
-            match free_since {
-                Some(start) if is_full => {
-                    let span =
-                        Span { start: start + i64::from(before), end: at - i64::from(after) };
-                    if span.start < span.end {
-                        free.push(span);
-                    }
-                    free_since = None;
-                }
-                None if !is_full => free_since = Some(at),
-                _ => {}
-            }
-        }
-        free
+    /// Retires the resource, or puts it back into use. The waiting claims then get the times that were freed in between.
+    pub(super) fn set_retired(&mut self, rows: &mut Rows, is_retired: bool) {
+        rows.mark(&Kind::Retired.of(self.resource), is_retired);
+        self.offer(rows, Span { start: i64::MIN, end: i64::MAX });
     }
 
     /// Releases a claim, even before its turn. Returns the time that it held.
     pub(super) fn release(&mut self, rows: &mut Rows, key: Key, span: Span) -> Option<Span> {
         let Some(claimed) = self.claimed(rows, key) else {
-            self.enter(rows, key, self.with_buffers(span), ClaimState::Released);
+            self.enter(rows, key, span.with_buffers(self.terms), ClaimState::Released);
             return None;
         };
         self.set(rows, key, Claimed { state: ClaimState::Released, ..claimed });
@@ -181,11 +175,14 @@ impl ClaimTotals {
 
     /// Retries the claims that wait for a freed time, oldest first. They never displace a holder.
     pub(super) fn offer(&mut self, rows: &mut Rows, freed: Span) {
+        if rows.is_retired(self.resource) {
+            return;
+        }
         for (key, waiting) in self.in_order(rows, &self.waiting, freed) {
             if is(Mutation::PushOut) {
                 self.push_out(rows, waiting.span);
             }
-            if self.is_free(rows, waiting.span, waiting.capacity) {
+            if self.is_free(rows, key, waiting.span, waiting.capacity) {
                 self.set(rows, key, Claimed { state: ClaimState::Held, ..waiting });
             } else {
                 self.note_waiting(rows, key);

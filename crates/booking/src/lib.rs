@@ -29,6 +29,7 @@
 //! | `tenures` | Determines the owner as of each entry |
 //! | `fold` | Orders and applies the operations |
 //! | `held` | Allocates capacity, and retries waiting claims |
+//! | `load` | Counts the places that some occurrences take |
 //! | `claim`, `statement`, `flag` | Claims, stored statements, and the flags of a `Book` |
 //! | `rows`, `times` | The storage layout, and its interval index |
 //! | `small_worlds`, `measure` | The model checker and the benchmarks (tests only) |
@@ -43,6 +44,7 @@
 //!
 //! use fasti_base::disk::{Memory, Pages};
 //! use fasti_base::ids::{EntryHash, Incarnation, LogId, OfficeId, ResourceId};
+//! use fasti_base::level::Level;
 //! use fasti_booking::BookingState::*;
 //! use fasti_booking::{Bookings, People, booking_state};
 //! use fasti_replication::bodies::resource::*;
@@ -69,7 +71,7 @@
 //!     let header = Header { hash: hash(number), log, seq, time: 0, rules: 1, kind: 0, counter: 0, verdict };
 //!     let parents = parents.iter().filter_map(|parent| graph.index(&hash(*parent))).collect();
 //!     let at = graph.append(&header, parents);
-//!     bookings.take(&graph, at, &body, &Members);
+//!     bookings.take(&graph, at, Level::NEWEST, &body, &Members);
 //!     bookings.refresh(&graph);
 //!     let room = bookings.register(&resource).expect("entry 1 defines the room");
 //!     ["training", "board"].map(|uid| room.live(uid, |_| true).next().map(|key| booking_state(room, key)))
@@ -100,6 +102,7 @@ mod claim;
 mod flag;
 mod fold;
 mod held;
+mod load;
 #[cfg(test)]
 mod measure;
 mod register;
@@ -121,17 +124,19 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::disk::Pages;
 use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
+use fasti_base::level::Level;
 use fasti_replication::bodies::resource::{Grant, Reservation};
 use fasti_replication::log::graph::{Graph, Index};
 use fasti_replication::log::row::Rejection;
 
 pub use self::claim::BookingState;
 pub use self::claim::{ClaimState, Key, Span, Why};
-pub use self::flag::Flag;
+pub use self::flag::{EARLIER_BOOKING_LEVEL, Flag, extension};
 pub use self::held::OPEN_MAX;
+pub use self::load::{Load, Usage};
 pub use self::register::{ResourceBookings, booking_state};
 use self::rows::{Kind, Rows};
-use self::summary::Summary;
+use self::summary::{NewStatement, Summary};
 
 /// The maximum number of resources that an office can define under one key.
 const RESOURCES_MAX: usize = 1000;
@@ -245,17 +250,31 @@ impl Bookings {
         if known { Ok(()) } else { Err(Rejection::NoEffect) }
     }
 
-    /// Applies the statement of entry `at`. If that changes the owner or reorders operations, the resource is stale
+    /// Applies the statement of entry `at`, which has this feature level. If that changes the owner or reorders operations, the resource is stale
     /// until [`Self::refresh`].
-    pub fn take(&mut self, graph: &Graph, at: Index, body: &Reservation, people: &dyn People) {
+    pub fn take(
+        &mut self,
+        graph: &Graph,
+        at: Index,
+        level: Level,
+        body: &Reservation,
+        people: &dyn People,
+    ) {
         if let Reservation::Define(define) = body {
             let mut summary = Summary::new(graph, at, define, people);
             summary.flush(&mut self.rows, &mut self.changed);
             self.add(summary);
         } else if let Some(id) = body.resource() {
             self.update(id, |summary, rows, changed| {
-                summary.take(graph, people, rows, at, body, changed);
+                summary.take(graph, people, rows, NewStatement { at, level, body }, changed);
             });
+        }
+
+        // The owner may have extended a booking whose event has changed since.
+        if let Reservation::Book(book) = body
+            && book.releases.iter().any(|release| *release == extension(release.entry))
+        {
+            self.unfollowed.insert(book.uid.clone());
         }
     }
 

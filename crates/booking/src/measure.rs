@@ -5,6 +5,7 @@
 use std::time::Instant;
 
 use fasti_base::ids::{EntryHash, Incarnation, LogId, OfficeId, ResourceId};
+use fasti_base::level::Level;
 use fasti_replication::bodies::resource::{
     Book, ClaimId, Define, Description, Reservation, ResourceKind, Slot, Terms,
 };
@@ -58,7 +59,7 @@ impl Node {
         let header = Header::bare(hash, log, seq);
         let at = self.graph.append(&header, self.last.into_iter().collect());
         self.last = Some(at);
-        self.bookings.take(&self.graph, at, said, &Strangers);
+        self.bookings.take(&self.graph, at, Level::NEWEST, said, &Strangers);
         hash
     }
 }

@@ -22,11 +22,6 @@ use super::rows::{Kind, Rows, after, parse_timed, timed};
 use super::statement::Booked;
 use super::summary::Summary;
 
-/// How far ahead to search for free times, in seconds: a quarter of a year.
-const AHEAD: i64 = 92 * 86_400;
-/// The range that is searched first, because a busy resource has hundreds of bookings within [`AHEAD`].
-const NEAR: i64 = 4 * 86_400;
-
 /// A resource with its bookings.
 #[derive(Clone, Copy)]
 pub struct ResourceBookings<'a> {
@@ -59,26 +54,23 @@ impl<'a> ResourceBookings<'a> {
         found
     }
 
-    /// The longest free times within a span, allowing for the buffers.
-    pub fn free(self, within: Span) -> Vec<Span> {
-        self.summary.fold.held.free(self.rows, within)
+    /// Whether its owner has taken it out of use, so that it grants no more time.
+    pub fn is_retired(self) -> bool {
+        self.rows.is_retired(self.summary.defined)
     }
 
-    /// Up to `count` next times at which a displaced claim fits. Empty if the claim only awaits a grant.
-    pub fn next_free(self, key: Key, count: usize) -> Vec<Span> {
-        if self.state(key).is_none() {
-            return Vec::new();
+    /// The held claims whose times with buffers overlap a span, in no particular order, and those times.
+    pub fn holding(self, span: Span) -> Vec<(Key, Span)> {
+        self.summary.fold.held.holding.overlapping(self.rows, span, usize::MAX)
+    }
+
+    /// A claim's time with buffers: those that it got at its turn, or else the present ones.
+    pub fn reach(self, key: Key) -> Span {
+        let booked = self.book(key.book);
+        match booked.claimed(key) {
+            Some(claimed) => claimed.span,
+            None => booked.span(key).with_buffers(self.description().terms),
         }
-        let span = self.span(key);
-        let length = span.end - span.start;
-        let within = |ahead: i64| -> Vec<Span> {
-            let free = self.free(Span { start: span.start, end: span.end + ahead }).into_iter();
-            let fits = free.filter(|gap| gap.end - gap.start >= length).take(count);
-            fits.map(|gap| Span { start: gap.start, end: gap.start + length }).collect()
-        };
-        // A shorter search finds a prefix of the same times.
-        let near = within(NEAR);
-        if near.len() == count { near } else { within(AHEAD) }
     }
 
     /// The claims that hold the time that a claim wants, oldest first, with their buffers.
@@ -226,7 +218,7 @@ impl<'a> ResourceBookings<'a> {
         booked.is_some_and(|booked| booked.is_displaced(key) && booked.relevant_until(key) >= since)
     }
 
-    /// Whether a new claim would be held if some others were released.
+    /// Whether a new claim would be held if some others were released in exchange.
     pub fn fits(self, span: Span, is_released: impl Fn(Key) -> bool) -> bool {
         self.summary.fold.held.fits(self.rows, span, is_released)
     }
@@ -278,7 +270,7 @@ impl<'a> ResourceBookings<'a> {
                 }
             } else if is_wanted(&booked.author) {
                 // A booking after a full cancellation starts over.
-                if std::mem::take(&mut is_abandoned) {
+                if !booked.is_extension() && std::mem::take(&mut is_abandoned) {
                     canceled.clear();
                 }
                 wanted_books.insert(booked.at);
@@ -292,7 +284,9 @@ impl<'a> ResourceBookings<'a> {
 
     /// Whether an office's booking follows an event, even if the event uses no time at present.
     pub fn follows(self, uid: &str, office: &OfficeId) -> bool {
-        self.live(uid, |author| author == office).next().is_some()
+        // An extension that crossed the booking's cancellation does not revive it.
+        let mut claims = self.live(uid, |author| author == office);
+        claims.any(|key| !self.book(key.book).is_extension())
             || self.decisions(uid, office).last().is_some_and(|last| last.has(Flag::Unused))
     }
 
@@ -326,7 +320,8 @@ impl<'a> ResourceBookings<'a> {
     fn decisions(self, uid: &str, office: &OfficeId) -> impl Iterator<Item = Arc<Booked>> {
         self.books(uid).map(move |book| self.book(book)).filter(move |booked| {
             let is_abandoned_by_owner = booked.author == self.owner() && booked.has(Flag::Abandon);
-            booked.author == *office || is_abandoned_by_owner
+            let is_own = booked.author == *office && !booked.is_extension();
+            is_own || is_abandoned_by_owner
         })
     }
 }

@@ -14,6 +14,7 @@
 //! "bD" | resource | relevant until | booking | slot   displaced claims
 //! "bR" | resource | booking                           requests without a grant
 //! "bN" | resource | name                              names given after the definition
+//! "bX" | resource                                     present while it is retired
 //! "bU" | UID tag | resource | booking                 each event's bookings
 //! "bF" | UID                                          until when an event may need rebooking
 //! ```
@@ -53,6 +54,7 @@ pub(super) enum Kind {
     Name = b'N',
     Uid = b'U',
     Rebook = b'F',
+    Retired = b'X',
 }
 
 impl Kind {
@@ -314,13 +316,17 @@ impl Rows {
         ids
     }
 
+    pub(super) fn is_retired(&self, resource: Index) -> bool {
+        self.get::<()>(&Kind::Retired.of(resource)).is_some()
+    }
+
     /// Fails the step if a key could not be parsed.
     pub(super) fn parsed<T>(&self, found: Option<T>) -> Option<T> {
         self.pages.sound(TABLE, found)
     }
 
     /// Adds or removes an index row, which has no value.
-    fn mark(&mut self, key: &[u8], is_set: bool) {
+    pub(super) fn mark(&mut self, key: &[u8], is_set: bool) {
         if is_set { self.put(key, &()) } else { self.remove(key) }
     }
 

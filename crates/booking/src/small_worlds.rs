@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use Op::*;
 use fasti_base::ids::{EntryHash, Incarnation, LogId, OfficeId, ResourceId};
+use fasti_base::level::Level;
 use fasti_base::mutation::{Mutation, make};
 use fasti_base::time::Rng;
 use fasti_replication::bodies::resource::{
@@ -176,7 +177,7 @@ impl World {
             node.at.insert(at, index);
             if counts(at) {
                 let people = Counting { graph: &node.graph, entries: None };
-                node.bookings.take(&node.graph, index, &self.said(at), &people);
+                node.bookings.take(&node.graph, index, Level::NEWEST, &self.said(at), &people);
             }
         }
         node.bookings.refresh(&node.graph);

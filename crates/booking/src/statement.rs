@@ -13,7 +13,7 @@ use fasti_replication::log::graph::Index;
 use serde::{Deserialize, Serialize};
 
 use super::claim::{ClaimState, Claimed, Key, Span};
-use super::flag::Flag;
+use super::flag::{EXTENDED, Flag, level_mark};
 
 /// A booking, or the request for one, with its result in the fold.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -24,7 +24,7 @@ pub struct Booked {
     pub at: Index,
     /// The entry's time, in Unix milliseconds.
     pub time: i64,
-    /// The first key of the office that wrote the entry.
+    /// The first key of the office that wrote the entry. For an extension, that of the office whose booking it extends.
     pub author: OfficeId,
     /// The UID of the event that the booking is for.
     pub uid: String,
@@ -95,7 +95,23 @@ impl Booked {
 
     /// The claims that it releases. A key that names this booking itself encodes a flag instead.
     pub(super) fn released(&self) -> impl Iterator<Item = Key> {
-        self.releases.iter().copied().filter(|key| key.book != self.at)
+        self.releases.iter().copied().filter(|key| key.book != self.at && key.slot != EXTENDED)
+    }
+
+    /// Whether the resource's owner made it on its author's behalf, ahead of a later request for that time.
+    pub fn is_extension(&self) -> bool {
+        self.extended().is_some()
+    }
+
+    /// The booking that an extension extends. It is the only one that its row names.
+    pub(super) fn extended(&self) -> Option<Index> {
+        let last = self.releases.last()?;
+        (last.book != self.at && last.slot == EXTENDED).then_some(last.book)
+    }
+
+    /// Whether its claims take one place together with their event's neighboring ones.
+    pub(super) fn shares_buffers(&self) -> bool {
+        self.releases.contains(&level_mark(self.at))
     }
 
     pub(super) fn statement(&self) -> ResourceStatement {
@@ -200,4 +216,8 @@ pub(crate) enum Action {
         /// Whether the author was an admin, who may reassign a resource without owning it.
         is_admin: bool,
     },
+    /// Whether the resource is retired from here on.
+    Retire(bool),
+    /// Like `Book`, for an extension. Its row has another author than this statement.
+    Extend(u32),
 }

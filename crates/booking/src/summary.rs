@@ -8,13 +8,14 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
-use fasti_replication::bodies::resource::{Book, Define, Description, Reservation};
+use fasti_base::level::Level;
+use fasti_replication::bodies::resource::{Book, ClaimId, Define, Description, Reservation};
 use fasti_replication::log::graph::{Graph, Index};
 use serde::{Deserialize, Serialize};
 
 use super::People;
 use super::claim::Key;
-use super::flag::Flag;
+use super::flag::{EARLIER_BOOKING_LEVEL, EXTENDED, Flag, level_mark};
 use super::fold::Fold;
 use super::rows::{Kind, Rows};
 use super::statement::{Action, Booked, Claim, ResourceStatement};
@@ -46,6 +47,14 @@ pub(super) struct Summary {
     pub(super) is_stale: bool,
 }
 
+/// An entry's statement about an existing resource.
+#[derive(Clone, Copy)]
+pub(super) struct NewStatement<'a> {
+    pub(super) at: Index,
+    pub(super) level: Level,
+    pub(super) body: &'a Reservation,
+}
+
 impl Summary {
     pub(super) fn new(graph: &Graph, at: Index, define: &Define, people: &dyn People) -> Self {
         let hash = graph.node(at).hash;
@@ -72,8 +81,7 @@ impl Summary {
         graph: &Graph,
         people: &dyn People,
         rows: &mut Rows,
-        at: Index,
-        body: &Reservation,
+        NewStatement { at, level, body }: NewStatement<'_>,
         changed: &mut BTreeSet<String>,
     ) {
         let signer = graph.author(at);
@@ -89,12 +97,16 @@ impl Summary {
                 Action::Describe(Box::new(describe.description.clone()))
             }
             Reservation::Book(book) => {
-                let booked = Booked { author, counts, ..self.new_booking(graph, rows, at, book) };
+                let row = self.new_booking(graph, rows, at, level, book);
+                let booked = Booked { author: booker(graph, people, &row), counts, ..row };
+                let action =
+                    if booked.is_extension() { Action::Extend(at) } else { Action::Book(at) };
                 named.extend(booked.releases.iter().map(|key| key.book));
                 booked.keys().for_each(|key| self.by_time.add(rows, key, booked.span(key)));
                 rows.insert(self.defined, booked);
-                Action::Book(at)
+                action
             }
+            Reservation::Retire(retire) => Action::Retire(retire.is_retired),
             Reservation::Grant(grant) => {
                 let mut requests = Vec::new();
                 for hash in &grant.requests {
@@ -169,7 +181,7 @@ impl Summary {
 
         for stored in rows.values::<Booked>(&prefix(Kind::Booking)) {
             let counts = people.counts(stored.at);
-            let author = people.origin(graph.author(stored.at), stored.at);
+            let author = booker(graph, people, &stored);
             if counts != stored.counts || author != stored.author {
                 let new = Booked { counts, author, ..stored.clone() };
                 rows.replace(resource, stored, new);
@@ -190,7 +202,9 @@ impl Summary {
         let mut scratch = Rows::in_memory();
         let mut statements: Vec<ResourceStatement> = rows.values(&Kind::Other.of(resource));
         for stored in rows.values::<Booked>(&Kind::Booking.of(resource)) {
-            statements.push(stored.statement());
+            if !stored.is_extension() {
+                statements.push(stored.statement());
+            }
             let unfolded = stored.unfolded();
             scratch.replace(resource, stored, unfolded);
         }
@@ -201,7 +215,7 @@ impl Summary {
         self.fold = Fold::new(description.clone(), *tenure);
         self.fold.take_all(graph, &mut scratch, &statements);
 
-        for kind in [Kind::Held, Kind::Waiting, Kind::Name] {
+        for kind in [Kind::Held, Kind::Waiting, Kind::Name, Kind::Retired] {
             rows.copy_from(&scratch, &kind.of(resource));
         }
         rows.adopt(scratch);
@@ -215,18 +229,20 @@ impl Summary {
         rows.put(&Kind::Summary.of(self.defined), self);
     }
 
-    /// The row for a `Book` entry. It drops releases of claims that do not exist among the entry's ancestors.
-    fn new_booking(&self, graph: &Graph, rows: &Rows, at: Index, book: &Book) -> Booked {
-        let flags = Flag::ALL.into_iter().filter(|flag| book.releases.contains(&flag.id()));
-        let mut releases: Vec<Key> = flags.map(|flag| flag.key(at)).collect();
-        // Consecutive releases from one booking share a lookup.
-        for claims in book.releases.chunk_by(|a, b| a.entry == b.entry) {
-            let Some(earlier) = self.ancestor(graph, rows, at, &claims[0].entry) else {
-                continue;
-            };
-            let existing =
-                claims.iter().filter(|claim| (claim.slot as usize) < earlier.claims.len());
-            releases.extend(existing.map(|claim| Key { book: earlier.at, slot: claim.slot }));
+    /// The row for a `Book` entry.
+    fn new_booking(
+        &self,
+        graph: &Graph,
+        rows: &Rows,
+        at: Index,
+        level: Level,
+        book: &Book,
+    ) -> Booked {
+        let has_level = level >= EARLIER_BOOKING_LEVEL;
+        let mut releases = Vec::from_iter(has_level.then(|| level_mark(at)));
+        match self.extended_by(graph, rows, at, book) {
+            Some(extended) if has_level => releases.push(Key { book: extended, slot: EXTENDED }),
+            _ => releases.extend(self.flags_and_releases(graph, rows, at, book)),
         }
 
         let node = graph.node(at);
@@ -238,6 +254,29 @@ impl Summary {
             releases: releases.into(),
             ..Booked::empty(at)
         }
+    }
+
+    /// The booking that a `Book` names as the one that it extends, unless that is an extension itself.
+    fn extended_by(&self, graph: &Graph, rows: &Rows, at: Index, book: &Book) -> Option<Index> {
+        let [ClaimId { entry, slot: EXTENDED }] = &book.releases[..] else { return None };
+        let extended = self.ancestor(graph, rows, at, entry)?;
+        (!extended.is_extension()).then_some(extended.at)
+    }
+
+    /// It drops releases of claims that do not exist among the entry's ancestors.
+    fn flags_and_releases(&self, graph: &Graph, rows: &Rows, at: Index, book: &Book) -> Vec<Key> {
+        let flags = Flag::ALL.into_iter().filter(|flag| book.releases.contains(&flag.id()));
+        let mut releases: Vec<Key> = flags.map(|flag| flag.key(at)).collect();
+        // Consecutive releases from one booking share a lookup.
+        for claims in book.releases.chunk_by(|a, b| a.entry == b.entry) {
+            let Some(earlier) = self.ancestor(graph, rows, at, &claims[0].entry) else {
+                continue;
+            };
+            let existing =
+                claims.iter().filter(|claim| (claim.slot as usize) < earlier.claims.len());
+            releases.extend(existing.map(|claim| Key { book: earlier.at, slot: claim.slot }));
+        }
+        releases
     }
 
     /// This resource's booking in the entry `hash`, if that is an ancestor of the entry `of`.
@@ -252,4 +291,10 @@ impl Summary {
         let is_ancestor = graph.is_ancestor(booked.at, &graph.node(of).parents);
         is_ancestor.then_some(booked)
     }
+}
+
+/// The first key of the office whose claims a booking makes.
+fn booker(graph: &Graph, people: &dyn People, booked: &Booked) -> OfficeId {
+    let at = booked.extended().unwrap_or(booked.at);
+    people.origin(graph.author(at), at)
 }

@@ -79,6 +79,9 @@ impl Dispatcher<'_> {
         let is_from_app = matches!(command, Command::PutObject(_) | Command::Save(_));
         let reply = self.dispatch(actor, command);
         let written = self.notes.written.take().unwrap_or_default();
+        for uid in written.keys() {
+            collisions::unclaimed::note_written(self.calendars, uid);
+        }
         let removals = std::mem::take(&mut self.notes.removed_guests);
 
         if matches!(reply, Err(CommandError::FeatureInactive { .. })) {

@@ -78,6 +78,8 @@ pub struct ResourceEdit {
     pub before: Option<u32>,
     /// Likewise, the buffer time after a booking.
     pub after: Option<u32>,
+    /// Whether it grants no more bookings. Those that it has stay.
+    pub retired: Option<bool>,
     /// The new owner. The current owner can transfer the resource. An admin can also take it over, which voids the
     /// owner's bookings and grants that the admin had not yet received.
     pub owner: Option<OfficeId>,
@@ -137,6 +139,9 @@ pub struct ResourceView {
     pub address: String,
     /// The office that grants its bookings.
     pub owner: OwnerView,
+    /// Whether it is out of use. It then keeps its bookings, and grants no more.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub retired: bool,
     /// The actions that the caller may take now. Absent if the request has no user.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "Vec<Act>")]

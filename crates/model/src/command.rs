@@ -399,21 +399,19 @@ impl Command {
         }
     }
 
-    /// Whether it is refused for an effect on a policy that it does not name, until it is [confirmed](WriteOptions::confirm).
+    /// Whether it is refused for a taken room, or an effect on a policy that it does not name, until it is [confirmed](WriteOptions::confirm).
     ///
     /// Calendar apps, synced calendars and feeds cannot answer a question, so their requests get warnings instead.
     pub fn confirms_effects(&self) -> bool {
-        let can_edit_policy = |uid: &str| {
-            fasti_policy::candidate_id(uid).is_some() || fasti_policy::parts::is_part(uid)
-        };
         match self {
             // Nor can a system that writes back.
             Self::Publish(publication) => publication.base().is_none(),
-            Self::Put(Put { uid, .. })
-            | Self::Patch(Patch { uid, .. })
-            | Self::Restore(Restore { uid, .. })
-            | Self::Split(Split { uid, .. }) => can_edit_policy(uid),
-            Self::EditTerms(_)
+            Self::Put(_)
+            | Self::Patch(_)
+            | Self::Restore(_)
+            | Self::Split(_)
+            | Self::Book(_)
+            | Self::EditTerms(_)
             | Self::ItemImport(_)
             | Self::Propose(_)
             | Self::Approve(_)

@@ -160,14 +160,17 @@ impl Watch {
         bounded(warnings)
     }
 
-    /// The command's surprises that need a confirmation. If it has any, the list also has all else that a confirmation changes.
+    /// The command's surprises that need a confirmation, and the `collisions` that it adds. If it has any, the list also has all
+    /// else that a confirmation changes.
     pub fn into_effects_to_confirm(
         mut self,
         log: &mut Replica,
         calendars: &mut CalendarState,
+        collisions: Vec<Warning>,
     ) -> Vec<Warning> {
         let mut surprises = self.find_surprises(log, calendars);
         surprises.retain(|surprise| surprise.kind.needs_confirmation());
+        surprises.extend(collisions);
         if surprises.is_empty() {
             return surprises;
         }

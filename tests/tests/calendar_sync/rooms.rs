@@ -125,11 +125,9 @@ fn a_lost_room_is_labeled_in_mail_files_and_synced_calendars() {
         node.call(&[&["system", "add", name, &url][..], options].concat()).unwrap();
     }
     node.call(&["resource", "add", "Hall"]).unwrap();
-    for uid in ["First", "Second"] {
+    for (uid, path) in [("First", "/v1/bookings"), ("Second", "/v1/bookings?confirm=true")] {
         node.add(uid, hour(0, 9), false);
-        node.api()
-            .send("POST", "/v1/bookings", &json!({ "resource": "Hall", "uid": uid }))
-            .unwrap();
+        node.api().send("POST", path, &json!({ "resource": "Hall", "uid": uid })).unwrap();
     }
     let outputs = |title: &str| {
         let [mailed, synced] =

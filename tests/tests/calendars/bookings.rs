@@ -86,7 +86,22 @@ fn what_can_not_be_booked_is_refused_with_a_reason() {
 }
 
 #[test]
-fn the_command_line_warns_of_collisions_and_marks_them() {
+fn a_retired_room_is_listed_and_refused() {
+    let cluster = Cluster::found(&fasti(), "Core").unwrap();
+    let core = cluster.nodes[0].dir();
+    says(core, &["resource", "add", "Hall"]);
+    assert!(says(core, &["resource", "edit", "Hall", "--retired"]).contains("retired room"));
+
+    let book = ["booking", "add", "Hall", "--start", "2090-03-28T09:00", "--title", "Party"];
+    let refused = fasti().says(core, &book).unwrap();
+    assert!(refused.status == 1 && refused.err.contains("Hall is retired"), "{}", refused.err);
+
+    says(core, &["resource", "edit", "Hall", "--retired=false"]);
+    assert!(says(core, &book).contains("settled"));
+}
+
+#[test]
+fn the_command_line_refuses_and_marks_collisions() {
     let cluster = Cluster::found(&fasti(), "Core").unwrap();
     let node = &cluster.nodes[0];
     // Returns standard output and standard error.
@@ -110,18 +125,28 @@ fn the_command_line_warns_of_collisions_and_marks_them() {
     run("policy four-eyes off");
     run("policy approve FIT");
 
-    let [_, warned] =
-        run("booking add Hall --start 2090-03-20T09:30 --time-zone UTC --title Lunch");
+    let lunch = "booking add Hall --start 2090-03-20T09:30 --time-zone UTC --title Lunch";
+    let refused = fasti().says(node.dir(), &Vec::from_iter(lunch.split(' '))).unwrap();
+    assert_eq!(refused.status, 1);
+    assert!(refused.err.contains("it is free from 2090-03-20 10:00"), "{}", refused.err);
+    assert!(!run("booking list")[0].contains("Lunch"));
+
+    let [booked, warned] = run(&format!("{lunch} --yes"));
+    assert!(booked.contains("displaced"), "{booked}");
     assert!(warned.contains("warning: it overlaps a required meeting of policy FIT"), "{warned}");
     let [agenda, _] = run("agenda --from 2090-03-20 --to 2090-03-20 --time-zone UTC");
-    assert!(agenda.contains("Lunch  Hall  overlaps meeting of FIT"), "{agenda}");
+    assert!(
+        agenda.contains("[Room taken] Lunch") && agenda.contains("overlaps meeting of FIT"),
+        "{agenda}"
+    );
 
     let moves = json!({ "2090-03-27": "2090-03-28T09:00" });
-    publish("policy_update", json!({"policy_id": "FIT", "fasti:moved_meetings": moves}));
+    let moved = json!({"type": "policy_update", "payload": {"policy_id": "FIT", "fasti:moved_meetings": moves}});
+    node.api().send("POST", "/v1/publish?confirm=true", &moved).unwrap();
     let [shown, _] = run("policy show FIT");
     let [_, warned] = run("policy approve FIT --dry-run");
-    // Lunch has the Hall on the first Monday, and the board at the new time.
+    // The board has the Hall at the new time.
     for text in [shown, warned] {
-        assert!(text.contains("Hall is taken for 2 occurrences, first at 2090-03-20"), "{text}");
+        assert!(text.contains("Hall is taken at 2090-03-28 09:00"), "{text}");
     }
 }

@@ -240,8 +240,8 @@ fn notices_cover_more_than_one_page_of_conflicts_and_proposals() {
     series["start"] = tomorrow();
     series["recurrenceRules"] = json!([{ "frequency": "daily", "count": 201 }]);
     api.send("POST", "/v1/resources", &json!({ "name": "Hall" })).unwrap();
-    for _ in 0..2 {
-        api.send("POST", "/v1/bookings", &json!({ "resource": "Hall", "event": series })).unwrap();
+    for path in ["/v1/bookings", "/v1/bookings?confirm=true"] {
+        api.send("POST", path, &json!({ "resource": "Hall", "event": series })).unwrap();
     }
     for id in (0..=100).map(|number| format!("P{number:03}")) {
         api.publish(&id, "2036-04-01", &format!("Budget {id}")).unwrap();

@@ -80,6 +80,8 @@ pub(crate) struct EditResourceBody {
     /// The office that grants its bookings.
     #[schemars(with = "Option<OfficeId>")]
     owner: Option<String>,
+    /// Whether it is out of use. It then keeps its bookings, and grants no more.
+    retired: Option<bool>,
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -277,7 +279,7 @@ pub(crate) async fn add(
     Ok(Created(Json(described(&app, resource).await?)))
 }
 
-pub(crate) const EDIT: Doc = Doc::new("editResource", "Edit or transfer a resource")
+pub(crate) const EDIT: Doc = Doc::new("editResource", "Edit, retire or transfer a resource")
     .details(
         "Only the owner can edit a resource. Capacity and buffers apply to later bookings. Earlier ones that exceed a lower \
          capacity are labeled. Changing the owner takes an operator at the current owner or at an admin office.",
@@ -295,6 +297,7 @@ pub(crate) async fn edit(
         capacity: wanted.capacity,
         before: wanted.before_s,
         after: wanted.after_s,
+        retired: wanted.retired,
         owner: owner(wanted.owner)?,
     };
     let request = EditResource { resource, edit };
@@ -365,9 +368,10 @@ pub(crate) const BOOK: Doc = Doc::new("book", "Book a resource for an event")
     .details(
         "Books the event's times. For a series, it books up to 1,000 occurrences in the next 400 days. The event's other \
          bookings of this resource are released. With a policy's ID as `uid`, it books this office's own room for the policy's \
-         meeting, without changing the policy.",
+         meeting, without changing the policy. If the resource is taken, the request needs a confirmation, and then waits for \
+         those times.",
     )
-    .errors(&[404]);
+    .errors(&[404, 409]);
 
 pub(crate) async fn book(
     app: AppState,

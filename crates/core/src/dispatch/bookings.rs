@@ -67,7 +67,7 @@ impl Handler<ListBookings> for Dispatcher<'_> {
 
 impl Handler<Free> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: Free) -> Handled<Free> {
-        views::bookings::free(self.calendars, &query)
+        views::bookings::free(self.state(), &query)
     }
 }
 

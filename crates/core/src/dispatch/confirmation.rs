@@ -1,4 +1,5 @@
-//! Refuses an unconfirmed command that would end or rewrite a part of a policy that it does not name.
+//! Refuses an unconfirmed command that would take a room that is not free, or end or rewrite a part of a policy that it does
+//! not name.
 //!
 //! An entry cannot be taken back, so those effects must be known before the first one is written:
 //!
@@ -6,10 +7,13 @@
 //! 2. Any other stops before its first entry, and runs on a copy of the state, where a [`Watch`] finds its effects.
 //! 3. If none of them needs a confirmation, it runs again, on the real state.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
 use fasti_base::warning::Warning;
 use fasti_model::command::{Command, Reply};
+use fasti_state::rules::collisions::{added, unclaimed};
 use fasti_write::transaction::Screening;
 use fasti_write::watch::Watch;
 
@@ -55,7 +59,7 @@ impl Dispatcher<'_> {
         None
     }
 
-    /// The command's effects on policies that need a confirmation.
+    /// The command's effects on policies and rooms that need a confirmation.
     fn surprises_on_copy(
         &self,
         actor: &Actor,
@@ -65,10 +69,30 @@ impl Dispatcher<'_> {
         self.on_copy(|copy| {
             copy.notes.is_confirmed = is_confirmed;
             copy.notes.watch = Some(Watch::default());
+            copy.notes.written = Some(BTreeMap::new());
             command.clone().route(copy, actor)?;
 
+            let collisions = self.collisions_added_in(copy, command);
             let watch = copy.notes.watch.take().unwrap_or_default();
-            Ok(watch.into_effects_to_confirm(copy.log, copy.calendars))
+            Ok(watch.into_effects_to_confirm(copy.log, copy.calendars, collisions))
+        })
+    }
+
+    /// The collisions in rooms that a command has added to a copy of this state.
+    fn collisions_added_in(&self, copy: &mut Dispatcher<'_>, command: &Command) -> Vec<Warning> {
+        let uids: BTreeSet<String> =
+            copy.notes.written.take().unwrap_or_default().into_keys().collect();
+        for uid in &uids {
+            unclaimed::note_written(copy.calendars, uid);
+        }
+        copy.refresh_bookings();
+
+        added::by(added::Write {
+            before: self.state(),
+            after: copy.state(),
+            uids: &uids,
+            is_booking_request: matches!(command, Command::Book(_)),
+            now: self.now.wall,
         })
     }
 }

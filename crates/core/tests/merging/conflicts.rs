@@ -8,6 +8,7 @@ use common::World;
 use common::mallory::Mallory;
 use fasti_base::error::{CommandError, Condition, Written};
 use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
 use fasti_booking::BookingState;
 use fasti_model::command::{
     AgendaQuery, Approve, BookRequest, BookingView, BookingsQuery, Cancel, ConflictKind,
@@ -419,12 +420,19 @@ fn room(world: &mut World, at: OfficeId) {
     world.ask(at, NewResource { description, owner: None }).unwrap();
 }
 
-fn book(world: &mut World, at: OfficeId, uid: &str, event: &Value) -> Vec<BookingView> {
-    let Value::Object(event) = event.clone() else { unreachable!() };
-    let (resource, uid) = ("Room 1".into(), uid.into());
-    let event = Some(event);
+fn booking(uid: &str, event: &Value) -> BookRequest {
+    let event = event.as_object().cloned();
     let zone = Some("America/Denver".into());
-    world.ask(at, BookRequest { resource, uid, event, slots: vec![], zone }).unwrap()
+    BookRequest { resource: "Room 1".into(), uid: uid.into(), event, slots: vec![], zone }
+}
+
+fn book(world: &mut World, at: OfficeId, uid: &str, event: &Value) -> Vec<BookingView> {
+    world.ask(at, booking(uid, event)).unwrap()
+}
+
+/// Books the room although it is taken.
+fn wait_for_room(world: &mut World, at: OfficeId, uid: &str, event: &Value) {
+    world.confirm(at, booking(uid, event)).unwrap();
 }
 
 fn bookings(world: &mut World, at: OfficeId, uid: &str) -> Vec<(BookingState, String)> {
@@ -447,7 +455,7 @@ fn a_displaced_booking_is_moved_or_given_up() {
         world.settle();
         book(&mut world, ids[0], "first", &at("09:00:00"));
         world.settle();
-        book(&mut world, ids[1], "second", &at("09:00:00"));
+        wait_for_room(&mut world, ids[1], "second", &at("09:00:00"));
         world.settle();
         let conflict = only(&mut world, &ids);
         assert_eq!((conflict.kind, &conflict.uid[..]), (ConflictKind::Booking, "second"));
@@ -482,7 +490,7 @@ fn an_occurrence_that_is_displaced_is_moved_or_given_up_alone() {
         series["start"] = json!("2029-12-31T09:00:00");
         series["recurrenceRules"] = json!([{"frequency": "daily", "count": 3}]);
         world.pass(1_893_000_000_000 - world.wall());
-        book(&mut world, ids[0], "second", &series);
+        wait_for_room(&mut world, ids[0], "second", &series);
         world.settle();
         let conflict = only(&mut world, &ids);
         let refused = resolve(&mut world, ids[1], &conflict, &keeps(&conflict)[0]).unwrap_err();
@@ -519,8 +527,8 @@ fn held(world: &mut World, ids: &[OfficeId]) -> Vec<String> {
 }
 
 #[test]
-fn a_booking_follows_its_event_where_the_office_that_booked_or_the_owner_moves_it() {
-    let (mut world, ids) = World::of(3);
+fn at_level_5_a_booking_follows_only_its_office_and_the_owner() {
+    let (mut world, ids) = World::of_at_level(3, Level(5));
     let (owner, booker, other) = (ids[0], ids[1], ids[2]);
     room(&mut world, owner);
     world.settle();
@@ -630,7 +638,7 @@ fn what_floats_is_booked_in_the_zone_that_was_given() {
     world.patch(ids[0], "fair", json!({"title": "The fair"}));
     assert_eq!(bookings(&mut world, ids[0], "fair"), expected);
     // A day has no better hour: another day is for people to find.
-    book(&mut world, ids[0], "other", &event);
+    wait_for_room(&mut world, ids[0], "other", &event);
     assert_eq!(keeps(&only(&mut world, &ids)), ["cancel"]);
     assert_eq!(bookings(&mut world, ids[0], "other")[0].0, Displaced);
     assert_ne!(bookings(&mut world, ids[0], "other")[0].0, Tentative);

@@ -13,8 +13,8 @@ use fasti_core::{Config, Core, Input};
 use fasti_model::command::Call;
 use fasti_policy::PolicyEvent;
 use fasti_replication::bodies::resource::{
-    Assign, Book, ClaimId, Define, Describe, Description, Grant, Reservation, ResourceKind, Slot,
-    Terms,
+    Assign, Book, ClaimId, Define, Describe, Description, Grant, Reservation, ResourceKind, Retire,
+    Slot, Terms,
 };
 use fasti_replication::bodies::retention::cleanup::{Cleanup, Completion, HashedNames};
 use fasti_replication::gossip::message::{Line, Message, Part};
@@ -176,6 +176,7 @@ fn reservations(office: OfficeId, hash: EntryHash) -> Vec<(&'static str, Reserva
     let slot = Slot { start: 1_711_962_000, end: 1_711_965_600, occurrence: String::new() };
     let releases = vec![ClaimId { entry: hash, slot: 0 }];
     let book = Book { resource, uid: "standup".into(), releases, claims: vec![slot] };
+    let extension = Book { releases: vec![fasti_booking::extension(hash)], ..book.clone() };
     let assign = Assign { resource, owner: office, after: hash };
     vec![
         ("define", Reservation::Define(Define { description: description.clone(), owner: office })),
@@ -183,6 +184,8 @@ fn reservations(office: OfficeId, hash: EntryHash) -> Vec<(&'static str, Reserva
         ("book", Reservation::Book(book)),
         ("grant", Reservation::Grant(Grant { resource, requests: vec![hash] })),
         ("assign", Reservation::Assign(assign)),
+        ("retire", Reservation::Retire(Retire { resource, is_retired: true })),
+        ("extension", Reservation::Book(extension)),
     ]
 }
 

@@ -4,20 +4,26 @@
 mod agreement;
 mod canceling;
 mod collisions;
+mod earlier;
 mod locations;
 mod model;
+mod refusals;
+mod renaming;
+mod retiring;
 mod series;
 
-use fasti_base::error::Condition;
+use fasti_base::error::{CommandError, Condition};
+use fasti_base::level::Level;
 use fasti_base::person::PersonRole;
-use fasti_base::warning::WarningList as _;
+use fasti_base::warning::{WarningKind, WarningList as _};
 use fasti_booking::BookingState;
 use fasti_calendar::ical;
 use fasti_events::collection::{CalendarObject, Place};
 use fasti_model::command::{
-    Approve, Attendance, BookRequest, BookingView, BookingsQuery, CancelBooking, NewResource,
-    PutObject, Resolve, Revoke, RoomClashes, SchedulingContext, Split,
+    Approve, Attendance, BookRequest, BookingView, BookingsQuery, CancelBooking, Command,
+    NewResource, PutObject, Resolve, Revoke, RoomClashes, SchedulingContext, Split,
 };
+use fasti_policy::PolicyEvent;
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
@@ -29,7 +35,11 @@ const HALL: &str = "ATTENDEE:mailto:hall@fasti.invalid";
 const NONE: [&str; 0] = [];
 
 fn offices() -> Offices {
-    let mut offices = Offices::new();
+    offices_at(Level::NEWEST)
+}
+
+fn offices_at(level: Level) -> Offices {
+    let mut offices = Offices::at_level(level);
     for (office, name) in [(0, "Hall"), (1, "Annex")] {
         let terms = Terms { capacity: 1, before: 0, after: 0 };
         let description = Description { name: name.into(), kind: ResourceKind::Room, terms };
@@ -43,7 +53,58 @@ fn weekly(count: u32) -> String {
     format!("{HALL}\nRRULE:FREQ=WEEKLY;COUNT={count}")
 }
 
+/// An hour in January 2024. `start` is like `08T09:30`.
+fn hour(start: &str, more: Value) -> Value {
+    let mut event = json!({"title": "Plan", "start": format!("2024-01-{start}:00"), "duration": "PT1H", "timeZone": "Etc/UTC"});
+    event.as_object_mut().unwrap().extend(more.as_object().cloned().unwrap_or_default());
+    event
+}
+
+fn at(place: &str) -> Value {
+    json!({"locations": {"1": {"@type": "Location", "name": place}}})
+}
+
+/// Without an event, it books for the stored one.
+fn booking(room: &str, uid: &str, event: &Value) -> BookRequest {
+    let event = event.as_object().cloned();
+    BookRequest { resource: room.into(), uid: uid.into(), event, slots: Vec::new(), zone: None }
+}
+
+fn publication(kind: &str, payload: &Value) -> PolicyEvent {
+    PolicyEvent::from_json(json!({"type": kind, "payload": payload})).unwrap()
+}
+
+/// A policy for the first two weeks of January 2024, which meets at 09:00 on a weekday.
+fn policy_with_meeting(id: &str, day: &str, room: Option<&str>) -> Value {
+    let rule = format!("FREQ=WEEKLY;BYDAY={day}");
+    let mut meeting = json!({"time": "09:00", "timeZone": "Etc/UTC", "duration": "PT1H", "rule": rule, "title": id});
+    room.inspect(|room| meeting["room"] = json!(room));
+    json!({"policy_id": id, "start_date": "2024-01-01", "end_date": "2024-01-14", "fasti:meeting": meeting})
+}
+
 impl Offices {
+    /// Sends a write that must be refused for a room, and change nothing. Returns the reasons.
+    #[track_caller]
+    fn refused(&mut self, office: usize, request: impl Into<Command>) -> Vec<String> {
+        let office = self.all[office];
+        let entries = self.world.status(office).entries;
+        let reply = self.world.ask(office, request.into());
+        let Err(CommandError::NeedsConfirmation(effects)) = reply else { panic!("{reply:?}") };
+        assert!(effects.iter().all(|effect| effect.kind == WarningKind::RoomTaken), "{effects:?}");
+        assert_eq!(self.world.status(office).entries, entries);
+        effects.texts()
+    }
+
+    /// Confirms a write that is refused for a room. Returns the reasons.
+    #[track_caller]
+    fn insist(&mut self, office: usize, request: impl Into<Command>) -> Vec<String> {
+        let request = request.into();
+        let reasons = self.refused(office, request.clone());
+        self.world.confirm(self.all[office], request).unwrap();
+        self.world.settle();
+        reasons
+    }
+
     /// Uploads an event in January 2024. `start` is like `08T0930`.
     fn plan(&mut self, office: usize, uid: &str, start: &str, minutes: u32, lines: &str) {
         let text = format!(
@@ -66,14 +127,7 @@ impl Offices {
     }
 
     fn book_for(&mut self, office: usize, room: &str, uid: &str) -> Vec<BookingView> {
-        let request = BookRequest {
-            resource: room.into(),
-            uid: uid.into(),
-            event: None,
-            slots: Vec::new(),
-            zone: None,
-        };
-        self.world.ask(self.all[office], request).unwrap()
+        self.world.ask(self.all[office], booking(room, uid, &Value::Null)).unwrap()
     }
 
     fn settled_bookings(&mut self, uid: Option<&str>) -> Vec<BookingView> {
@@ -97,10 +151,7 @@ impl Offices {
 
     /// Returns the warnings.
     fn publish_meeting(&mut self, id: &str, day: &str, room: Option<&str>) -> String {
-        let rule = format!("FREQ=WEEKLY;BYDAY={day}");
-        let mut meeting = json!({"time": "09:00", "timeZone": "Etc/UTC", "duration": "PT1H", "rule": rule, "title": id});
-        room.inspect(|room| meeting["room"] = json!(room));
-        let payload = json!({"policy_id": id, "start_date": "2024-01-01", "end_date": "2024-01-14", "fasti:meeting": meeting});
+        let payload = policy_with_meeting(id, day, room);
         self.publish("policy_start", payload).unwrap().warnings.texts().concat()
     }
 }
@@ -130,7 +181,7 @@ fn an_office_books_its_own_room_for_a_policys_meeting() {
     offices.world.restart(offices.all[2]);
     offices.world.link(offices.all[2], offices.all[1]);
     offices.plan(1, "rival", "12T0900", 60, "ATTENDEE:mailto:annex@fasti.invalid");
-    offices.publish_meeting("YSP", "FR", None);
+    offices.insist(1, publication("policy_start", &policy_with_meeting("YSP", "FR", None)));
     offices.approve("YSP", &[]);
     assert_eq!(offices.held("YSP"), ["Annex 05T09:00-10:00"]);
     assert_eq!(offices.feed(2, &uid)["title"], "[Room taken on 2024-01-12] YSP");
@@ -145,10 +196,11 @@ fn an_office_books_its_own_room_for_a_policys_meeting() {
 }
 
 #[test]
-fn publishing_and_approving_warn_of_a_clash() {
+fn the_second_policy_in_a_room_needs_a_confirmation_and_waits() {
     let mut offices = offices();
     assert!(!offices.publish_meeting("A", "MO", Some("Hall")).contains("taken"));
-    assert!(offices.publish_meeting("B", "MO", Some("Hall")).contains("Hall is taken for 2"));
+    let second = publication("policy_start", &policy_with_meeting("B", "MO", Some("Hall")));
+    assert!(offices.insist(1, second).concat().contains("Hall is taken for 2"));
     offices.world.settle_for(10);
     let warnings = ["policy-A", "policy-B"].map(|uid| {
         offices.world.ask(offices.all[0], RoomClashes { uid: uid.into() }).unwrap().len()
@@ -331,8 +383,13 @@ fn a_successor_keeps_the_times_that_it_shares_with_its_predecessor() {
             (payload["fasti:review"], payload["fasti:replaces"]) =
                 (json!("proposal"), json!("YSP"));
         }
-        let warnings = offices.publish("policy_start", payload).unwrap().warnings.texts().concat();
-        assert_eq!(warnings.contains("taken"), !is_proposed, "{warnings}");
+        if is_proposed {
+            let warnings = offices.publish("policy_start", payload).unwrap().warnings.texts();
+            assert!(!warnings.concat().contains("taken"), "{warnings:?}");
+        } else {
+            // Nothing says yet that it replaces the other.
+            offices.insist(1, publication("policy_start", &payload));
+        }
         offices.world.settle_for(10);
         let supersedes = if is_proposed { Vec::new() } else { vec!["YSP".into()] };
         let approve =

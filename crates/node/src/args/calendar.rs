@@ -433,7 +433,7 @@ pub enum ResourceCall {
     },
     /// List resources
     List,
-    /// Change a resource; a new capacity or buffer applies only to later bookings
+    /// Change or retire a resource; a new capacity or buffer applies only to later bookings
     Edit {
         /// The resource's name or ID
         resource: String,
@@ -443,6 +443,9 @@ pub enum ResourceCall {
         /// The resource's properties.
         #[command(flatten)]
         terms: TermsArgs,
+        /// Take it out of use: it keeps its bookings, and grants no more. --retired=false puts it back into use
+        #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+        retired: Option<bool>,
         /// The new owning office. Run at the current owner, this is a handover. Run at an admin office, it is a takeover,
         /// which can displace settled bookings if the owner is only partitioned
         #[arg(long, value_name = "OFFICE")]

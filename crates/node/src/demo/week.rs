@@ -130,18 +130,18 @@ pub(crate) fn fill(cluster: &Cluster) -> anyhow::Result<()> {
     week.propose_policies(office)?;
 
     let tomorrow = today.tomorrow()?;
-    let book = |node: &Node, room: &str, start: &str, title: &str, calendar: &str| {
+    let booking = |room: &str, start: &str, title: &str, calendar: &str| {
         let event = week.event(tomorrow, start, 60, title, calendar);
-        post(node, "/v1/bookings", &json!({ "resource": room, "zone": week.zone, "event": event }))
+        json!({ "resource": room, "zone": week.zone, "event": event })
     };
     for room in [HALL, HARBOR] {
         post(office, "/v1/resources", &json!({ "name": room }))?;
     }
-    book(office, HARBOR, "13:00", "Board meeting", "staff")?;
-    book(office, HALL, "16:00", "Hearing on park hours", "public")?;
+    post(office, "/v1/bookings", &booking(HARBOR, "13:00", "Board meeting", "staff"))?;
+    post(office, "/v1/bookings", &booking(HALL, "16:00", "Hearing on park hours", "public"))?;
     cluster.wait_until_equal()?;
-    // It overlaps the board meeting, so the room's owner displaces it.
-    book(core, HARBOR, "13:30", "Budget review", "finance")?;
+    // It overlaps the board meeting, and its booker chooses to wait for the room.
+    post(core, "/v1/bookings?confirm=true", &booking(HARBOR, "13:30", "Budget review", "finance"))?;
 
     approve_and_sign_off(cluster)?;
     week.propose_amendment(office)?;

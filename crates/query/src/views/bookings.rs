@@ -23,10 +23,10 @@ use fasti_model::systems::RoomTaken;
 use fasti_model::{Act, BookingView, BookingsQuery, FreeView, OwnerView, WinnerView, conflict_id};
 use fasti_replication::bodies::resource::Slot;
 use fasti_replication::replica::Replica;
-use fasti_state::rules::collisions::warnings;
+use fasti_state::State;
+use fasti_state::rules::collisions::{occupancy, warnings};
 use fasti_state::rules::record::PolicyRecord;
 use fasti_state::rules::{bookings, meeting_rooms, meetings, permissions, staff};
-use fasti_state::{CalendarState, State};
 use jiff::Timestamp;
 
 pub(crate) use self::conflict::displaced;
@@ -61,18 +61,16 @@ pub fn clashes(cx: Context<'_>, uid: &str) -> Result<Vec<String>, CommandError> 
 }
 
 /// When a resource is free.
-pub fn free(
-    calendars: &CalendarState,
-    query: &Free,
-) -> Result<(ResourceId, Vec<FreeView>), CommandError> {
-    let id = bookings::find(calendars, &query.resource)?;
+pub fn free(state: State<'_>, query: &Free) -> Result<(ResourceId, Vec<FreeView>), CommandError> {
+    let id = bookings::find(state.calendars, &query.resource)?;
     let start = query.from;
     let end = query.to;
     // The limit on a slot's length also bounds the response.
     if !(Slot { start, end, occurrence: String::new() }).is_sound() {
         return Err(invalid("to", "to must be after from, by at most 367 days"));
     }
-    let spans = bookings::register(calendars, &id)?.free(Span { start, end });
+    let register = bookings::register(state.calendars, &id)?;
+    let spans = occupancy::free(state, register, Span { start, end });
     Ok((id, spans.iter().map(free_view).collect()))
 }
 
@@ -99,7 +97,7 @@ pub fn taken(state: State<'_>, uid: &str, resource: &ResourceId, after: i64) -> 
     };
     let lost: Vec<Key> = register.live(uid, |_| true).filter(is_lost).collect();
     let first = *lost.iter().min_by_key(|key| register.slot(**key))?;
-    let next_free = register.next_free(first, 1).pop().map(|free| free.start);
+    let next_free = occupancy::next_free(state, register, first, 1).pop().map(|free| free.start);
     Some(RoomTaken { count: lost.len(), start: register.slot(first).start, next_free })
 }
 
@@ -176,7 +174,7 @@ fn booking(
         waits_for: awaits_grant.then(|| owner(log, &register.owner())),
         displaced_by: if is_displaced { winners(log, register, key) } else { Vec::new() },
         reason: if is_displaced { displacement_reason(log, register, key) } else { String::new() },
-        next_free: if is_displaced { free_times(register, key) } else { Vec::new() },
+        next_free: if is_displaced { free_times(state, register, key) } else { Vec::new() },
     }
 }
 
@@ -212,7 +210,10 @@ fn winners(log: &Replica, register: ResourceBookings<'_>, key: Key) -> Vec<Winne
 fn displacement_reason(log: &Replica, register: ResourceBookings<'_>, key: Key) -> String {
     match register.state(key) {
         Some(ClaimState::Waits) => {
-            "an earlier booking has this time; this one is on the waiting list".into()
+            format!("{}; this one is on the waiting list", waiting_cause(log, register, key))
+        }
+        Some(ClaimState::Out(Why::Retired)) => {
+            "the resource was retired before this booking; book another one".into()
         }
         Some(ClaimState::Out(Why::TooMany)) => {
             format!("its office has reached the limit of {OPEN_MAX} bookings of this resource")
@@ -228,8 +229,33 @@ fn displacement_reason(log: &Replica, register: ResourceBookings<'_>, key: Key) 
     }
 }
 
-fn free_times(register: ResourceBookings<'_>, key: Key) -> Vec<FreeView> {
-    register.next_free(key, NAMED_MAX).iter().map(free_view).collect()
+/// Why a waiting claim does not have its time.
+fn waiting_cause(log: &Replica, register: ResourceBookings<'_>, key: Key) -> String {
+    let own = register.book(key.book);
+    let holders = holders(register, key);
+    if holders.is_empty() && register.is_retired() {
+        return "the resource is retired".into();
+    }
+
+    let holders = holders.into_iter().map(|(holder, _)| register.book(holder.book));
+    // An extension stands for an earlier booking, however late it was made.
+    let later: Vec<_> =
+        holders.filter(|holder| holder.time > own.time && !holder.is_extension()).collect();
+    if later.is_empty() {
+        return "an earlier booking has this time".into();
+    }
+    if later.iter().all(|holder| log.graph().is_ancestor(own.at, &[holder.at])) {
+        return "another booking has this time".into();
+    }
+
+    let owner = log.current_name(&register.owner());
+    format!(
+        "a later booking has this time, which was made without knowing of this one, as during a partition or after {owner} was restored"
+    )
+}
+
+fn free_times(state: State<'_>, register: ResourceBookings<'_>, key: Key) -> Vec<FreeView> {
+    occupancy::next_free(state, register, key, NAMED_MAX).iter().map(free_view).collect()
 }
 
 fn free_view(span: &Span) -> FreeView {

@@ -3,7 +3,11 @@
 
 use fasti_base::field;
 use fasti_base::ids::{EntryHash, OfficeId, ResourceId, is_name};
+use fasti_base::level::{Feature, Level};
 use serde::{Deserialize, Serialize};
+
+/// The feature that [`Retire`] needs.
+pub const RETIREMENT: Feature = Feature { name: "retiring resources", level: Level(6) };
 
 /// The maximum number of simultaneous bookings: the seats of the largest hall.
 pub const CAPACITY_MAX: u32 = 1000;
@@ -141,6 +145,15 @@ pub struct Assign {
     pub after: EntryHash,
 }
 
+/// The owner's statement that a resource grants no more time, or that it does again. Its bookings stay.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Retire {
+    /// The resource's ID.
+    pub resource: ResourceId,
+    /// False to put it back into use.
+    pub is_retired: bool,
+}
+
 /// A statement about a resource.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Reservation {
@@ -154,6 +167,8 @@ pub enum Reservation {
     Grant(Grant),
     /// Kind 10.
     Assign(Assign),
+    /// Kind 32.
+    Retire(Retire),
 }
 
 impl Reservation {
@@ -165,6 +180,7 @@ impl Reservation {
             Self::Book(body) => Some(body.resource),
             Self::Grant(body) => Some(body.resource),
             Self::Assign(body) => Some(body.resource),
+            Self::Retire(body) => Some(body.resource),
         }
     }
 
@@ -183,7 +199,7 @@ impl Reservation {
                     && claims.iter().all(Slot::is_sound)
             }
             Self::Grant(body) => (1..=GRANTS_MAX).contains(&body.requests.len()),
-            Self::Assign(_) => true,
+            Self::Assign(_) | Self::Retire(_) => true,
         }
     }
 }

@@ -9,6 +9,7 @@ use fasti_base::level::{Feature, TIMELINES};
 use super::{KEY_REPLACEMENT, MEMBER_EDITS};
 use crate::bodies::approval::REJECTIONS;
 use crate::bodies::receipts::{RECEIPTS, SIGN_OFFS};
+use crate::bodies::resource::RETIREMENT;
 use crate::bodies::retention::cleanup::{PERSON_ERASURE, PRIVATE_EXPIRY};
 use crate::bodies::revocations::REVOCATIONS;
 
@@ -50,12 +51,13 @@ pub(super) const RETRACT_SIGN_OFF: u16 = 28;
 pub(super) const SETTING: u16 = 29;
 pub(crate) const REPLACE: u16 = 30;
 pub(super) const REVOKE_ACCESS: u16 = 31;
+pub(super) const RETIRE: u16 = 32;
 
 /// The kinds that book a resource and grant a request.
 pub const BOOKING_KINDS: [u16; 2] = [BOOK, GRANT];
 
 /// The newest kind that this version knows.
-pub(crate) const NEWEST: u16 = REVOKE_ACCESS;
+pub(crate) const NEWEST: u16 = RETIRE;
 
 /// The feature of each kind above [`ACTIVATE`]. Until its level is active, the replica refuses to write the kind and
 /// defers entries that have it.
@@ -73,6 +75,7 @@ pub(crate) const GATED_KINDS: &[(u16, Feature)] = &[
     (SETTING, TIMELINES),
     (REPLACE, KEY_REPLACEMENT),
     (REVOKE_ACCESS, REVOCATIONS),
+    (RETIRE, RETIREMENT),
 ];
 
 /// Whether this is the kind of a sign-off or of its retraction.
@@ -85,8 +88,12 @@ pub fn is_about_policy(kind: u16) -> bool {
     matches!(kind, PROPOSE | APPROVE | WITHDRAW | REJECT | RETRACT) || is_sign_off(kind)
 }
 
-/// Whether entries of this kind may lack a body: edits, approvals, and all kinds that Fasti 0.1 does not know.
+/// Whether entries of this kind may lack a body: edits, approvals, and the kinds that Fasti 0.1 does not know.
 pub fn is_erasable(kind: u16) -> bool {
+    // An allocation needs all of its statements.
+    if is_reservation(kind) {
+        return false;
+    }
     // Stored logs can have these without a body, because release 0.1 accepted any unknown kind that way.
     matches!(kind, EDIT | PROPOSE | APPROVE | WITHDRAW) || kind >= ACTIVATE
 }
@@ -105,7 +112,7 @@ pub fn is_replayed(kind: u16) -> bool {
 /// Whether this is the kind of a [`Reservation`](crate::bodies::resource::Reservation). They are replayed only to
 /// rebuild their stored results.
 pub(crate) fn is_reservation(kind: u16) -> bool {
-    matches!(kind, DEFINE | DESCRIBE | BOOK | GRANT | ASSIGN)
+    matches!(kind, DEFINE | DESCRIBE | BOOK | GRANT | ASSIGN | RETIRE)
 }
 
 /// Whether this kind determines network-wide state, such as membership and erasures. A report bundle may omit the

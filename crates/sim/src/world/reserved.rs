@@ -59,6 +59,8 @@ pub(crate) struct Reserved {
     pub(crate) resources: BTreeMap<ResourceId, Resource>,
     /// By the names that nodes show.
     pub(crate) claims: BTreeMap<String, Claim>,
+    /// The author of each `Book`.
+    bookers: BTreeMap<EntryHash, OfficeId>,
 }
 
 impl Reserved {
@@ -105,13 +107,19 @@ impl Reserved {
                         claim.releases.push(Release { number, hash: row.hash, author });
                     }
                 }
+
+                // An owner's extension claims for the office whose booking it names.
+                self.bookers.insert(row.hash, author);
+                let extended = book.releases.iter().find(|named| named.slot == u32::MAX);
+                let booker = extended.and_then(|named| self.bookers.get(&named.entry));
+                let author = booker.copied().unwrap_or(author);
                 for (at, slot) in (0..).zip(&book.claims) {
                     let claim =
                         Claim { resource: id, author, slot: slot.clone(), releases: Vec::new() };
                     self.claims.insert(claim_id(&row.hash, at), claim);
                 }
             }
-            Reservation::Define(_) | Reservation::Grant(_) => {}
+            Reservation::Define(_) | Reservation::Grant(_) | Reservation::Retire(_) => {}
         }
     }
 }

@@ -8,7 +8,7 @@
 //!               "located/event/" UID  -> the IDs of the event's rooms, and the start and end of its span
 //! ```
 
-use std::cell::RefCell;
+use std::cell::{OnceCell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use fasti_base::ids::ResourceId;
 use fasti_booking::Span;
 use jiff::civil::Date;
 
-/// Earlier releases stored the rooms' names here and in the events' rows. Those never match, so the index is built again.
+/// Earlier releases described the rooms in other forms. Those never match, so the index is built again.
 const ROOMS: &[u8] = b"located/names";
 const EVENTS: &[u8] = b"located/event/";
 /// The cache is emptied when it has more times than this, which take 24 bytes each.
@@ -71,6 +71,8 @@ pub(crate) struct LocatedEvents {
     rooms: BTreeSet<String>,
     events: Arc<BTreeMap<String, Located>>,
     cache: RefCell<Cache>,
+    /// The events that this step's commands have written, which the index has yet to follow. Their uses are computed on demand.
+    pub(crate) written: BTreeMap<String, OnceCell<Arc<[RoomUse]>>>,
     has_unsaved_rooms: bool,
     /// The UIDs whose rows the next `save` must write or remove.
     unsaved: BTreeSet<String>,

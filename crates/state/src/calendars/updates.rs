@@ -228,7 +228,8 @@ impl CalendarState {
             Statement::FourEyes(setting) => self.approvals.set_four_eyes(at, setting),
             Statement::Setting(setting) => self.settings.insert(at, &setting),
             Statement::Reservation(reservation) => {
-                self.bookings.take(graph, at, &reservation, members);
+                let level = self.documents.rules(graph).lowest_level([at]);
+                self.bookings.take(graph, at, level, &reservation, members);
                 match reservation {
                     Reservation::Define(_) | Reservation::Describe(_) | Reservation::Assign(_) => {
                         self.located.has_changed_rooms = true;

@@ -174,6 +174,15 @@ fn changed_policies_and_parts(
     let parts: Vec<_> = policies
         .flat_map(|(uid, versions)| effective::changed_parts(calendars, uid, versions))
         .collect();
+
+    // A stay can change only the other offices' meetings, for which the room's owner books too.
+    let policies = edited.iter().map(|event| (&event.uid, &event.versions)).chain(&changed);
+    for (uid, versions) in policies {
+        let Some((_, effective)) = versions else { continue };
+        if effective.parts.iter().any(|part| parts::is_meeting(&part.uid)) {
+            calendars.bookings_mut().request_following(&meeting_rooms::base_uid(uid));
+        }
+    }
     changed.extend(parts);
 
     // Bookings follow their events. A policy's meeting may also need its first booking.

@@ -8,13 +8,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_base::ids::ResourceId;
 use fasti_booking::Span;
 use fasti_events::parsed::Event;
+use fasti_policy::parts;
 use fasti_replication::replica::Replica;
 
 use super::effective::Projected;
 use crate::calendars::located::Basis;
 use crate::rules::bookings::start_of_today;
 use crate::rules::collisions::{occupancy, unclaimed};
-use crate::rules::effective;
+use crate::rules::{effective, meeting_rooms};
 use crate::{CalendarState, State};
 
 /// How long after its end an event still counts, in seconds. An office that was offline then gives it the same label as the others.
@@ -31,6 +32,7 @@ pub(super) fn of(
     rebooked: &BTreeSet<String>,
 ) -> BTreeSet<String> {
     let since = start_of_today(calendars) - KEPT;
+    calendars.located_mut().written.clear();
     calendars.located_mut().trim_cache();
     let mut uids = rebuild_index_if_outdated(log, calendars, since);
 
@@ -45,6 +47,15 @@ pub(super) fn of(
             reindex_stored(log, calendars, uid, &mut times);
         }
         add_claimed_times(calendars, uid, since, &mut times);
+    }
+
+    // A policy's uses depend on the series of its meeting, and on their claims.
+    let meetings = rebooked.iter().chain(changed.keys().copied());
+    let meetings = meetings.filter(|uid| parts::is_meeting(uid));
+    let policies: BTreeSet<String> =
+        meetings.filter_map(|uid| meeting_rooms::policy_of(calendars, uid)).collect();
+    for policy in policies.iter().filter(|policy| !changed.contains_key(policy)) {
+        reindex_stored(log, calendars, policy, &mut times);
     }
 
     if !times.is_empty() {
@@ -121,7 +132,7 @@ fn add_claimed_times(calendars: &CalendarState, uid: &str, since: i64, times: &m
     let bookings = calendars.bookings();
     for room in bookings.of_event(uid).filter_map(|id| bookings.register(&id)) {
         let claims = room.books(uid).flat_map(|book| room.keys(book));
-        let spans = claims.map(|key| room.span(key)).filter(|span| span.end > since);
+        let spans = claims.map(|key| room.reach(key)).filter(|span| span.end > since);
         times.entry(room.id).or_default().extend(spans);
     }
 }
@@ -137,5 +148,10 @@ fn dependents(state: State<'_>, room: ResourceId, times: &[Span]) -> BTreeSet<St
             uids.insert(occupant.rank.uid);
         }
     }
-    uids.iter().map(ToString::to_string).collect()
+
+    // A meeting is in the room under another UID than those of this office's series.
+    let meetings = uids.iter().filter(|uid| parts::is_meeting(uid));
+    let series = meetings
+        .flat_map(|uid| meeting_rooms::series(state.calendars, &meeting_rooms::base_uid(uid)));
+    series.chain(uids.iter().map(ToString::to_string)).collect()
 }

@@ -4,9 +4,10 @@
 //! follows its event, its office *rebooks* it when the event moves, or when further occurrences come within the [`HORIZON`].
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use fasti_base::error::{CommandError, invalid};
-use fasti_base::ids::ResourceId;
+use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_booking::{Key, ResourceBookings, Span};
 use fasti_calendar::{Diagnostic, Occurrence, Series, Zone, unknown_zone};
 use fasti_events::overrides::OVERRIDES;
@@ -43,6 +44,16 @@ pub fn find(calendars: &CalendarState, name: &str) -> Result<ResourceId, Command
         (Some(register), None) => Ok(register.id),
         (None, _) => Err(CommandError::UnknownResource(name.to_owned())),
         (Some(_), Some(_)) => Err(CommandError::AmbiguousResource(name.to_owned())),
+    }
+}
+
+/// The only resource that has ever had this name.
+pub fn formerly_named(calendars: &CalendarState, name: &str) -> Option<ResourceId> {
+    let registers = calendars.bookings().registers();
+    let named: Vec<_> = registers.filter(|room| room.was_named(|old| old == name)).collect();
+    match named[..] {
+        [only] => Some(only.id),
+        _ => None,
     }
 }
 
@@ -132,6 +143,36 @@ pub(super) fn is_live(series: &Series, occurrence: &Occurrence) -> bool {
     !patch.is_some_and(Status::has_cancellation)
 }
 
+/// The slots of an event's occurrences that overlap a span and are not canceled.
+pub(super) fn slots_during(event: &Event, span: Span) -> Vec<Slot> {
+    let mut slots =
+        all_slots(event, timestamp(span.start)..timestamp(span.end)).unwrap_or_default();
+    slots.retain(Slot::is_sound);
+    slots
+}
+
+/// Like [`slots_during`], including those that cannot be booked.
+fn all_slots(event: &Event, range: Range<Timestamp>) -> Result<Vec<Slot>, CommandError> {
+    let series = event
+        .series()
+        .map_err(|error| invalid("event", format!("it has no bookable time: {error}")))?;
+    if let Some(name) = unknown_zone(series) {
+        return Err(invalid("timeZone", Diagnostic::UnknownZone(name).to_string()));
+    }
+    let zone = event.schedule().booking_zone().unwrap_or("UTC");
+    let zone = Zone::iana(zone).ok_or_else(|| {
+        invalid("zone", format!("{zone:?} is not an IANA time zone such as America/Denver"))
+    })?;
+
+    let occurrences = series.occurrences(range, &zone, CLAIMS_MAX).occurrences.into_iter();
+    let slot = |occurrence: Occurrence| Slot {
+        start: occurrence.starts_at.as_second(),
+        end: occurrence.ends_at.as_second(),
+        occurrence: occurrence_id(series, &occurrence),
+    };
+    Ok(occurrences.filter(|occurrence| is_live(series, occurrence)).map(slot).collect())
+}
+
 fn no_time() -> CommandError {
     let problem = "it has no duration, lasts more than 367 days, or has no future occurrence: give it a duration";
     invalid("event", problem)
@@ -179,40 +220,63 @@ impl Times {
 
     /// An event's time, or a series' upcoming occurrences that are not canceled. `now` is a Unix time in milliseconds.
     pub(crate) fn live(event: &Event, now: i64) -> Result<Self, CommandError> {
-        let series = event
-            .series()
-            .map_err(|error| invalid("event", format!("it has no bookable time: {error}")))?;
-        if let Some(name) = unknown_zone(series) {
-            return Err(invalid("timeZone", Diagnostic::UnknownZone(name).to_string()));
-        }
-        let zone = event.schedule().booking_zone().unwrap_or("UTC");
-        let zone = Zone::iana(zone).ok_or_else(|| {
-            invalid("zone", format!("{zone:?} is not an IANA time zone such as America/Denver"))
-        })?;
-
         let now = now.div_euclid(1000);
-        let (range, from) = if series.is_recurring() {
+        let (range, from) = if event.series().is_ok_and(Series::is_recurring) {
             (timestamp(now)..timestamp(now.saturating_add(HORIZON)), now)
         } else {
             (Timestamp::MIN..Timestamp::MAX, i64::MIN)
         };
-        let mut occurrences = series.occurrences(range, &zone, CLAIMS_MAX).occurrences;
-        occurrences.retain(|occurrence| is_live(series, occurrence));
-        let takes_place = !occurrences.is_empty();
+        let mut slots = all_slots(event, range)?;
+        let takes_place = !slots.is_empty();
 
-        let slot = |occurrence: Occurrence| Slot {
-            start: occurrence.starts_at.as_second(),
-            end: occurrence.ends_at.as_second(),
-            occurrence: occurrence_id(series, &occurrence),
-        };
-        let mut slots: Vec<Slot> =
-            occurrences.into_iter().map(slot).filter(Slot::is_sound).collect();
+        slots.retain(Slot::is_sound);
         slots.sort();
         slots.dedup();
         if slots.is_empty() && takes_place {
             return Err(no_time());
         }
         Ok(Self { slots, from })
+    }
+
+    /// Adds a series' later occurrences at the times that an office has claimed ahead, for the events that `is_own` selects.
+    ///
+    /// A resource's owner makes such a claim before it grants a later request: see [`earlier`](super::collisions::earlier).
+    pub fn keep_ahead(
+        &mut self,
+        event: &Event,
+        register: ResourceBookings<'_>,
+        office: &OfficeId,
+        is_own: impl Fn(&str) -> bool,
+    ) {
+        let Ok(series) = event.series() else { return };
+        let start = self.slots.last().map_or(self.from, |last| last.end);
+        let end = series.last_second().unwrap_or(i64::MAX);
+        if !series.is_recurring() || end <= start {
+            return;
+        }
+
+        for (key, span) in register.overlapping(Span { start, end }) {
+            if register.author(key) == *office
+                && !register.is_given_up(key)
+                && is_own(&register.book(key.book).uid)
+            {
+                self.slots.extend(slots_during(event, span));
+            }
+        }
+        self.slots.sort();
+        self.slots.dedup();
+    }
+
+    /// Adds the slots that `is_missing` selects from other times.
+    pub fn add_from(&mut self, other: Self, is_missing: impl Fn(&Slot) -> bool) {
+        self.slots.extend(other.slots.into_iter().filter(is_missing));
+        self.slots.sort();
+        self.slots.dedup();
+    }
+
+    /// The slots, sorted.
+    pub fn slots(&self) -> &[Slot] {
+        &self.slots
     }
 
     /// No times, past or future.

@@ -1,4 +1,4 @@
-//! Finds what events collide with, for the warnings of writes and the notes in agendas. It also has the rule behind rooms' labels.
+//! Finds what events collide with, for the refusals and warnings of writes and the notes in agendas. It also has the rule behind rooms' labels.
 //!
 //! | A future occurrence collides with | If |
 //! |---|---|
@@ -11,12 +11,14 @@
 //! A policy's meeting can be several series, whose UIDs all begin with the meeting's base UID. It does not collide with itself, nor
 //! with the meeting of a policy that it replaces or that replaces it.
 
+pub mod added;
 pub(crate) mod contests;
+pub mod earlier;
 pub mod meetings;
-pub(crate) mod occupancy;
+pub mod occupancy;
 mod room_names;
 mod rooms;
-pub(crate) mod unclaimed;
+pub mod unclaimed;
 pub mod warnings;
 
 use std::collections::BTreeSet;
@@ -29,12 +31,14 @@ use fasti_events::parsed::Event;
 use fasti_events::schedule::is_all_day;
 use fasti_events::status::Status;
 use fasti_model::{Candidate, CandidateEvent, Collision, CollisionKind, CollisionQuery};
+use fasti_policy::fields::REPLACES;
 use fasti_policy::parts;
 use fasti_replication::replica::Replica;
 use jiff::Timestamp;
 use serde_json::Value;
 
 use super::bookings::{occurrence_id, timestamp};
+use super::record::PolicyRecord;
 use super::{effective, meeting_rooms};
 use crate::State;
 use crate::present::BOOKED;
@@ -123,6 +127,56 @@ struct Occurrences {
     all: Vec<Occurrence>,
     /// The same ones, in the form that is checked.
     candidates: Vec<Candidate>,
+}
+
+impl Occurrences {
+    /// The zone in which the occurrence at this position is in a room.
+    fn zone_in<'z>(&'z self, need: &'z rooms::Need<'_>, position: usize) -> &'z Zone {
+        match &need.zone {
+            Some(zone) if self.candidates[position].floating.is_some() => zone,
+            _ => &self.all[position].zone,
+        }
+    }
+}
+
+/// Visits an event as the office that created it has it.
+fn with_event<T>(
+    state: State<'_>,
+    uid: &str,
+    event: &Event,
+    visit: impl FnOnce(&CheckedEvent<'_>) -> T,
+) -> T {
+    let offices = [office_of(state, uid)];
+    visit(&CheckedEvent { uid, event, offices: &offices, related: &BTreeSet::new() })
+}
+
+/// Visits a record's effective version, and the series of its meeting at all offices. A draft has none.
+fn each_event(record: &PolicyRecord<'_>, mut visit: impl FnMut(&CheckedEvent<'_>)) {
+    let state = record.scope.state;
+    if record.shown_timeline().is_draft {
+        return;
+    }
+    let shown = Event::new(effective::unlabeled(record).into_owned());
+    with_event(state, &record.uid, &shown, &mut visit);
+
+    let meeting_series = meetings::of(record);
+    if meeting_series.is_empty() {
+        return;
+    }
+
+    let mut related = meeting_rooms::succession(state, &record.uid);
+    // A proposal's predecessor is linked only at the approval.
+    let replaced = REPLACES.value(record.working().event.object()).and_then(|id| id.as_str());
+    related.extend(replaced.map(|id| meeting_rooms::base_uid(&fasti_policy::uid(id))));
+
+    for meetings::AttendedSeries { uid, event, offices } in &meeting_series {
+        visit(&CheckedEvent { uid, event, offices, related: &related });
+    }
+}
+
+/// A Unix time in seconds, as messages show it in a zone.
+fn local_text(second: i64, zone: &Zone) -> String {
+    zone.to_local(timestamp(second)).strftime("%Y-%m-%d %H:%M").to_string()
 }
 
 /// Whether `other` is this event, or one of its `related` meetings. Those do not collide with it.

@@ -29,9 +29,10 @@ use fasti_events::responses::Slot;
 use fasti_model::{Attendance, Rsvp};
 use jiff::Timestamp;
 
-pub(super) use self::claimed::{Claimed, claimed_occurrences};
+pub(super) use self::claimed::{Claimed, claimed_occurrences, is_ahead};
 pub use self::invited::{INVITED_MAX, Invited};
 use super::bookings::{is_live, timestamp};
+use super::collisions::occupancy;
 use crate::State;
 
 /// How many unavailable days a response lists.
@@ -60,7 +61,8 @@ pub(crate) fn responses(state: State<'_>, uid: &str, event: &Event) -> Vec<Rsvp>
         match reason_without_claims(state, register, uid, event) {
             Some(reason) => responses.push(declined(reason)),
             None => {
-                responses.extend(booked_responses(register, &invited, uid, event, &declined("")));
+                let base = declined("");
+                responses.extend(booked_responses(state, register, &invited, uid, event, &base));
             }
         }
     }
@@ -96,6 +98,7 @@ fn reason_without_claims(
 
 /// A booked resource's response to the event, and then to each override. `base` names the resource.
 fn booked_responses(
+    state: State<'_>,
     register: ResourceBookings<'_>,
     invited: &Invited,
     uid: &str,
@@ -105,7 +108,7 @@ fn booked_responses(
     let mut claimed = claimed_occurrences(register, uid, event);
     claimed.retain(|one| invited.includes(register.id, &one.occurrence.recurrence_id.to_string()));
 
-    let mut to_event = respond(register, &claimed, base.clone());
+    let mut to_event = respond(state, register, &claimed, base.clone());
     // A long series is booked only some way ahead.
     if to_event.attendance == Attendance::Accepted
         && let Some(last) = claimed.last()
@@ -118,7 +121,7 @@ fn booked_responses(
     let mut responses = vec![to_event];
     for one in claimed.iter().filter(|one| one.occurrence.is_override) {
         let base = Rsvp { occurrence: one.occurrence.recurrence_id.to_string(), ..base.clone() };
-        responses.push(respond(register, std::slice::from_ref(one), base));
+        responses.push(respond(state, register, std::slice::from_ref(one), base));
     }
     responses
 }
@@ -178,13 +181,18 @@ fn response_of(all: &[Rsvp], address: Option<&str>, occurrence: Option<&str>) ->
 }
 
 /// The response to these occurrences, by the table at the top of this file. `base` names the resource.
-fn respond(register: ResourceBookings<'_>, claimed: &[Claimed], base: Rsvp) -> Rsvp {
+fn respond(
+    state: State<'_>,
+    register: ResourceBookings<'_>,
+    claimed: &[Claimed],
+    base: Rsvp,
+) -> Rsvp {
     let state_of = |one: &Claimed| {
         let key = one.claim?;
         // A lower capacity leaves a booking settled, but without its room.
-        let state = booking_state(register, key);
-        let is_excess = state == BookingState::Settled && register.exceeds_capacity(key);
-        Some(if is_excess { BookingState::Displaced } else { state })
+        let status = booking_state(register, key);
+        let is_excess = status == BookingState::Settled && register.exceeds_capacity(key);
+        Some(if is_excess { BookingState::Displaced } else { status })
     };
     if claimed.is_empty() || claimed.iter().any(|one| one.claim.is_none()) {
         let reason = "still booked for another time".into();
@@ -202,8 +210,12 @@ fn respond(register: ResourceBookings<'_>, claimed: &[Claimed], base: Rsvp) -> R
     }
 
     let displaced = lost.iter().find(|one| state_of(one) == Some(BookingState::Displaced));
-    let next_free = displaced.and_then(|one| next_free_time(register, one));
-    let cause = if displaced.is_some() { "taken" } else { "booking canceled" };
+    let next_free = displaced.and_then(|one| next_free_time(state, register, one));
+    let cause = match displaced {
+        Some(_) if register.is_retired() => "retired",
+        Some(_) => "taken",
+        None => "booking canceled",
+    };
     if lost.len() == claimed.len() {
         return Rsvp { attendance: Attendance::Declined, reason: cause.into(), next_free, ..base };
     }
@@ -218,8 +230,12 @@ fn respond(register: ResourceBookings<'_>, claimed: &[Claimed], base: Rsvp) -> R
 }
 
 /// The start of the resource's next free time that fits an occurrence, in that occurrence's zone.
-fn next_free_time(register: ResourceBookings<'_>, displaced: &Claimed) -> Option<String> {
-    let free = register.next_free(displaced.claim?, 1).pop()?;
+fn next_free_time(
+    state: State<'_>,
+    register: ResourceBookings<'_>,
+    displaced: &Claimed,
+) -> Option<String> {
+    let free = occupancy::next_free(state, register, displaced.claim?, 1).pop()?;
     let zone = &displaced.occurrence.zone;
     let time = zone.to_local(timestamp(free.start));
     Some(format!("{} {}", time.strftime("%Y-%m-%d %H:%M"), zone.name()))

@@ -9,6 +9,7 @@ use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_policy::{self as policy, parts};
 
 use super::adoption::Scope;
+use super::effective;
 use super::succession::all_successors;
 use crate::{CalendarState, State};
 
@@ -44,6 +45,12 @@ pub fn series(calendars: &CalendarState, base: &str) -> Vec<String> {
         is_series
     });
     uids
+}
+
+/// The UID of a meeting's policy, given its base UID or that of a series at any office.
+pub fn policy_of(calendars: &CalendarState, meeting: &str) -> Option<String> {
+    let first = series(calendars, &base_uid(meeting)).into_iter().next()?;
+    Some(effective::source(calendars, &first))
 }
 
 /// The base UIDs of the meetings of a policy, its predecessors and its successors. When one supersedes another, its

@@ -5,6 +5,7 @@
 //! | Has booked rooms, and no location | The rooms' names, as its location |
 //! | Lacks a room for some occurrences: a [shortage] | A *label* before its title, such as `[Room taken]` |
 //! | Is a policy's meeting, for which this office chose its own rooms | Those rooms' names, in place of the policy's room |
+//! | Is a policy's meeting, whose room was renamed | The room's present name |
 //!
 //! A room's [`ResourceBookings`] has all its bookings.
 
@@ -22,8 +23,8 @@ use jiff::civil::Date;
 
 use self::shortage::{Expected, Shortage};
 use super::bookings::local_time;
-use super::collisions::contests;
 use super::collisions::occupancy::is_taken;
+use super::collisions::{self, contests};
 use super::invitations::{self, Invited, claimed_occurrences};
 use super::meeting_rooms;
 use crate::State;
@@ -49,6 +50,7 @@ pub fn notes(state: State<'_>, uid: &str, event: &Event, only: Option<ResourceId
     let mut location = None;
     if is_meeting && rooms.is_empty() {
         rooms = rooms_among(state, parts::room(event.object()));
+        location = rooms.first().and_then(|room| new_name(*room, event));
     } else if is_meeting {
         let names: Vec<&str> = rooms.iter().map(|room| &*room.description().name).collect();
         location = Some(names.join(ROOM_SEPARATOR));
@@ -111,6 +113,13 @@ fn last_day_without_room(state: State<'_>, uid: &str) -> Option<Date> {
         .into_iter()
         .filter_map(|room| Shortage::find(state, room, uid, &event, Expected::Always));
     shortages.flat_map(|found| found.days).max()
+}
+
+/// A room's name, if a policy's meeting has an earlier one. The policy's terms keep the name that they were adopted with.
+fn new_name(room: ResourceBookings<'_>, meeting: &Event) -> Option<String> {
+    let name = &room.description().name;
+    let is_shown = collisions::places(meeting.object())?.contains(name);
+    (!is_shown).then(|| name.clone())
 }
 
 /// The rooms that this office uses for a policy's meeting, in place of the policy's own.

@@ -69,6 +69,14 @@ pub fn times(
     // An event without a duration keeps the times that were listed for it.
     let mut times = Times::live(event, now).ok()?;
     let office = state.log.origin().first_key();
+    let source = if let Demand::Inherit(source) = demand { source } else { uid };
+    // A policy's meeting takes over the times of its earlier series, and of its predecessor.
+    let is_own = |other: &str| {
+        let are_meetings = parts::is_meeting(uid) && parts::is_meeting(other);
+        other == uid || other == source || are_meetings
+    };
+    times.keep_ahead(event, register, &office, is_own);
+
     let is_ours = |author: &OfficeId| *author == office;
     let booked = Booked {
         ours: register.occurrences(uid, is_ours),
@@ -89,7 +97,6 @@ pub fn times(
     };
 
     // The occurrences that stay unbooked, because a user here canceled their booking.
-    let source = if let Demand::Inherit(source) = demand { source } else { uid };
     let mut given_up = register.given_up(source, is_ours);
     match demand {
         Demand::Follow | Demand::Inherit(_) => {}

@@ -48,6 +48,7 @@ pub fn book(tx: &mut Transaction<'_>, request: BookRequest) -> Result<ResourceId
     let resource = bookings::find(tx.calendars(), &resource)?;
     check_uid(&uid)?;
     claims::check_caught_up(tx, &resource)?;
+    check_in_use(tx, resource)?;
 
     // A request without slots or an event may name a policy.
     let follows_event = slots.is_empty();
@@ -69,9 +70,13 @@ pub fn book(tx: &mut Transaction<'_>, request: BookRequest) -> Result<ResourceId
         let mut followed = followed_version(tx, &uid, event.as_ref())?;
         followed.extend(zone_patch.clone());
         let followed = Event::new(followed);
-        let times = Times::of(&followed, tx.time())?;
+        let mut times = Times::of(&followed, tx.time())?;
         let room = bookings::register(tx.calendars(), &resource)?;
         room_zones::check(tx.calendars(), room, &uid, &followed)?;
+        let office = tx.log().origin().first_key();
+        times.keep_ahead(&followed, room, &office, |other| other == uid);
+
+        tx.screen_booking(&uid, &followed, resource)?;
         times
     } else {
         Times::explicit(slots)?
@@ -87,12 +92,23 @@ pub fn book(tx: &mut Transaction<'_>, request: BookRequest) -> Result<ResourceId
     Ok(resource)
 }
 
+/// A retired resource has no waiting list, so a confirmation would not help.
+fn check_in_use(tx: &Transaction<'_>, resource: ResourceId) -> Result<(), CommandError> {
+    let register = bookings::register(tx.calendars(), &resource)?;
+    if !register.is_retired() {
+        return Ok(());
+    }
+    let name = &register.description().name;
+    Err(invalid("resource", format!("{name} is retired, and grants no more bookings")))
+}
+
 /// Chooses a resource for a policy's meeting. The UIDs of the meeting's series begin with `base`.
 fn book_meeting(
     tx: &mut Transaction<'_>,
     base: &str,
     resource: ResourceId,
 ) -> Result<(), CommandError> {
+    tx.require_trial()?;
     meeting_rooms::choose(tx, base, resource)?;
     if let Some(series) = rules::meeting_rooms::series(tx.calendars(), base).first() {
         let policy = rules::effective::source(tx.calendars(), series);

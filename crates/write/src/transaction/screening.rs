@@ -4,11 +4,14 @@
 //! state. The tests here are cheap and err toward stopping, and an ordinary edit passes them. It is thus written once, without a copy.
 
 use fasti_base::error::{CommandError, Object};
+use fasti_base::ids::ResourceId;
+use fasti_events::parsed::Event;
 use fasti_policy::effects::{Named, may_need_confirmation};
 use fasti_policy::id_in;
 use fasti_replication::bodies::approval::{Approval, object};
 use fasti_replication::log::graph::Index;
 use fasti_replication::statement::Statement;
+use fasti_state::rules::collisions::added;
 
 use super::Transaction;
 use crate::interpret::EditImpact;
@@ -37,7 +40,28 @@ impl Transaction<'_> {
     }
 
     pub(super) fn screen_edit(&mut self, uid: &str, edit: &EditImpact) -> Result<(), CommandError> {
-        self.stop_if(|_| edit_may_surprise(uid, edit))
+        if self.notes.screening != Screening::Off {
+            self.refresh_bookings();
+        }
+        self.stop_if(|tx| edit_may_surprise(uid, edit) || tx.edit_may_collide(uid, edit))
+    }
+
+    /// Screens a request to book a resource for this version of an event. Its handler calls it before it writes the event.
+    pub(crate) fn screen_booking(
+        &mut self,
+        uid: &str,
+        event: &Event,
+        resource: ResourceId,
+    ) -> Result<(), CommandError> {
+        self.stop_if(|tx| {
+            let Some(room) = tx.calendars.bookings().register(&resource) else { return false };
+            added::may_follow_booking(tx.state(), uid, event, room, tx.time)
+        })
+    }
+
+    /// Stops a rare command whose effects no cheap test can find.
+    pub(crate) fn require_trial(&mut self) -> Result<(), CommandError> {
+        self.stop_if(|_| true)
     }
 
     pub(super) fn screen_statement(&mut self, statement: &Statement) -> Result<(), CommandError> {
@@ -51,6 +75,12 @@ impl Transaction<'_> {
             }
             _ => false,
         })
+    }
+
+    fn edit_may_collide(&self, uid: &str, edit: &EditImpact) -> bool {
+        let before = edit.before.as_ref();
+        !edit.is_own_part
+            && added::may_follow_edit(self.state(), uid, before, &edit.after, self.time)
     }
 
     /// A first proposal takes a published policy out of force. That surprises only if the policy is older than today.

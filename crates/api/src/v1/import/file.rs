@@ -7,6 +7,7 @@
 use axum::body::Bytes;
 use axum::http::StatusCode;
 use fasti_import::{Item, Options, Report, Subject, Summary};
+use fasti_model::command::Resources;
 use serde_json::Value;
 use tokio::sync::{mpsc, oneshot};
 
@@ -58,7 +59,10 @@ pub(super) async fn import_file(
     options.encoding = options.encoding.or(file.charset);
     let upload = Upload { bytes: file.bytes, options, is_preview };
 
-    if upload.options.may_need_confirmation() && !query.dry_run && !app.handle.is_confirmed {
+    // Any event may name or invite a room that is taken.
+    let has_resources = !app.handle.ask(Resources).await?.is_empty();
+    let may_need_confirmation = has_resources || upload.options.may_need_confirmation();
+    if may_need_confirmation && !query.dry_run && !app.handle.is_confirmed {
         let trial = import(app, upload.clone(), &query.as_dry_run()).await?;
         confirmation::require(&trial.report)?;
     }

@@ -18,7 +18,9 @@ fn take_each_choice<T>(
     check: impl Fn(&CardChoice, [OfficeId; 3], [T; 2]),
 ) {
     for nth in 0.. {
-        let Offices { mut world, all } = Offices::new();
+        // From level 6 on, a booking follows every move.
+        let level = if kind == ConflictKind::Moved { Level(5) } else { Level::NEWEST };
+        let Offices { mut world, all } = Offices::at_level(level);
         cause(&mut world, all);
         world.settle();
         let find =
@@ -87,7 +89,7 @@ fn each_choice_about_a_displaced_booking_gives_what_it_showed() {
             add_room(world, denver);
             book(world, denver, "first", &talks()[0]);
             world.settle();
-            book(world, core, "talk", &talk);
+            wait_for_room(world, core, "talk", &talk);
         };
         take_each_choice(ConflictKind::Booking, cause, booked_times, check_booking);
     }

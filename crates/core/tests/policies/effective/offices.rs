@@ -2,6 +2,7 @@
 
 use fasti_base::error::{CommandError, Condition, Object, Written};
 use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
 use fasti_base::person::{Person, PersonRole};
 use fasti_calendar::ical;
 use fasti_events::collection::{CalendarObject, Place};
@@ -26,8 +27,8 @@ pub(crate) struct Offices {
 }
 
 impl Offices {
-    fn published_by(office: usize, author: &str) -> Self {
-        let (mut world, core) = World::new();
+    fn published_by(office: usize, author: &str, level: Level) -> Self {
+        let (mut world, core) = World::at_level(level);
         let denver = world.join_as(core, 2, &[Role::Office]);
         let boston = world.join_as(core, 3, &[Role::Approver, Role::Office]);
         for (one, other) in [(core, denver), (core, boston), (denver, boston)] {
@@ -47,7 +48,14 @@ impl Offices {
     }
 
     pub(crate) fn with_author(office: usize, author: &str) -> Self {
-        let mut offices = Self::published_by(office, author);
+        let mut offices = Self::published_by(office, author, Level::NEWEST);
+        offices.world.settle();
+        offices
+    }
+
+    /// A network that stays at an earlier feature level.
+    pub(crate) fn at_level(level: Level) -> Self {
+        let mut offices = Self::published_by(1, "", level);
         offices.world.settle();
         offices
     }

@@ -2,6 +2,7 @@
 
 use fasti_base::disk::{Table, Write};
 use fasti_base::error::Object;
+use fasti_base::level::Level;
 use fasti_calendar::ical;
 use fasti_model::command::{
     CancelBooking, CopyOwner, ImportCopy, ImportEdit, Observation, Policy, Provenance, RoomClashes,
@@ -11,7 +12,7 @@ use fasti_outbox::agreed;
 use fasti_replication::notice::systems::Filter;
 use serde_json::{Value, json};
 
-use super::{HALL, NONE, Offices, offices};
+use super::{HALL, NONE, Offices, booking, offices, offices_at, publication};
 use crate::common::records::isolate;
 use crate::common::systems::confirm_all;
 
@@ -164,7 +165,7 @@ fn a_typed_room_is_labeled_while_another_event_holds_it() {
         (false, ["typed", "series"]),
     ] {
         if is_held {
-            offices.book_for(1, "Hall", "holder");
+            offices.insist(1, booking("Hall", "holder", &Value::Null));
         } else {
             offices
                 .world
@@ -205,8 +206,8 @@ fn the_label_of_a_typed_room_sends_no_webhook() {
 }
 
 #[test]
-fn a_booking_follows_the_events_creator_and_no_third_office() {
-    let mut offices = offices();
+fn at_level_5_a_booking_follows_the_events_creator_and_no_third_office() {
+    let mut offices = offices_at(Level(5));
     offices.plan(1, "m", "09T0900", 60, "");
     offices.world.settle();
     offices.book_for(0, "Hall", "m");
@@ -243,14 +244,14 @@ fn a_waiting_request_is_labeled_once_the_room_is_known_to_be_taken() {
 }
 
 #[test]
-fn a_meeting_that_is_moved_onto_the_next_gets_a_warning_and_a_label() {
+fn a_meeting_that_is_moved_onto_the_next_needs_a_confirmation_and_gets_a_label() {
     let mut offices = offices();
     offices.publish_meeting("A", "MO", Some("Hall"));
     offices.approve("A", &[]);
     let uid = offices.settled_bookings(None).remove(0).uid;
     let moved =
         json!({"policy_id": "A", "fasti:moved_meetings": {"2024-01-01": "2024-01-08T09:00"}});
-    offices.publish("policy_update", moved).unwrap();
+    offices.insist(1, publication("policy_update", &moved));
     offices.approve("A", &[]);
     let warnings =
         offices.world.ask(offices.all[0], RoomClashes { uid: "policy-A".into() }).unwrap();
@@ -297,7 +298,7 @@ fn a_location_that_follows_its_room_needs_no_approval_of_its_own() {
 #[test]
 fn a_move_from_before_the_upgrade_waits_for_a_user() {
     const MARKER: &str = "bookings follow creators from";
-    let mut offices = offices();
+    let mut offices = offices_at(Level(5));
     let booker = offices.all[0];
     // Like release 0.5, this node follows no creator's move.
     let value = Some(postcard::to_vec(&u32::MAX).unwrap());

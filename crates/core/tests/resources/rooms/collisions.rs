@@ -1,6 +1,7 @@
 //! Writes and agendas name taken rooms and required meetings. January 1, 2024 is a Monday.
 
 use fasti_base::error::Condition;
+use fasti_base::level::Level;
 use fasti_base::person::PersonRole;
 use fasti_base::warning::WarningList as _;
 use fasti_model::command::{
@@ -11,22 +12,11 @@ use fasti_query::Reader;
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::{HALL, NONE, offices};
+use super::{HALL, NONE, at, hour, offices, offices_at};
 use crate::common::records::isolate;
 use crate::policies::effective::offices::Offices;
 
 const FIT: &str = "it overlaps a required meeting of policy FIT";
-
-/// An hour in January 2024. `start` is like `08T09:30`.
-fn hour(start: &str, more: Value) -> Value {
-    let mut event = json!({"title": "Plan", "start": format!("2024-01-{start}:00"), "duration": "PT1H", "timeZone": "Etc/UTC"});
-    event.as_object_mut().unwrap().extend(more.as_object().cloned().unwrap_or_default());
-    event
-}
-
-fn at(place: &str) -> Value {
-    json!({"locations": {"1": {"@type": "Location", "name": place}}})
-}
 
 impl Offices {
     /// The warnings of a write, which its dry run must have too.
@@ -38,6 +28,16 @@ impl Offices {
         let dry = Put::from_reply(predicted.into_predictions().unwrap().remove(0));
         let warnings = self.world.ask(self.all[office], put).unwrap().warnings.texts();
         assert_eq!(dry.unwrap().warnings.texts(), warnings);
+        self.world.settle();
+        warnings
+    }
+
+    /// The warnings of a write that is refused for its room until it is confirmed.
+    fn confirmed(&mut self, office: usize, uid: &str, event: Value) -> Vec<String> {
+        let event = event.as_object().cloned().unwrap();
+        let put = Put { uid: uid.into(), event, condition: Condition::Always };
+        self.refused(office, put.clone());
+        let warnings = self.world.confirm(self.all[office], put).unwrap().warnings.texts();
         self.world.settle();
         warnings
     }
@@ -79,11 +79,11 @@ fn a_location_names_a_room_by_its_whole_name() {
     let mut offices = offices();
     offices.plan(2, "holder", "09T0900", 60, HALL);
     let taken = ["Hall is taken at 2024-01-09 09:30 Etc/UTC"];
-    assert_eq!(offices.warned(0, "typed", hour("09T09:30", at(" hall"))), taken);
+    assert_eq!(offices.confirmed(0, "typed", hour("09T09:30", at(" hall"))), taken);
     assert_eq!(offices.warned(0, "after", hour("09T10:30", at("Hall"))), NONE);
     assert_eq!(offices.warned(0, "other", hour("09T09:30", at("Hall of Fame"))), NONE);
     let moved = ["Hall is taken at 2024-01-09 08:30 Etc/UTC"];
-    assert_eq!(offices.warned(1, "typed", hour("09T08:30", at("Hall"))), moved);
+    assert_eq!(offices.confirmed(1, "typed", hour("09T08:30", at("Hall"))), moved);
     assert_eq!([0, 1, 2].map(|office| offices.marks(office)), [["typed Hall"]; 3]);
     assert_eq!(offices.feed(0, "typed")["title"], "[Room taken] Plan");
     assert_eq!(offices.held("holder"), ["Hall 09T09:00-10:00"]);
@@ -109,7 +109,7 @@ fn an_all_day_free_or_other_offices_event_can_name_a_taken_room() {
         let mut offices = offices();
         offices.plan(2, "holder", "09T0900", 60, HALL);
         let warning = format!("Hall is taken at 2024-01-09 {time} Etc/UTC");
-        assert_eq!(offices.warned(office, "typed", hour("09T09:30", more)), [warning]);
+        assert_eq!(offices.confirmed(office, "typed", hour("09T09:30", more)), [warning]);
         assert_eq!(offices.feed(2, "typed")["title"], "[Room taken] Plan");
         assert_eq!(offices.marks(2), ["typed Hall"]);
     }
@@ -122,7 +122,7 @@ fn of_two_events_that_name_a_room_the_one_that_came_later_is_labeled() {
     assert_eq!(offices.warned(0, "old", hour("08T09:00", at("Hall"))), NONE);
     assert_eq!(offices.warned(1, "stays", hour("09T09:00", at("Hall"))), NONE);
     offices.world.pass(1000);
-    assert_eq!(offices.warned(0, "old", hour("09T09:00", at("Hall"))), taken);
+    assert_eq!(offices.confirmed(0, "old", hour("09T09:00", at("Hall"))), taken);
 
     // A new title is no new claim to the room.
     offices.world.pass(1000);
@@ -146,8 +146,8 @@ fn a_private_location_labels_no_other_event() {
 }
 
 #[test]
-fn a_booking_beyond_a_series_bookings_gets_a_warning_and_labels_that_day() {
-    let mut offices = offices();
+fn at_level_5_a_confirmed_booking_beyond_a_series_claims_labels_that_day() {
+    let mut offices = offices_at(Level(5));
     offices.plan(1, "council", "09T0900", 60, &format!("{HALL}\nRRULE:FREQ=WEEKLY"));
     offices.world.settle_for(10);
 
@@ -156,10 +156,8 @@ fn a_booking_beyond_a_series_bookings_gets_a_warning_and_labels_that_day() {
         json!({"sendTo": {"imip": "mailto:hall@fasti.invalid"}, "roles": {"attendee": true}});
     let gala = json!({"start": "2029-01-09T09:00:00", "participants": {"1": room}});
     assert_eq!(
-        offices.warned(2, "gala", hour("09T09:00", gala)),
-        [
-            "a recurring event that is not booked that far ahead also has Hall at 2029-01-09 09:00 Etc/UTC"
-        ]
+        offices.confirmed(2, "gala", hour("09T09:00", gala)),
+        ["Hall is taken at 2029-01-09 09:00 Etc/UTC"]
     );
     let titles =
         |offices: &Offices| [0, 1, 2].map(|at| offices.feed(at, "council")["title"].take());
@@ -218,13 +216,13 @@ fn of_two_requests_that_await_the_owner_only_the_later_is_labeled() {
 }
 
 #[test]
-fn booking_a_room_that_another_event_names_gets_a_warning() {
+fn booking_a_room_that_another_event_names_needs_a_confirmation() {
     let mut offices = offices();
     assert_eq!(offices.warned(0, "typed", hour("09T09:30", at("Hall"))), NONE);
     let room =
         json!({"sendTo": {"imip": "mailto:hall@fasti.invalid"}, "roles": {"attendee": true}});
     assert_eq!(
-        offices.warned(1, "booker", hour("09T09:00", json!({"participants": {"1": room}}))),
+        offices.confirmed(1, "booker", hour("09T09:00", json!({"participants": {"1": room}}))),
         ["another event has Hall as its location, without a booking, at 2024-01-09 09:00 Etc/UTC"]
     );
 }
@@ -238,7 +236,7 @@ fn no_warning_reveals_the_room_that_a_private_event_names() {
     let room =
         json!({"sendTo": {"imip": "mailto:hall@fasti.invalid"}, "roles": {"attendee": true}});
     let in_hall = |start| hour(start, json!({"participants": {"1": room}}));
-    assert_eq!(offices.warned(0, "first", in_hall("09T09:00")).len(), 1);
+    assert_eq!(offices.confirmed(0, "first", in_hall("09T09:00")).len(), 1);
     assert_eq!(offices.warned(0, "second", in_hall("10T09:00")), NONE);
 }
 
@@ -258,7 +256,7 @@ fn a_booked_series_collides_with_other_bookings_and_not_with_its_own() {
     let taken = ["Hall is taken at 2024-01-16 10:30 Etc/UTC"];
     let mut unnamed = weekly("09T10:30");
     unnamed.as_object_mut().unwrap().shift_remove("locations");
-    assert_eq!(offices.warned(0, "series", unnamed), taken);
+    assert_eq!(offices.confirmed(0, "series", unnamed), taken);
     offices.world.settle_for(10);
     assert_eq!(offices.marks(1), ["series 2024-01-16T10:30:00 Hall"]);
 }

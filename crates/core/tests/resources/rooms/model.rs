@@ -3,7 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use fasti_model::command::Version;
+use fasti_base::error::Condition;
+use fasti_model::command::{Put, Version};
 use fasti_replication::notice::systems::Filter;
 use jiff::ToSpan as _;
 use jiff::civil::{DateTime, date};
@@ -61,7 +62,10 @@ fn held_times_equal_shown_times_and_unmarked_events_never_share_a_room() {
     for step in 0..60 {
         let office = usize::try_from(pick(3)).unwrap();
         let (event, times) = generate(UIDS[office], &mut pick);
-        offices.world.put(offices.all[office], UIDS[office], event);
+        // The meetings are meant to collide.
+        let event = event.as_object().cloned().unwrap();
+        let put = Put { uid: UIDS[office].into(), event, condition: Condition::Always };
+        offices.world.confirm(offices.all[office], put).unwrap();
         planned.insert(UIDS[office], times);
         let bookings = offices.settled_bookings(None);
         for attempt in confirm_all(&mut offices.world, offices.all[2]) {

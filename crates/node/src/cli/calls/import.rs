@@ -223,9 +223,14 @@ impl Job<'_> {
 
     /// Finds the effects that need a confirmation before anything is written. If the user accepts them, `client` confirms its writes.
     fn ask_if_needed(&self, bytes: &[u8], client: &mut Client) -> anyhow::Result<()> {
-        if self.dry_run || client.is_confirmed() || !self.options.may_need_confirmation() {
+        if self.dry_run || client.is_confirmed() {
             return Ok(());
         }
+        // Any event may name or invite a room that is taken.
+        if !self.options.may_need_confirmation() && super::room_zone::all(client)?.is_empty() {
+            return Ok(());
+        }
+
         let dry_run = Self { dry_run: true, ..self.clone() };
         let effects = dry_run.import(bytes, Some(&*client))?.report.effects_to_confirm();
         if !effects.is_empty() {

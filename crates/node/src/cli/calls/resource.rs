@@ -25,8 +25,11 @@ pub(crate) fn call(client: &Client, call: ResourceCall, json: bool) -> anyhow::R
             render(&response, json, |resource| describe(&[resource]))
         }
         ResourceCall::List => render(&client.get("/v1/resources")?, json, list),
-        ResourceCall::Edit { resource, name, terms, owner } => {
-            let body = request_body(client, name, &terms, owner)?;
+        ResourceCall::Edit { resource, name, terms, retired, owner } => {
+            let mut body = request_body(client, name, &terms, owner)?;
+            if let Some(retired) = retired {
+                body["retired"] = json!(retired);
+            }
             let path = format!("/v1/resources/{}", path_segment(&resource));
             render_write(&client.patch(&path, &body)?, json, |resource| describe(&[resource]))
         }
@@ -85,7 +88,11 @@ fn row(resource: &Resource) -> [Cell; 9] {
     };
     [
         cell(&resource.name),
-        cell(&resource.kind),
+        if resource.retired {
+            styled(format!("retired {}", resource.kind), DIM)
+        } else {
+            cell(&resource.kind)
+        },
         cell(capacity.to_string()),
         cell(buffer),
         cell(&resource.owner.name),

@@ -26,6 +26,8 @@ pub(super) struct Resource {
     /// The address under which calendar apps invite it.
     pub(super) address: String,
     pub(super) owner: OwnerView,
+    #[serde(default)]
+    pub(super) retired: bool,
     /// Whether this office owns it.
     pub(super) local: bool,
     /// Absent if its office has announced none.

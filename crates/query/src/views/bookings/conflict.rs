@@ -27,7 +27,7 @@ pub(crate) fn displaced(cx: Context<'_>, register: ResourceBookings<'_>, key: Ke
     let name = state.log.current_name(&booked.author);
     let mut choices = Vec::new();
     if can_move(cx, &booked.uid) {
-        for free in free_times(register, key) {
+        for free in free_times(state, register, key) {
             let effect = format!("move the event to this time and book {resource} ({name} only)");
             choices.push(choice(free.start, effect));
         }

@@ -56,12 +56,13 @@ fn resource_view(
         [
             (Act::Edit, PersonRole::Editor, is_own),
             (Act::Assign, PersonRole::Operator, is_own || log.has_role(Role::Admin)),
-            (Act::Book, PersonRole::Staff, true),
+            (Act::Book, PersonRole::Staff, !register.is_retired()),
         ],
     );
 
     // If Denver and Boston both have a "Board Room", each address also has its resource's ID.
     let is_shared = shared.contains(&address::of_resource(&description.name, None));
     let address = address::of_resource(&description.name, is_shared.then_some(&id));
-    ResourceView { id, description, address, owner: owner(log, &register.owner()), may }
+    let owner = owner(log, &register.owner());
+    ResourceView { id, description, address, owner, retired: register.is_retired(), may }
 }

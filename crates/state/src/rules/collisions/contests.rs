@@ -9,6 +9,7 @@ use fasti_model::Candidate;
 use jiff::civil::Date;
 
 use super::occupancy::{self, Occupant};
+use super::room_names::is_room;
 use super::rooms::{Need, NeededTime};
 use super::{CheckedEvent, related_meetings, unclaimed};
 use crate::State;
@@ -19,6 +20,8 @@ pub(super) struct Contest {
     pub(super) time: NeededTime,
     pub(super) rivals: Vec<Occupant>,
     pub(super) is_taken: bool,
+    /// Whether its event's other occurrences fill the booked room, as when one was moved onto another.
+    pub(super) has_own_rivals: bool,
 }
 
 /// The days on which one of the selected rooms is taken for an occurrence that has no claim.
@@ -36,8 +39,11 @@ pub(crate) fn taken_days(
 
     let mut taken = Vec::new();
     let mut newest_rival = 0;
-    for used in uses.iter().filter(|used| selects(used.room)) {
+    for used in uses.iter().filter(|used| *used.rank.uid == *uid && selects(used.room)) {
         let Some(room) = state.calendars.bookings().register(&used.room) else { continue };
+        if !is_room(room) {
+            continue;
+        }
         let spans: Vec<Span> = used.times.iter().map(|time| time.span).collect();
         let occupants = occupancy::during(state, room, &spans);
 
@@ -71,6 +77,7 @@ pub(super) fn of_need(
 
     // Few events have a rival, and a rank can need the event's history.
     let mut unclaimed_rank = None;
+    let mut own_ends = Vec::new();
     let mut contests = Vec::new();
     for ((time, span), mut rivals) in times.into_iter().zip(spans).zip(occupants) {
         rivals.retain(|rival| !subject.includes(&rival.rank.uid));
@@ -85,7 +92,12 @@ pub(super) fn of_need(
                 !occupancy::blocking(room, span, rank, &rivals).is_empty()
             }
         };
-        contests.push(Contest { time, rivals, is_taken });
+
+        own_ends.retain(|end| *end > time.span.start);
+        let capacity = room.description().terms.capacity as usize;
+        let has_own_rivals = need.is_booking() && own_ends.len() >= capacity;
+        own_ends.push(time.span.end);
+        contests.push(Contest { time, rivals, is_taken, has_own_rivals });
     }
     contests
 }

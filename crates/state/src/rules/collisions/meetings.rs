@@ -53,6 +53,12 @@ pub fn schedules(state: State<'_>, query: &OfficeSchedules) -> Vec<OfficeSchedul
     query.addresses.iter().map(of_user).collect()
 }
 
+/// The series of a policy's meeting that take place at any office.
+pub fn at_any_office(state: State<'_>, policy: &str) -> Vec<Event> {
+    let Some(record) = PolicyRecord::now(state, policy).existing() else { return Vec::new() };
+    of(&record).into_iter().map(|series| series.event).collect()
+}
+
 /// The IDs of the policies that require a meeting of any of these offices during an occurrence, after a Unix time in seconds.
 pub(super) fn overlapping(
     state: State<'_>,

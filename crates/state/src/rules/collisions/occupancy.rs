@@ -1,17 +1,17 @@
-//! Decides who has a room. Labels, warnings and the notes in agendas all follow this rule:
+//! Decides who has a room. Refusals, free times, labels, warnings and the notes in agendas all follow this rule:
 //!
 //! **Every occurrence that calendars show in a room occupies it. The room is *taken* for an occurrence if those with a lower
 //! [`Rank`] fill its capacity.**
 //!
-//! For example, a weekly meeting is booked 400 days ahead, and a gala books the same hour 14 months ahead. The gala's claim is
-//! held and the meeting has none yet, so the room is taken for the meeting on that day.
+//! For example, a user has typed "Hall" as the location of a gala, and a weekly meeting has booked the Hall for that hour. Its claim
+//! ranks lower than a location, so the room is taken for the gala.
 //!
 //! [`unclaimed`] finds the occurrences without a claim. A displaced claim occupies nothing. Neither does a private event's
 //! location, which a label on another event would reveal.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 
-use fasti_booking::{BookingState, Key, ResourceBookings, Span, booking_state};
+use fasti_booking::{BookingState, Key, Load, ResourceBookings, Span, Usage, booking_state};
 
 use super::unclaimed;
 use crate::State;
@@ -19,13 +19,59 @@ use crate::calendars::located::{Basis, Rank};
 
 /// The claims around each of so many times are looked up separately. Later times need one lookup, as few claims are that far ahead.
 const SEPARATE_LOOKUPS: usize = 64;
+/// How far ahead to search for free times, in seconds. The short range is tried first, because a busy room has hundreds of
+/// bookings in a quarter of a year.
+const SEARCH_RANGES: [i64; 2] = [4 * 86_400, 92 * 86_400];
 
 /// One occurrence in a room.
 #[derive(Clone)]
 pub(crate) struct Occupant {
     pub(crate) rank: Rank,
     pub(crate) claim: Option<Key>,
-    span: Span,
+    pub(super) span: Span,
+    /// Its time with the room's buffers.
+    reach: Span,
+}
+
+/// The longest times within a span at which another event can have a resource.
+pub fn free(state: State<'_>, room: ResourceBookings<'_>, within: Span) -> Vec<Span> {
+    free_except(state, room, within, &|_| false)
+}
+
+/// Up to `count` next times at which a displaced claim fits. Empty if the claim only awaits a grant.
+pub fn next_free(
+    state: State<'_>,
+    room: ResourceBookings<'_>,
+    key: Key,
+    count: usize,
+) -> Vec<Span> {
+    if room.state(key).is_none() {
+        return Vec::new();
+    }
+    let wanted = room.span(key);
+    let length = wanted.end - wanted.start;
+    let gaps = next_gaps(state, room, wanted, count, &|_| false).into_iter();
+    gaps.map(|gap| Span { start: gap.start, end: gap.start + length }).collect()
+}
+
+/// Up to `count` free times from the start of a span on that are at least as long. The events that `is_own` selects take no time.
+pub(super) fn next_gaps(
+    state: State<'_>,
+    room: ResourceBookings<'_>,
+    wanted: Span,
+    count: usize,
+    is_own: &dyn Fn(&str) -> bool,
+) -> Vec<Span> {
+    let mut gaps = Vec::new();
+    for ahead in SEARCH_RANGES {
+        gaps = free_except(state, room, Span { end: wanted.end + ahead, ..wanted }, is_own);
+        gaps.retain(|gap| gap.end - gap.start >= wanted.end - wanted.start);
+        if gaps.len() >= count {
+            break;
+        }
+    }
+    gaps.truncate(count);
+    gaps
 }
 
 /// For each of these times, which are sorted by start, the occupants that it collides with. They include its own event.
@@ -38,6 +84,17 @@ pub(crate) fn during(
     search.add_claims();
     search.add_unclaimed(state);
     search.found
+}
+
+/// The occupants without a claim that collide with any of these times, which are sorted by start.
+pub(super) fn unclaimed_during(
+    state: State<'_>,
+    room: ResourceBookings<'_>,
+    times: &[Span],
+) -> Vec<Occupant> {
+    let mut search = Search::new(room, times);
+    search.add_unclaimed(state);
+    search.found.into_iter().flatten().collect()
 }
 
 /// The occupants that leave an event of this rank no room during a span. Empty if it fits.
@@ -53,21 +110,8 @@ pub(super) fn blocking<'o>(
 
 /// Whether some occupants use the room's whole capacity at any moment of a span.
 pub(super) fn is_full(room: ResourceBookings<'_>, span: Span, occupants: &[&Occupant]) -> bool {
-    let gap = gap(room);
-    let edges = occupants
-        .iter()
-        .filter(|other| other.rank.basis != Basis::NamedPrivately)
-        .flat_map(|other| [(other.span.start.max(span.start), 1), (other.span.end + gap, -1)]);
-    // At the same moment, ends sort before starts.
-    let mut edges: Vec<(i64, i64)> = edges.collect();
-    edges.sort_unstable();
-
-    let capacity = i64::from(room.description().terms.capacity);
-    let mut in_use = 0;
-    edges.into_iter().any(|(_, change)| {
-        in_use += change;
-        in_use >= capacity
-    })
+    let terms = room.description().terms;
+    load(occupants.iter().copied()).peak(span.with_buffers(terms)) >= terms.capacity
 }
 
 /// Whether the room is taken for the occurrence that has this claim. Only other claims can rank lower.
@@ -84,9 +128,7 @@ pub(crate) fn is_taken(room: ResourceBookings<'_>, key: Key) -> bool {
 
             let rivals =
                 search.found.iter().flatten().filter(|other| other.rank.uid != own.rank.uid);
-            // The owner goes by the buffers that each holder got, which may have changed since.
-            let is_held = !room.fits(own.span, |other| room.is_given_up(other));
-            is_held || !blocking(room, own.span, &own.rank, rivals).is_empty()
+            !blocking(room, own.span, &own.rank, rivals).is_empty()
         }
     }
 }
@@ -100,13 +142,31 @@ pub(super) fn claimant(room: ResourceBookings<'_>, key: Key) -> Option<Occupant>
     };
     let booking = room.book(key.book);
     let rank = Rank { basis, since: booking.time, uid: booking.uid.as_str().into() };
-    booking.counts.then(|| Occupant { rank, claim: Some(key), span: room.span(key) })
+    let span = room.span(key);
+    booking.counts.then(|| Occupant { rank, claim: Some(key), span, reach: room.reach(key) })
 }
 
-/// The seconds that the room's buffers keep free between two events.
-fn gap(room: ResourceBookings<'_>) -> i64 {
-    let terms = &room.description().terms;
-    i64::from(terms.before) + i64::from(terms.after)
+fn free_except(
+    state: State<'_>,
+    room: ResourceBookings<'_>,
+    within: Span,
+    is_own: &dyn Fn(&str) -> bool,
+) -> Vec<Span> {
+    if room.is_retired() {
+        return Vec::new();
+    }
+    let occupants = during(state, room, &[within]);
+    let others = occupants.iter().flatten().filter(|occupant| !is_own(&occupant.rank.uid));
+    load(others).free(within, room.description().terms)
+}
+
+fn load<'o>(occupants: impl Iterator<Item = &'o Occupant>) -> Load {
+    let shown = occupants.filter(|occupant| occupant.rank.basis != Basis::NamedPrivately);
+    Load::of(shown.map(|Occupant { rank, span, reach, .. }| Usage {
+        uid: &rank.uid,
+        span: *span,
+        reach: *reach,
+    }))
 }
 
 /// Collects the occupants that collide with each of some times.
@@ -128,31 +188,39 @@ impl<'a, 't> Search<'a, 't> {
     fn add_claims(&mut self) {
         let (near, far) = self.times.split_at(self.times.len().min(SEPARATE_LOOKUPS));
         let ranges = near.iter().copied().chain(far.iter().copied().reduce(Span::hull));
-        let claims: BTreeSet<(Key, Span)> =
-            ranges.flat_map(|range| self.room.overlapping(self.padded(range))).collect();
+        let terms = self.room.description().terms;
+        let mut claims = BTreeMap::new();
+        for range in ranges {
+            let slots = self.room.overlapping(self.with_gap(range)).into_iter();
+            claims.extend(slots.map(|(key, span)| (key, span.with_buffers(terms))));
+            // A held claim keeps the buffers that it got, which may have changed since.
+            claims.extend(self.room.holding(range.with_buffers(terms)));
+        }
 
-        for (key, span) in claims {
-            let positions = self.colliding(span);
-            if !positions.is_empty()
+        for (key, reach) in claims {
+            if !self.colliding(reach).is_empty()
                 && let Some(occupant) = claimant(self.room, key)
             {
-                self.add(&positions, &occupant);
+                self.add(&self.colliding(occupant.reach), &occupant);
             }
         }
     }
 
     fn add_unclaimed(&mut self, state: State<'_>) {
         let Some(whole) = self.times.iter().copied().reduce(Span::hull) else { return };
+        let whole = self.with_gap(whole);
         let room = self.room.id;
-        for uid in state.calendars.located().near(room, self.padded(whole)) {
-            let uses = unclaimed::of_event(state, uid).unwrap_or_default();
-            let Some(used) = uses.iter().find(|used| used.room == room) else { continue };
+        let terms = self.room.description().terms;
 
-            for time in &used.times {
-                let positions = self.colliding(time.span);
+        let events = unclaimed::near(state, room, whole);
+        for used in events.iter().flat_map(|uses| uses.iter()).filter(|used| used.room == room) {
+            let spans = used.times.iter().map(|time| time.span);
+            for span in spans.take_while(|span| span.start < whole.end) {
+                let reach = span.with_buffers(terms);
+                let positions = self.colliding(reach);
                 if !positions.is_empty() {
                     let rank = used.rank.clone();
-                    self.add(&positions, &Occupant { rank, claim: None, span: time.span });
+                    self.add(&positions, &Occupant { rank, claim: None, span, reach });
                 }
             }
         }
@@ -164,16 +232,22 @@ impl<'a, 't> Search<'a, 't> {
         }
     }
 
-    /// The positions of the times that a span collides with.
-    fn colliding(&self, span: Span) -> Vec<usize> {
-        let span = self.padded(span);
+    /// The positions of the times whose buffers an occupant's `reach` overlaps.
+    fn colliding(&self, reach: Span) -> Vec<usize> {
+        let terms = self.room.description().terms;
+        let span = Span {
+            start: reach.start.saturating_sub(terms.after.into()),
+            end: reach.end.saturating_add(terms.before.into()),
+        };
         let first = self.times.partition_point(|time| time.start + self.longest <= span.start);
         let end = self.times.partition_point(|time| time.start < span.end);
         (first..end).filter(|position| self.times[*position].overlaps(span)).collect()
     }
 
-    fn padded(&self, span: Span) -> Span {
-        let gap = gap(self.room);
+    /// A span with the time that the room's buffers keep free between two events, on both sides.
+    fn with_gap(&self, span: Span) -> Span {
+        let terms = self.room.description().terms;
+        let gap = i64::from(terms.before) + i64::from(terms.after);
         Span { start: span.start.saturating_sub(gap), end: span.end.saturating_add(gap) }
     }
 }

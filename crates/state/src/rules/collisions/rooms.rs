@@ -11,7 +11,9 @@ use fasti_calendar::Zone;
 use fasti_events::parsed::Event;
 use fasti_events::place::says_when;
 use fasti_events::privacy::is_shared;
+use fasti_events::time_fields;
 use fasti_model::Candidate;
+use fasti_policy::fields::MEETING;
 use fasti_policy::parts;
 use jiff::Timestamp;
 
@@ -35,11 +37,12 @@ pub(super) struct Need<'a> {
 }
 
 /// The occurrences for which an event books a room, or is about to.
-enum Booking {
-    /// Those that invite it.
-    Invited(Invited),
-    /// All but these, whose bookings a user canceled.
-    AllBut(BTreeSet<String>),
+#[derive(Default)]
+struct Booking {
+    /// If the event invites the room, only the occurrences that do. Otherwise all.
+    invited: Option<Invited>,
+    /// Except these, whose bookings a user canceled.
+    canceled: BTreeSet<String>,
 }
 
 /// An occurrence in a room.
@@ -51,8 +54,15 @@ pub(super) struct NeededTime {
     pub(super) claim: Option<Key>,
 }
 
-/// The rooms that an event books or names.
+/// The rooms that an event books or names. An ordinary event gets no label or mark for its vehicles and people.
 pub(super) fn needs<'a>(state: State<'a>, subject: &CheckedEvent<'_>) -> Vec<Need<'a>> {
+    let mut needs = all_needs(state, subject);
+    needs.retain(|need| is_room(need.room) || parts::is_meeting(subject.uid));
+    needs
+}
+
+/// The resources that an event books, and the rooms that it names.
+pub(super) fn all_needs<'a>(state: State<'a>, subject: &CheckedEvent<'_>) -> Vec<Need<'a>> {
     let calendars = state.calendars;
     let bookings = calendars.bookings();
     if bookings.registers().next().is_none() {
@@ -86,7 +96,13 @@ pub(super) fn edited_at(event: &Event) -> i64 {
     updated.map_or(0, Timestamp::as_millisecond)
 }
 
-impl Need<'_> {
+impl<'a> Need<'a> {
+    /// The need of an event that a request is about to book a resource for. Without a zone of its own, it is booked in UTC.
+    pub(super) fn requested(room: ResourceBookings<'a>) -> Self {
+        let booking = Some(Booking::default());
+        Self { room, booking, names: BTreeSet::new(), zone: Some(Zone::utc()) }
+    }
+
     /// Whether the event books the room, or is about to.
     pub(super) fn is_booking(&self) -> bool {
         self.booking.is_some()
@@ -120,12 +136,11 @@ impl Need<'_> {
     pub(super) fn rank(&self, state: State<'_>, subject: &CheckedEvent<'_>) -> Rank {
         let CheckedEvent { uid, event, .. } = *subject;
         let room = self.room;
-        let first_booked_at = self.claims(uid).map(|claim| room.book(claim.book).time).min();
         let furthest = self.claims(uid).max_by_key(|claim| room.span(*claim));
         let is_waiting =
             furthest.is_some_and(|claim| booking_state(room, claim) == BookingState::Displaced);
 
-        let (basis, since) = match first_booked_at {
+        let (basis, since) = match self.booked_at(state, subject) {
             Some(time) if is_waiting => (Basis::Waiting, time),
             Some(time) => (Basis::Booked, time),
             // It is about to book the room.
@@ -134,6 +149,25 @@ impl Need<'_> {
             None => (Basis::Named, placed_at(state, uid)),
         };
         Rank { basis, since, uid: uid.into() }
+    }
+
+    /// The Unix time in milliseconds since which an event has asked for the room at its present times. A move is a new request.
+    fn booked_at(&self, state: State<'_>, subject: &CheckedEvent<'_>) -> Option<i64> {
+        let uid = subject.uid;
+        let room = self.room;
+        if !parts::is_meeting(uid) {
+            let first_booking = self.claims(uid).map(|claim| room.book(claim.book).time).min()?;
+            let last_move = written_at(state, uid, time_fields::is_of_series);
+            return Some(first_booking.max(last_move.unwrap_or(0)));
+        }
+
+        // A meeting keeps its rank when an amendment or a stay begins another series.
+        let is_schedule = |path: &str| {
+            path == "start" || path.contains(MEETING.name) || path.starts_with(&MEETING.path())
+        };
+        let scheduled = written_at(state, parts::parent(subject.event.object())?, is_schedule);
+        let first_booking = room.books(&base_uid(uid)).map(|book| room.book(book).time).min();
+        first_booking.max(scheduled)
     }
 
     /// Gives a claim to the times that lie within it. Only a settled claim replaces another. `times` are sorted by start.
@@ -152,11 +186,10 @@ impl Need<'_> {
 
     fn includes(&self, occurrence: &Candidate) -> bool {
         let id = &occurrence.recurrence_id;
-        let is_booked = match &self.booking {
-            Some(Booking::Invited(invited)) => invited.includes(self.room.id, id),
-            Some(Booking::AllBut(released)) => !released.contains(id),
-            None => false,
-        };
+        let is_booked = self.booking.as_ref().is_some_and(|Booking { invited, canceled }| {
+            let is_invited = |invited: &Invited| invited.includes(self.room.id, id);
+            invited.as_ref().is_none_or(is_invited) && !canceled.contains(id)
+        });
         is_booked || occurrence.places.iter().any(|place| self.names.contains(&folded(place)))
     }
 
@@ -170,7 +203,7 @@ impl Need<'_> {
     }
 }
 
-/// The rooms that an event books, or is about to.
+/// The resources that an event books, or is about to.
 fn booked<'a>(state: State<'a>, subject: &CheckedEvent<'_>) -> Vec<Need<'a>> {
     let calendars = state.calendars;
     let CheckedEvent { uid, event, .. } = *subject;
@@ -188,18 +221,15 @@ fn booked<'a>(state: State<'a>, subject: &CheckedEvent<'_>) -> Vec<Need<'a>> {
 
     let mut needs = Vec::new();
     for room in ids.iter().filter_map(|id| bookings.register(id)) {
-        // An ordinary event's vehicles and people are not checked.
-        if !is_meeting && !is_room(room) {
-            continue;
-        }
-
-        let booking = if invited.contains(&room.id) {
-            Booking::Invited(Invited::of(calendars, uid, event))
-        } else {
-            Booking::AllBut(canceled_occurrences(room, uid))
+        let is_booked = bookings.is_booked(&room.id, uid);
+        let is_invited = invited.contains(&room.id);
+        // An invitation without claims may ask for all of its occurrences again.
+        let is_renewed = is_invited && !is_booked;
+        let booking = Booking {
+            invited: is_invited.then(|| Invited::of(calendars, uid, event)),
+            canceled: if is_renewed { BTreeSet::new() } else { canceled_occurrences(room, uid) },
         };
         // An event that was booked without a zone is booked in UTC.
-        let is_booked = bookings.is_booked(&room.id, uid);
         let zone = if is_booked { Some(Zone::utc()) } else { zone_of(calendars, room) };
         needs.push(Need { room, booking: Some(booking), names: BTreeSet::new(), zone });
     }
@@ -217,7 +247,7 @@ fn rooms_of_meeting(state: State<'_>, meeting: &CheckedEvent<'_>) -> Vec<Resourc
 }
 
 /// The occurrences whose bookings a user canceled, and that no office holds a claim for.
-fn canceled_occurrences(room: ResourceBookings<'_>, uid: &str) -> BTreeSet<String> {
+pub(super) fn canceled_occurrences(room: ResourceBookings<'_>, uid: &str) -> BTreeSet<String> {
     let canceled = room.given_up(uid, |_| true);
     let claimed = room.occurrences(uid, |_| true);
     &canceled - &claimed
@@ -234,6 +264,11 @@ fn placed_at(state: State<'_>, uid: &str) -> i64 {
         let is_time = says_when(path) && is_shared(path);
         is_time || path.contains("locations")
     };
-    let edit = history::last_writer(state, uid, is_placement);
-    edit.map_or(i64::MAX, |at| state.log.graph().node(at).time)
+    written_at(state, uid, is_placement).unwrap_or(i64::MAX)
+}
+
+/// The Unix time in milliseconds of the last edit of the selected fields.
+fn written_at(state: State<'_>, uid: &str, selects: impl Fn(&str) -> bool) -> Option<i64> {
+    let edit = history::last_writer(state, uid, selects)?;
+    Some(state.log.graph().node(edit).time)
 }

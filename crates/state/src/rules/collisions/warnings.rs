@@ -1,8 +1,7 @@
 //! Describes the collisions of whole events and policies, as warnings for writes and reviews.
 //!
-//! An occurrence collides with a room that is taken, with a meeting that a policy requires, or with an event that is in its booked
-//! room without a claim, such as one that only names that room as its location. A warning names a room or a policy's ID, and never
-//! another event.
+//! An occurrence collides with a room that is taken, with a meeting that a policy requires, or with an event that only names its
+//! booked room as its location. A warning names a room or a policy's ID, and never another event.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,20 +11,19 @@ use fasti_calendar::Zone;
 use fasti_events::parsed::Event;
 use fasti_model::CollisionKind;
 use fasti_policy as policy;
-use fasti_policy::fields::REPLACES;
 use jiff::Timestamp;
 
 use super::contests::{self, Contest};
 use super::rooms::Need;
 use super::{
-    CheckedEvent, Occurrences, ROOM_HORIZON, can_collide, meetings, occupancy, occurrences,
-    office_of, rooms,
+    CheckedEvent, Occurrences, ROOM_HORIZON, can_collide, each_event, local_text, meetings,
+    occupancy, occurrences, rooms, with_event,
 };
 use crate::State;
 use crate::calendars::located::Basis;
 use crate::rules::bookings::{HORIZON, timestamp};
 use crate::rules::record::PolicyRecord;
-use crate::rules::{effective, meeting_rooms, policies};
+use crate::rules::{effective, policies};
 
 /// The limit on the collisions that one command lists.
 const WARNINGS_MAX: usize = 20;
@@ -55,8 +53,6 @@ enum Obstacle {
     Collision(CollisionKind),
     /// Another event names the booked room as its location.
     TypedRoom,
-    /// Another event books the same room, but has not claimed this time yet.
-    LaterOccurrence,
 }
 
 /// The state that events are checked against.
@@ -143,7 +139,7 @@ pub fn of_typed_rooms(state: State<'_>, uid: &str, now: i64) -> Option<TypedRoom
 
     let event = effective::scheduled(state, uid)?;
     let mut found = of_event(Finder::new(state, now)?, uid, &event);
-    found.retain(|(kind, _), _| !matches!(kind, Obstacle::Collision(_)));
+    found.retain(|(kind, _), _| *kind == Obstacle::TypedRoom);
 
     let mut starts = BTreeSet::new();
     for ((_, room), times) in &found {
@@ -214,37 +210,14 @@ fn of_edited(finder: Finder<'_>, record: &PolicyRecord<'_>) -> Vec<String> {
 
 /// The collisions of a record's effective version, and of its meetings at all offices.
 fn of_version(finder: Finder<'_>, record: &PolicyRecord<'_>) -> Found {
-    let uid = &record.uid;
-    if record.shown_timeline().is_draft {
-        return Found::new();
-    }
-    let mut found = of_event(finder, uid, &Event::new(effective::unlabeled(record).into_owned()));
-
-    let meeting_series = meetings::of(record);
-    if meeting_series.is_empty() {
-        return found;
-    }
-
-    let mut related = meeting_rooms::succession(finder.state, uid);
-    // A proposal's predecessor is linked only at the approval.
-    let replaced = REPLACES.value(record.working().event.object()).and_then(|id| id.as_str());
-    related.extend(replaced.map(|id| meeting_rooms::base_uid(&policy::uid(id))));
-
-    for series in meeting_series {
-        let meetings::AttendedSeries { uid, event, offices } = &series;
-        collect(finder, &CheckedEvent { uid, event, offices, related: &related }, &mut found);
-    }
+    let mut found = Found::new();
+    each_event(record, |subject| collect(finder, subject, &mut found));
     found
 }
 
 fn of_event(finder: Finder<'_>, uid: &str, event: &Event) -> Found {
-    let offices = [office_of(finder.state, uid)];
     let mut found = Found::new();
-    collect(
-        finder,
-        &CheckedEvent { uid, event, offices: &offices, related: &BTreeSet::new() },
-        &mut found,
-    );
+    with_event(finder.state, uid, event, |subject| collect(finder, subject, &mut found));
     found
 }
 
@@ -284,22 +257,11 @@ fn collect_for_room(
     let Finder { state, now } = finder;
     let description = need.room.description();
     let contests = contests::of_need(need, state, subject, &upcoming.candidates, now);
-    let mut own_ends = Vec::new();
     for contest in &contests {
         let span = contest.time.span;
-        // An event's own occurrences overlap if one was moved onto another.
-        own_ends.retain(|end| *end > span.start);
-        let has_own_rivals =
-            need.is_booking() && own_ends.len() >= description.terms.capacity as usize;
-        own_ends.push(span.end);
-
-        let is_taken = contest.is_taken || has_own_rivals;
+        let is_taken = contest.is_taken || contest.has_own_rivals;
         let obstacles = is_taken.then_some(Obstacle::Collision(CollisionKind::Room));
-        let position = contest.time.position;
-        let zone = match &need.zone {
-            Some(zone) if upcoming.candidates[position].floating.is_some() => zone,
-            _ => &upcoming.all[position].zone,
-        };
+        let zone = upcoming.zone_in(need, contest.time.position);
         for obstacle in obstacles.into_iter().chain(outranked(need, contest)) {
             let starts = found.entry((obstacle, description.name.clone())).or_default();
             starts.insert(timestamp(span.start), zone.clone());
@@ -320,7 +282,9 @@ fn outranked(need: &Need<'_>, contest: &Contest) -> Option<Obstacle> {
     } else if contest.is_taken {
         None
     } else {
-        (has(Basis::Booked) || has(Basis::Waiting)).then_some(Obstacle::LaterOccurrence)
+        // The room's owner will claim this time for a series that is not booked that far ahead.
+        let is_promised = has(Basis::Booked) || has(Basis::Waiting);
+        is_promised.then_some(Obstacle::Collision(CollisionKind::Room))
     }
 }
 
@@ -329,13 +293,10 @@ fn describe(found: &Found) -> Vec<String> {
     let mut lines = Vec::new();
     for ((kind, name), starts) in found {
         let Some((first, zone)) = starts.first_key_value() else { continue };
-        let first = format!("{} {}", zone.to_local(*first).strftime("%Y-%m-%d %H:%M"), zone.name());
+        let first = format!("{} {}", local_text(first.as_second(), zone), zone.name());
         let obstacle = match kind {
             Obstacle::TypedRoom => {
                 format!("another event has {name} as its location, without a booking,")
-            }
-            Obstacle::LaterOccurrence => {
-                format!("a recurring event that is not booked that far ahead also has {name}")
             }
             Obstacle::Collision(kind) => kind.describe(name),
         };

@@ -1,4 +1,5 @@
-//! Events that an office moved away from a booking that it may not release.
+//! Events that an office moved away from a booking that it may not release, below level 6. From that level on, a booking follows
+//! every move.
 //!
 //! For example, Boston books a room for a meeting, and Denver moves the meeting. Only Boston and the office that owns the room may
 //! release that booking. It stays until a user decides. If Denver created the meeting, Boston's node moves the booking by itself.
@@ -18,7 +19,7 @@ use std::collections::BTreeSet;
 use fasti_base::ids::OfficeId;
 use fasti_base::level::Level;
 use fasti_base::person::SYSTEM_PREFIX;
-use fasti_booking::ResourceBookings;
+use fasti_booking::{EARLIER_BOOKING_LEVEL, ResourceBookings};
 use fasti_events::origin::is_invited_elsewhere;
 use fasti_events::place::says_when;
 use fasti_events::privacy::is_shared;
@@ -169,7 +170,7 @@ fn last_moves(
     let graph = state.log.graph();
     let mut books = Vec::new();
     for book in register.books(uid).map(|at| register.book(at)) {
-        if book.author == *office && !register.only_releases_others(&book) {
+        if book.author == *office && !book.is_extension() && !register.only_releases_others(&book) {
             books.push(book.at);
         }
     }
@@ -179,6 +180,7 @@ fn last_moves(
     let unseen = newest_first.filter(|at| !graph.is_ancestor(*at, &last_books));
     let mut moves = tips(graph, unseen.filter(|at| is_move(graph, *at)));
     moves.retain(|at| state.log.origin_of(*at).first_key() != *office);
+    moves.retain(|at| state.log.levels().at(graph, &[*at]) < EARLIER_BOOKING_LEVEL);
 
     // A room that another system invited moves with that system's meeting, whichever office imports the move.
     let is_by_system =

@@ -12,7 +12,7 @@ use fasti_events::parsed::Event;
 use fasti_replication::bodies::resource::CLAIMS_MAX;
 use jiff::Timestamp;
 
-use crate::rules::bookings::{is_live, timestamp};
+use crate::rules::bookings::{HORIZON, is_live, timestamp};
 
 /// An occurrence that takes place.
 pub(crate) struct Claimed {
@@ -57,8 +57,23 @@ pub(crate) fn claimed_occurrences(
         }
     }
 
+    // A series has no claims between its regular ones and one that was made ahead of a later request.
+    if series.is_recurring() && keys.iter().any(|key| is_ahead(register, *key)) {
+        let regular = keys.iter().filter(|key| !is_ahead(register, **key));
+        let booked_until = regular.map(|key| register.span(*key).end).max().unwrap_or(i64::MIN);
+        claimed.retain(|one| {
+            one.claim.is_some() || one.occurrence.starts_at.as_second() < booked_until
+        });
+    }
+
     separate_shared_claims(register, &keys, &mut claimed);
     claimed
+}
+
+/// Whether the owner made a claim for its office, or it lay beyond the horizon when it was made.
+pub(crate) fn is_ahead(register: ResourceBookings<'_>, key: Key) -> bool {
+    let booking = register.book(key.book);
+    booking.is_extension() || register.span(key).start >= booking.time.div_euclid(1000) + HORIZON
 }
 
 /// From the moment when a series was last booked to the end of its last claim. Unlike "from now on", this needs no clock.

@@ -1,10 +1,11 @@
 //! Finds the occurrences of an event that lack their room, and words the label for the event's title.
 //!
-//! A [`Key`](fasti_booking::Key) names one claim of a booking. An occurrence lacks its room in three cases:
+//! A [`Key`](fasti_booking::Key) names one claim of a booking. An occurrence lacks its room in these cases:
 //!
 //! | Case | Label |
 //! |---|---|
 //! | Its claim lost the time to another event | [`TAKEN`] |
+//! | The room was retired before its claim | [`UNBOOKED`] |
 //! | A user canceled its booking, but it still [expects](Expected) the room | [`UNBOOKED`] |
 //! | It moved, and a user must decide whether the booking moves too | [`UNBOOKED`] |
 //!
@@ -13,7 +14,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::ids::OfficeId;
-use fasti_booking::ResourceBookings;
+use fasti_booking::{ClaimState, ResourceBookings, Why};
 use fasti_calendar::{Occurrence, Series};
 use fasti_events::parsed::Event;
 use fasti_events::room_label::{self, TAKEN, UNBOOKED};
@@ -24,7 +25,7 @@ use crate::State;
 use crate::rules::bookings::occurrence_id;
 use crate::rules::collisions::occupancy::is_taken;
 use crate::rules::conflicts::moved;
-use crate::rules::invitations::{Claimed, Invited, claimed_occurrences};
+use crate::rules::invitations::{Claimed, Invited, claimed_occurrences, is_ahead};
 
 /// The occurrences of an event that lack a room.
 pub(super) struct Shortage {
@@ -58,7 +59,7 @@ impl Shortage {
             bookers.iter().any(|office| moved::may_await_user(state, room, uid, office));
         let canceled = room.given_up(uid, |_| true);
 
-        // Most events are in none of the three cases, which spares listing their occurrences.
+        // Most events are in none of these cases, which spares listing their occurrences.
         if !awaits_move_decision
             && canceled.is_empty()
             && !live_claims().any(|key| is_taken(room, key))
@@ -75,6 +76,9 @@ impl Shortage {
         let mut opening = TAKEN;
         for Claimed { occurrence, claim } in &occurrences {
             if let Some(key) = claim.filter(|key| !room.is_given_up(*key)) {
+                if room.state(key) == Some(ClaimState::Out(Why::Retired)) {
+                    opening = UNBOOKED;
+                }
                 if is_taken(room, key) {
                     days.push(occurrence.start.date());
                 }
@@ -97,7 +101,11 @@ impl Shortage {
             }
         }
 
-        let is_total = days.len() == occurrences.len();
+        // A few claims ahead say nothing about a series' other occurrences.
+        let has_regular_claims =
+            !series.is_recurring() || !live_claims().all(|key| is_ahead(room, key));
+        let is_total =
+            days.len() == occurrences.len() && (has_regular_claims || bookers.is_empty());
         (!days.is_empty()).then(|| Self { opening, days: days.into_iter().collect(), is_total })
     }
 

@@ -18,8 +18,8 @@
 //! - [`Flag::Abandon`]: the resource is no longer wanted, so the booking stops following.
 
 use fasti_base::error::{CommandError, Condition, Object, invalid};
-use fasti_base::ids::ResourceId;
-use fasti_booking::{Flag, Key};
+use fasti_base::ids::{EntryHash, ResourceId};
+use fasti_booking::{Flag, Key, Span};
 use fasti_calendar::Kind;
 use fasti_events::origin::is_external_meeting;
 use fasti_events::parsed::Event;
@@ -34,8 +34,8 @@ use fasti_state::rules::record::PolicyRecord;
 use fasti_state::rules::wanted::{self, Demand};
 use fasti_state::rules::{bookings, effective, history, room_zones};
 
-use super::meeting_rooms;
 use super::reconcile::{self, Refused, reconcile, times};
+use super::{extensions, meeting_rooms};
 use crate::interpret::{Change, Interpretation};
 use crate::transaction::Transaction;
 
@@ -56,10 +56,27 @@ pub fn grant_requests(tx: &mut Transaction<'_>) {
         && previous.as_ref() != Some(&next)
     {
         let (resource, requests) = previous.insert(next).clone();
-        if let Err(error) = tx.append(Reservation::Grant(Grant { resource, requests })) {
+        if let Err(error) = grant(tx, resource, requests) {
             return tx.alarm(format!("a grant was not written: {error}; please report this"));
         }
     }
+}
+
+/// Grants some requests, after the claims of the earlier bookings whose time they ask for.
+fn grant(
+    tx: &mut Transaction<'_>,
+    resource: ResourceId,
+    requests: Vec<EntryHash>,
+) -> Result<(), CommandError> {
+    for request in &requests {
+        let register = bookings::register(tx.calendars(), &resource)?;
+        let Some(book) = register.book_in(tx.log().graph(), request) else { continue };
+        let uid = register.book(book).uid.clone();
+        let wanted = register.keys(book).filter(|key| !register.is_given_up(*key));
+        let times: Vec<Span> = wanted.map(|key| register.span(key)).collect();
+        extensions::claim_before(tx, resource, &uid, &times, |_| false)?;
+    }
+    tx.append(Reservation::Grant(Grant { resource, requests })).map(drop)
 }
 
 /// Moves this office's bookings to an event's current times, unless a user must decide.
@@ -74,6 +91,7 @@ pub fn follow(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandError> {
         return meeting_rooms::follow(tx, uid);
     }
 
+    release_late_extensions(tx, uid)?;
     let resources = followed(tx, uid);
     if resources.is_empty() {
         return Ok(());
@@ -103,7 +121,20 @@ pub fn follow(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandError> {
     Ok(())
 }
 
-/// Ends the conflict that arises when an office moves an event whose booking it may not release.
+/// Releases the claims that an owner made for this office before it learned that the booking was canceled.
+fn release_late_extensions(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandError> {
+    let office = tx.log().origin().first_key();
+    for resource in tx.calendars().bookings().of_event(uid) {
+        let Some(register) = tx.calendars().bookings().register(&resource) else { continue };
+        if !register.follows(uid, &office) {
+            let keys: Vec<Key> = register.live(uid, |author| *author == office).collect();
+            reconcile::release(tx, resource, uid, &keys, None)?;
+        }
+    }
+    Ok(())
+}
+
+/// Ends the conflict that arises below level 6 when an office moves an event whose booking it may not release.
 ///
 /// Any later entry of this office's booking ends it. If the move kept the times, none was written, so this writes an empty one.
 fn accept_move(

@@ -20,6 +20,7 @@ use fasti_replication::bodies::resource::{Book, CLAIMS_MAX, ClaimId, Reservation
 use fasti_state::rules::bookings::{self, Times};
 use fasti_state::rules::wanted::{self, Demand};
 
+use super::extensions;
 use crate::transaction::Transaction;
 
 /// Leaves room for a flag.
@@ -50,6 +51,7 @@ pub(crate) fn reconcile(
     tx.refresh_bookings();
     let office = tx.log().origin().first_key();
     let register = bookings::register(tx.calendars(), &resource)?;
+    let uids: Vec<&str> = wanted.iter().map(|wanted| wanted.uid).collect();
     let plan = |wanted| ClaimDifference::new(register, &office, wanted, refused);
     let mut plans: Vec<ClaimDifference<'_>> = wanted.into_iter().map(plan).collect();
 
@@ -59,6 +61,11 @@ pub(crate) fn reconcile(
         plans.into_iter().flat_map(|plan| plan.into_books(register, &exchanged)).collect();
     // The entries that only release come first.
     books.sort_by_key(|book| !book.claims.is_empty());
+
+    for book in &books {
+        let times: Vec<Span> = book.claims.iter().map(Span::of).collect();
+        extensions::claim_before(tx, resource, &book.uid, &times, |uid| uids.contains(&uid))?;
+    }
     append(tx, books)
 }
 
@@ -153,7 +160,7 @@ impl<'a> ClaimDifference<'a> {
         let mut overlaps = Vec::new();
         for Missing { slot, claim } in &mut self.missing {
             for (key, old) in released.take_overlapping(Span::of(slot)) {
-                if released.leaves_room_for(slot) {
+                if released.leaves_room_for(self.uid, slot) {
                     // A claim that waits for the whole time is made again, as part of the exchange.
                     self.releases.extend(claim.take());
                     taken.push(key);
@@ -163,7 +170,7 @@ impl<'a> ClaimDifference<'a> {
                 let start = old.start.max(slot.start);
                 let end = old.end.min(slot.end);
                 let overlap = Slot { start, end, ..slot.clone() };
-                if !released.leaves_room_for(&overlap) {
+                if !released.leaves_room_for(self.uid, &overlap) {
                     continue;
                 }
 
@@ -251,11 +258,15 @@ impl<'a> Released<'a> {
     }
 
     /// Whether a new claim would be held after these releases, and after this office's earlier ones that await a grant.
-    fn leaves_room_for(&self, slot: &Slot) -> bool {
+    fn leaves_room_for(&self, uid: &str, slot: &Slot) -> bool {
         let register = self.register;
-        register.fits(Span::of(slot), |key| {
+        let span = Span::of(slot);
+        register.fits(span, |key| {
             let is_own_release = register.is_given_up(key) && register.author(key) == self.office;
-            self.all.contains(&key) || is_own_release
+            // Only their buffers overlap, which do not separate an event's occurrences.
+            let is_neighbor =
+                register.book(key.book).uid == uid && !register.span(key).overlaps(span);
+            self.all.contains(&key) || is_own_release || is_neighbor
         })
     }
 }

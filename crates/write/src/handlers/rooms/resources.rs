@@ -1,4 +1,4 @@
-//! Commands that define resources, change them and reassign them.
+//! Commands that define resources, change or retire them, and reassign them.
 //!
 //! One office owns each resource, and grants its bookings.
 
@@ -8,7 +8,8 @@ use fasti_base::person::PersonRole;
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::{NewResource, ResourceEdit};
 use fasti_replication::bodies::resource::{
-    Assign, BUFFER_MAX, CAPACITY_MAX, Define, Describe, Description, Reservation, Terms,
+    Assign, BUFFER_MAX, CAPACITY_MAX, Define, Describe, Description, RETIREMENT, Reservation,
+    Retire, Terms,
 };
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::Role;
@@ -62,8 +63,13 @@ pub fn edit(
     let new_owner = edit.owner.filter(|key| !log.roster().is_same_office(&owner, key));
     let takes_over = new_owner.is_some_and(|key| log.is_own_key(&key));
     let describe = (description != *old).then_some(Describe { resource, description });
-    if describe.is_some() && owner != office && !takes_over {
+    let retire = edit.retired.filter(|is_retired| *is_retired != register.is_retired());
+    let changes_resource = describe.is_some() || retire.is_some();
+    if changes_resource && owner != office && !takes_over {
         return Err(not_the_owner(log, &owner));
+    }
+    if retire.is_some() {
+        log.levels().require(log.graph(), RETIREMENT)?;
     }
 
     // A former member grants nothing, so its resources can be assigned without a loss.
@@ -75,9 +81,11 @@ pub fn edit(
     let assign = new_owner.map(|owner| Assign { resource, owner, after: register.owned_since() });
     let describe = describe.map(Reservation::Describe);
     let assign = assign.map(Reservation::Assign);
+    let retire = retire.map(|is_retired| Reservation::Retire(Retire { resource, is_retired }));
 
-    // Only the owner can describe a resource: before handing it over, or after taking it over.
-    let statements = if owner == office { [describe, assign] } else { [assign, describe] };
+    // Only the owner can change a resource: before handing it over, or after taking it over.
+    let statements =
+        if owner == office { [describe, retire, assign] } else { [assign, describe, retire] };
     for statement in statements.into_iter().flatten() {
         tx.append(statement)?;
     }

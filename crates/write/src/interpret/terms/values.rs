@@ -123,14 +123,26 @@ fn meeting(state: State<'_>, path: &str, list: &Value) -> Result<Option<Leaf>, C
     };
 
     if let Some(room) = meeting.get_mut("room").filter(|room| !room.is_null()) {
-        let name = room.get("id").unwrap_or(room).as_str();
-        let name = name.ok_or_else(|| invalid(path, "room must be a name or an ID"))?;
-        let id = bookings::find(state.calendars, name)
-            .map_err(|error| invalid(&format!("{path}/room"), error.to_string()))?;
-        *room = json!({ "id": id, "name": bookings::register(state.calendars, &id)?.description().name });
+        *room = stored_room(state, path, room)?;
     }
     let meeting = Meeting::parse(&meeting, path)?;
     Ok(Some(Leaf::Json(event::canonical(&json!([meeting])))))
+}
+
+/// Returns a room's ID and name, given one or both. A system that repeats its record after a renaming must change nothing, so a
+/// former name stays, and finds its room until another one takes it.
+fn stored_room(state: State<'_>, path: &str, room: &Value) -> Result<Value, CommandError> {
+    let reference = room.get("id").unwrap_or(room).as_str();
+    let reference = reference.ok_or_else(|| invalid(path, "room must be a name or an ID"))?;
+    let id = bookings::find(state.calendars, reference)
+        .or_else(|error| bookings::formerly_named(state.calendars, reference).ok_or(error))
+        .map_err(|error| invalid(&format!("{path}/room"), error.to_string()))?;
+
+    let register = bookings::register(state.calendars, &id)?;
+    let given = room.get("name").and_then(Value::as_str).unwrap_or(reference);
+    let is_its_name = register.was_named(|name| name == given);
+    let name = if is_its_name { given } else { &register.description().name };
+    Ok(json!({ "id": id, "name": name }))
 }
 
 /// Validates one deadline. The last key of `path` is its name, and `value` is its day.

@@ -208,7 +208,8 @@ impl User {
         let uid = self.new_id();
         let event = self.event(&uid);
         let booking = json!({ "resource": self.rng.choice(rooms), "uid": uid, "event": event });
-        if self.post("/v1/bookings", &booking).is_some() {
+        // The bookings are meant to compete.
+        if self.post("/v1/bookings?confirm=true", &booking).is_some() {
             self.record(uid, Effect::Booking);
         }
     }
