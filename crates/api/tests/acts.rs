@@ -174,7 +174,8 @@ fn a_successor_ends_its_predecessors_deadlines_and_rooms_only_if_confirmed() {
         operator.ok("POST /v1/resources", json!({ "name": room }));
         book(room, "OLD");
     }
-    book("Hall", "NEW");
+    // Until the approval, nothing says that NEW replaces OLD.
+    operator.ok("POST /v1/bookings?confirm=true", json!({ "resource": "Hall", "uid": "NEW" }));
 
     let all = confirm(&kim, "/v1/policies/NEW/approve", &json!({ "supersedes": ["OLD"] }));
     let [deadline, room] = all.lines().collect::<Vec<_>>()[..] else { panic!("{all}") };
@@ -206,8 +207,11 @@ fn a_successor_whose_meeting_has_no_room_names_its_predecessors() {
             if let Some(room) = room {
                 meeting["room"] = json!(room);
             }
-            let terms = json!({ "start_date": first_day, "fasti:meeting": meeting });
-            publish(&operator, "policy_start", id, terms);
+            let terms =
+                json!({ "policy_id": id, "start_date": first_day, "fasti:meeting": meeting });
+            let shares_room = id == "NEW" && room == Some("Hall");
+            let body = json!({ "type": "policy_start", "payload": terms });
+            operator.ok(&format!("POST /v1/publish?confirm={shares_room}"), body);
         }
         decide(&kim, "approve", "OLD");
         let approve = if room.is_some() { warnings } else { confirm };

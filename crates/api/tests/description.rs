@@ -252,9 +252,10 @@ fn bookings(tour: &mut Tour) {
     tour.ask("PATCH /v1/resources/Room%201", json!({ "after_s": 600 }));
     tour.get("/v1/resources");
     tour.get("/v1/resources?from=2124-04-01T00:00:00Z&to=2124-04-02T00:00:00Z");
-    for uid in ["one", "two"] {
+    for (uid, request) in [("one", "POST /v1/bookings"), ("two", "POST /v1/bookings?confirm=true")]
+    {
         let event = json!({ "uid": uid, "start": "2124-04-01T09:00:00", "duration": "PT1H" });
-        tour.ask("POST /v1/bookings", json!({ "resource": "Room 1", "event": event }));
+        tour.ask(request, json!({ "resource": "Room 1", "event": event }));
     }
     tour.get("/v1/bookings");
     tour.get("/v1/resources/Room%201/free?from=2124-04-01T00:00:00Z&to=2124-04-02T00:00:00Z");

@@ -210,9 +210,9 @@ fn staff_get_and_resolve_the_conflicts_of_their_own_bookings() {
     office.ok("POST /v1/resources", json!({ "name": "Hall" }));
     let mut event = series("Review", 9);
     event.as_object_mut().unwrap().remove("recurrenceRules");
-    for user in &users {
-        user.ok("POST /v1/bookings", json!({ "resource": "Hall", "event": event }));
-    }
+    let booking = json!({ "resource": "Hall", "event": event });
+    users[0].ok("POST /v1/bookings", booking.clone());
+    users[1].ok("POST /v1/bookings?confirm=true", booking);
     let ([ann, sam], conflict) = (&users, office.duties());
     assert!(conflict.starts_with("resolve "), "{conflict}");
     assert_eq!([ann, sam, &kim].map(User::duties), ["", conflict.as_str(), ""]);

@@ -189,9 +189,8 @@ fn a_hand_over_covers_every_upcoming_event_that_the_user_created() {
     send("dana", "POST /v1/bookings", &json!({ "resource": "Room 1", "uid": "solo" }));
     let is_taken = |days| {
         let event = json!({ "title": "Rival", "start": start_in(days), "timeZone": "Etc/UTC", "duration": "PT1H" });
-        let booking =
-            send("sam", "POST /v1/bookings", &json!({ "resource": "Room 1", "event": event }));
-        booking.to_string().contains("an earlier booking has this time")
+        let booking = json!({ "resource": "Room 1", "event": event }).to_string();
+        through_proxy(&node, "sam", "POST /v1/bookings", &booking).text.contains("room_taken")
     };
 
     let disabled = ok(&node, "PATCH /v1/users/dana", r#"{"disabled":true}"#);

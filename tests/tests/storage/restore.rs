@@ -38,8 +38,12 @@ fn restore(node: &mut Node, file: &str) {
 }
 
 fn book(node: &Node, uid: &str, hour: u8) -> anyhow::Result<Value> {
+    node.api().send("POST", "/v1/bookings", &booking_request(uid, hour))
+}
+
+fn booking_request(uid: &str, hour: u8) -> Value {
     let event = json!({ "uid": uid, "start": format!("2090-05-01T{hour}:00:00"), "timeZone": "UTC", "duration": "PT1H" });
-    node.api().send("POST", "/v1/bookings", &json!({ "resource": "Hall", "event": event }))
+    json!({ "resource": "Hall", "event": event })
 }
 
 fn booking(node: &Node, uid: &str) -> Value {
@@ -70,7 +74,8 @@ fn restored_alone() -> (Cluster, System) {
     book(denver, "first", 10).unwrap();
     cluster.wait_until_equal().unwrap();
     cluster.nodes[0].stop().unwrap();
-    book(&cluster.nodes[1], "rival", 10).unwrap();
+    let rival = booking_request("rival", 10);
+    cluster.nodes[1].api().send("POST", "/v1/bookings?confirm=true", &rival).unwrap();
     book(&cluster.nodes[1], "free", 12).unwrap();
     cluster.nodes[1].stop().unwrap();
     system.resume().unwrap();

@@ -171,24 +171,24 @@ fn systems_and_the_schedule_follow_a_meetings_room() {
     let system = WebhookSink::start().unwrap();
     run(core, &format!("subscription add CRM {} --kind webhook", system.url()));
     run(core, "resource add Hall");
-    let publish = |policy: &str, time: &str| {
+    let publish = |policy: &str, time: &str, path: &str| {
         let meeting = json!({"time": time, "timeZone": "UTC", "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=MO", "room": "Hall"});
         let payload =
             json!({"policy_id": policy, "start_date": "2020-01-01", "fasti:meeting": meeting});
         core.api()
-            .send("POST", "/v1/publish", &json!({"type": "policy_start", "payload": payload}))
+            .send("POST", path, &json!({"type": "policy_start", "payload": payload}))
             .unwrap();
     };
     let has_conflict =
         || system.latest().get("policy-B").is_some_and(|data| data["fasti:conflict"] == true);
 
-    publish("A", "09:00");
-    publish("B", "09:00");
+    publish("A", "09:00", "/v1/publish");
+    publish("B", "09:00", "/v1/publish?confirm=true");
     wait_for("the conflict", || Ok(has_conflict())).unwrap();
     shows(core, "report --schedule --policy B", "its meeting lacks its room");
     assert!(!run(core, "report --schedule --policy A").contains("room"));
 
-    publish("B", "11:00");
+    publish("B", "11:00", "/v1/publish");
     wait_for("the room", || Ok(!has_conflict())).unwrap();
     assert!(!run(core, "report --schedule").contains("room"));
 }

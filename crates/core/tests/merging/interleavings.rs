@@ -181,7 +181,11 @@ fn play(seed: u64) -> usize {
         for _ in 0..2 + rng.roll(10) {
             let at = ids[rng.roll(ids.len())];
             let command = command(&mut world, &mut rng, at);
-            done += usize::from(world.ask(at, command).is_ok());
+            // The bookings are meant to compete.
+            let is_booking = matches!(command, Command::Book(_));
+            let reply =
+                if is_booking { world.confirm(at, command) } else { world.ask(at, command) };
+            done += usize::from(reply.is_ok());
             if rng.roll(3) == 0 {
                 world.deliver();
             }

@@ -70,7 +70,9 @@ fn a_users_mail_omits_the_details_of_private_events() {
             (event["start"], event["privacy"]) = (tomorrow(), json!(privacy));
             let body = json!({ "resource": "Hall", "event": event }).to_string();
             let headers = [("content-type", "application/json")];
-            assert_eq!(user.request("POST", "/v1/bookings", &headers, &body).unwrap().status, 201);
+            // The first one has the room, and the others wait.
+            let path = format!("/v1/bookings?confirm={}", name != "dana");
+            assert_eq!(user.request("POST", &path, &headers, &body).unwrap().status, 201);
         }
     }
     let notices = notices_with(&world, "tom (Core): Review");

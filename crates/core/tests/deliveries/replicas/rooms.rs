@@ -1,6 +1,6 @@
 //! A policy's delivery has `conflict` while its meeting lacks its room.
 
-use fasti_model::command::{Command, NewResource};
+use fasti_model::command::{Call, Command, NewResource};
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use fasti_replication::notice::systems::Filter;
 use serde_json::json;
@@ -24,10 +24,9 @@ fn contested(options: &str, filter: Filter) -> Network {
     network.world.settle();
 
     assert!(network.run([meet_on_mondays("B", "2023-11-21")]).iter().all(|sent| !sent.conflict));
-    assert_eq!(
-        last_conflict(&mut network, [meet_on_mondays("A", "2023-12-31"), approve()]),
-        Some(true)
-    );
+    let waiting = Call::new(meet_on_mondays("A", "2023-12-31")).confirmed();
+    let deliveries = network.deliveries_after([waiting, Call::new(approve())]);
+    assert!(deliveries.iter().rfind(|sent| sent.uid == "policy-A").unwrap().conflict);
     network
 }
 
