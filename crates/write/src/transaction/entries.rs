@@ -16,7 +16,7 @@ use fasti_replication::statement::annotation::Annotation;
 use fasti_replication::statement::{EventEdit, Statement};
 use fasti_state::calendars::projection::Address;
 use fasti_state::rules::adoption::Scope;
-use fasti_state::rules::collisions::warnings::{Written, may_collide};
+use fasti_state::rules::collisions::warnings::{Written, may_change, may_collide};
 use fasti_state::rules::{history, policies};
 use fasti_state::{CalendarState, State};
 
@@ -50,7 +50,7 @@ impl Transaction<'_> {
             self.update_private(&uid, update);
         }
 
-        if !effect.is_own_part && effect.before.iter().chain([&effect.after]).any(may_collide) {
+        if !effect.is_own_part && may_change(effect.before.as_ref(), &effect.after) {
             self.check_collisions(&uid, Written::Edited(Box::new(effect.after.clone())));
         }
 

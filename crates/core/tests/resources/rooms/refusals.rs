@@ -89,6 +89,8 @@ fn a_write_that_adds_no_collision_applies_to_a_waiting_meeting() {
 
     let office = offices.all[1];
     offices.book_for(1, "Hall", "series");
+    let retitled = offices.world.patch(office, "series", json!({"title": "Council"}));
+    assert_eq!(retitled.warnings, []);
     for change in
         [json!({"title": "Renamed"}), json!({"duration": "PT2H"}), json!({"duration": "PT30M"})]
     {

@@ -27,6 +27,8 @@ use crate::rules::{effective, policies};
 
 /// The limit on the collisions that one command lists.
 const WARNINGS_MAX: usize = 20;
+/// The members that an edit of an event's wording changes.
+const WORDING: [&str; 4] = ["title", "description", "updated", "sequence"];
 
 /// What a command last did to an event.
 pub enum Written {
@@ -80,6 +82,19 @@ pub fn may_collide(event: &Event) -> bool {
         || !schedule.is_all_day()
         || schedule.has_overrides()
         || meetings::has_meeting(event.object())
+}
+
+/// Whether an edit may give an event other collisions. A new title or description of an ordinary event does not.
+pub fn may_change(before: Option<&Event>, after: &Event) -> bool {
+    let Some(before) = before else { return may_collide(after) };
+    if before.policy().is_some() || after.policy().is_some() {
+        return may_collide(before) || may_collide(after);
+    }
+
+    let old = before.object();
+    let new = after.object();
+    let mut members = old.keys().chain(new.keys());
+    members.any(|name| !WORDING.contains(&name.as_str()) && old.get(name) != new.get(name))
 }
 
 /// The warnings of a command. `now` is a Unix time in milliseconds.
