@@ -33,6 +33,7 @@ mod offboarding;
 mod outcomes;
 mod overview;
 mod paging;
+mod partial_terms;
 mod people;
 mod plans;
 mod policy_meetings;

@@ -12,7 +12,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::fields::{AMENDMENTS, DOCUMENTS};
+use super::fields::{ADD, AMENDMENTS, DOCUMENTS, REMOVE};
 use super::{PolicyEvent, amendments};
 
 /// The size of the largest document.
@@ -33,6 +33,14 @@ pub struct Document {
     pub sha256: DocumentHash,
     /// The size in bytes.
     pub size: u64,
+}
+
+/// A change to some documents of a list.
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct ListChange {
+    add: Vec<Document>,
+    remove: Vec<String>,
 }
 
 impl Document {
@@ -62,7 +70,8 @@ impl Document {
     /// The well-formed documents that a publication names, in any period.
     pub fn in_publication(publication: &PolicyEvent) -> Vec<Self> {
         let PolicyEvent { terms, data, .. } = publication;
-        let mut documents = Self::named(terms.get(AMENDMENTS.member), terms.get(DOCUMENTS.member));
+        let list = terms.get(DOCUMENTS.member).map(|list| list[0].get(ADD).unwrap_or(list));
+        let mut documents = Self::named(terms.get(AMENDMENTS.member), list);
         // A write-back's payload is not parsed yet.
         documents.extend(Self::in_payload(data));
         documents
@@ -109,6 +118,33 @@ pub fn in_field(path: &str, leaf: &Leaf) -> Vec<Document> {
     let is_list = path.ends_with(DOCUMENTS.member)
         && amendments::locate(path).is_some_and(|(_, name)| name == DOCUMENTS.name);
     if is_list { Vec::from_iter(listed(&leaf.to_json())) } else { Vec::new() }
+}
+
+/// A stored list after a change such as `{"add": [...], "remove": ["old.pdf"]}`. An added document replaces its namesake.
+///
+/// # Errors
+/// The change is malformed, or removes a document that the list lacks.
+pub fn changed(list: &Value, change: &Value) -> Result<Value, CommandError> {
+    let ListChange { add, remove } = ListChange::deserialize(change)
+        .map_err(|error| invalid(DOCUMENTS.name, format!("{EXPECTED}: {error}")))?;
+    // Otherwise the last of two new namesakes would replace the first.
+    stored(DOCUMENTS.name, &json!(add))?;
+
+    let mut documents: Vec<Document> = listed(list).collect();
+    for name in remove {
+        let Some(position) = documents.iter().position(|document| document.name == name) else {
+            let path = format!("{}/{REMOVE}", DOCUMENTS.name);
+            return Err(invalid(&path, format!("the policy has no document {name:?}")));
+        };
+        documents.remove(position);
+    }
+    for new in add {
+        match documents.iter_mut().find(|old| old.name == new.name) {
+            Some(old) => *old = new,
+            None => documents.push(new),
+        }
+    }
+    Ok(json!(documents))
 }
 
 /// Validates a list. `None` if it is empty.

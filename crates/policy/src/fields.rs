@@ -15,8 +15,11 @@ pub(crate) const PREFIX: &str = "fasti:";
 /// The prefix of the field paths of publishers' own fields.
 pub const CUSTOM: &str = "fasti:policy/payload/";
 
-/// The member of an object in `fasti:suspended` that lists the offices to add to a stay.
-pub const STAY_ADDITION: &str = "add";
+/// In an object that stands in place of a list, the member with the items to add: suspended offices, documents or skipped days.
+pub const ADD: &str = "add";
+
+/// In such an object, the member with the names of the documents to remove.
+pub const REMOVE: &str = "remove";
 
 /// A payload field that Fasti interprets.
 #[derive(Clone, Copy, Debug)]
@@ -134,7 +137,7 @@ terms! {
         "The day by which offices must sign off.";
     DOCUMENTS: "fasti:documents", "documents", "Documents", Documents, Dated, level 3,
         "",
-        "All of the policy's documents, as `POST /v1/documents` returned them. Null or empty removes them.";
+        "All of the policy's documents, as `POST /v1/documents` returned them. Null or empty removes them. `{\"add\": [...], \"remove\": [NAME]}` keeps the others.";
     SUSPENDED: "fasti:suspended", "suspended", "Suspended for", Stay, Dated, level 3,
         "fastisuspended suspendedfor",
         "A stay for all offices or the listed ones, from today by default. `{\"add\": [...]}` keeps the offices that are suspended. False ends it.";
@@ -203,7 +206,8 @@ impl Term {
     pub(crate) fn stored(&self, value: Value) -> Value {
         let is_one_object = match self.kind {
             Kind::Meeting => !value.is_null(),
-            Kind::Stay => value.get(STAY_ADDITION).is_some(),
+            Kind::Stay => value.get(ADD).is_some(),
+            Kind::Documents => value.get(ADD).is_some() || value.get(REMOVE).is_some(),
             _ => false,
         };
         if is_one_object { Value::Array(vec![value]) } else { value }

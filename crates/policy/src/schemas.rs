@@ -5,7 +5,7 @@ use schemars::{Schema, SchemaGenerator, json_schema};
 use serde_json::{Value, json};
 
 use super::documents::Document;
-use super::fields::{Kind, START, STAY_ADDITION, TERMS};
+use super::fields::{ADD, Kind, REMOVE, START, TERMS};
 use super::{PolicyEvent, PolicyKind};
 
 schema!("PolicyPayload" for Payload = payload);
@@ -71,12 +71,14 @@ fn payload(generator: &mut SchemaGenerator) -> Schema {
             Kind::Meeting => nullable(meeting_change(generator)),
             Kind::Stay => {
                 let offices = value(generator, Kind::Offices);
-                let addition = json!({
-                    "type": "object",
-                    "required": [STAY_ADDITION],
-                    "properties": { STAY_ADDITION: offices },
-                });
-                json!({ "anyOf": [{ "type": "boolean" }, offices, addition, { "type": "null" }] })
+                json!({ "anyOf": [{ "type": "boolean" }, offices, addition(&offices), { "type": "null" }] })
+            }
+            Kind::Documents => {
+                let documents = value(generator, Kind::Documents);
+                let names = json!({ "type": "array", "items": { "type": "string" } });
+                let change =
+                    json!({ "type": "object", "properties": { ADD: documents, REMOVE: names } });
+                json!({ "anyOf": [documents, change, { "type": "null" }] })
             }
             kind => nullable(value(generator, kind)),
         };
@@ -97,7 +99,14 @@ fn meeting_change(generator: &mut SchemaGenerator) -> Value {
     for member in members.as_object_mut().into_iter().flat_map(|members| members.values_mut()) {
         *member = nullable(member.take());
     }
+    let days = members["except"].take();
+    members["except"] = json!({ "anyOf": [days, addition(&days)] });
     json!({ "type": "object", "properties": members })
+}
+
+/// An object that adds items to a list.
+fn addition(list: &Value) -> Value {
+    json!({ "type": "object", "required": [ADD], "properties": { ADD: list } })
 }
 
 fn office(_: &mut SchemaGenerator) -> Schema {
@@ -141,7 +150,7 @@ fn base() -> Schema {
     })
 }
 
-/// It has no format, because an unreadable time only gets a warning.
+/// It has no format, because a write-back applies despite an unreadable time.
 fn time() -> Schema {
     json_schema!({
         "description": "When the sender made the change, in RFC 3339. It replaces no newer value that the sender had not seen.",

@@ -32,6 +32,7 @@ mod mistakes;
 mod others;
 mod ownership;
 mod partial;
+mod pending_parts;
 mod personal;
 mod privacy;
 mod publication;
@@ -138,7 +139,7 @@ pub(crate) struct EditImpact {
     pub(crate) has_private_details: bool,
     /// The fields whose values are the results of a merge.
     pub(crate) merges: FieldNotes,
-    /// The values that a second edit must propose for pending amendments, because this one applies at once.
+    /// The values that a second edit must propose to keep them pending, because this one applies at once.
     pub(crate) carried_proposal: FieldEdits,
 }
 

@@ -73,7 +73,11 @@ impl PolicyTermsArgs {
             fields.insert("fasti:deadlines".into(), Value::Object(deadlines.collect()));
         }
 
-        let meeting = self.meeting_members();
+        let mut meeting = self.meeting_members();
+        if !self.meeting_except.is_empty() {
+            let days: Vec<String> = self.meeting_except.iter().map(Date::to_string).collect();
+            meeting.insert("except".into(), json!({ "add": days }));
+        }
         if !meeting.is_empty() {
             fields.insert("fasti:meeting".into(), meeting.into());
         }

@@ -125,10 +125,16 @@ impl<'a> EventFields<'a> {
 /// `GET /v1/policies/{id}`, for a command that edits the policy's working copy: its latest edit, approved or not.
 #[derive(Default, Deserialize)]
 pub(crate) struct WorkingCopy {
-    pub(crate) etag: String,
     /// The JSCalendar object.
-    pub(crate) content: Object,
+    content: Object,
+    /// The published version, if a change to it is pending.
+    adopted: Option<Version>,
     terms: Option<TermsDay>,
+}
+
+#[derive(Deserialize)]
+struct Version {
+    content: Object,
 }
 
 #[derive(Deserialize)]
@@ -137,6 +143,11 @@ struct TermsDay {
 }
 
 impl WorkingCopy {
+    /// The versions that a publication may change.
+    pub(crate) fn versions(&self) -> impl Iterator<Item = &Object> {
+        std::iter::once(&self.content).chain(self.adopted.as_ref().map(|version| &version.content))
+    }
+
     /// Today in the time zone of policies, such as `2024-04-01`.
     pub(crate) fn today(&self) -> Option<&str> {
         self.terms.as_ref().map(|terms| terms.on.as_str())

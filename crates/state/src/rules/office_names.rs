@@ -8,7 +8,7 @@ use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::ids::{OfficeId, OfficeIdentity};
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::policy_terms::office_keys;
-use fasti_policy::fields::{AMENDMENTS, OFFICES, STAY_ADDITION, SUSPENDED};
+use fasti_policy::fields::{ADD, AMENDMENTS, OFFICES, SUSPENDED};
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::{Amend, Statement};
 use serde_json::Value;
@@ -67,7 +67,7 @@ pub fn warnings(log: &Replica, terms: &Object) -> Vec<Warning> {
 
     let mut names = BTreeSet::new();
     for list in amended_lists.chain(original_lists) {
-        let list = list.map(|list| list[0].get(STAY_ADDITION).unwrap_or(list));
+        let list = list.map(|list| list[0].get(ADD).unwrap_or(list));
         let Some(Value::Array(offices)) = list else { continue };
         names.extend(offices.iter().filter_map(Value::as_str));
     }

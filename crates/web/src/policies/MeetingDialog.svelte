@@ -7,7 +7,7 @@
   import { moveMeeting, tellMeeting } from '../calendar/policyMeetings';
   import RoomChoice from '../calendar/RoomChoice.svelte';
   import { changeRoom } from '../calendar/writes';
-  import { explain, get, inTurn, segment, withQuery } from '../lib/api';
+  import { explain, inTurn } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
   import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
@@ -17,10 +17,7 @@
   import { Declined, writePolicy } from '../lib/surprises';
   import { t } from '../lib/texts';
   import { atDay, isDay } from '../lib/time';
-  import type { Policy } from '../lib/types';
-  import { amendmentsOf, contentOn } from './amendments';
-  import { meetingOf, roomOf } from './meeting';
-  import { ifMatch, pathOf, type Written } from './requests';
+  import type { Written } from './requests';
 
   let props: { entry: SavedEntry; close: () => void } = $props();
   const { entry, close } = untrack(() => ({ ...props }));
@@ -49,18 +46,10 @@
     await moveMeeting(occurrence, spanOf(moved), 'one', reason);
   }
 
-  /** A skipped day belongs to the meeting of the period that has it. */
   async function skip() {
     const regular = (occurrence.recurrence_id ?? occurrence.master.start!).slice(0, 10);
-    const policy = await get<Policy>(pathOf({ uid: policyId }));
-    const stored = meetingOf(contentOn(policy.content, regular));
-    if (!stored) throw new Error(t.policies.stale);
-    const meeting = { ...stored, except: [...new Set([...(stored.except ?? []), regular])].sort() };
-    const from = amendmentsOf(policy.content).filter(([first, fields]) => first <= regular && fields['fasti:meeting']).at(-1)?.[0];
-    const request: [string, string, object] = from
-      ? ['POST', '/v1/publish', { type: 'policy_update', reason, payload: { policy_id: policy.policy, 'fasti:amendments': { [from]: { 'fasti:meeting': { ...meeting, room: roomOf(meeting)?.id } } } } }]
-      : ['PATCH', withQuery(`/v1/events/${segment(policy.uid)}`, { reason }), { 'fasti:policy': { meetings: [meeting] } }];
-    const { body } = await writePolicy<Written>(...request, ifMatch(policy), ['other_terms']);
+    const payload = { policy_id: policyId, 'fasti:meeting': { except: { add: [regular] } } };
+    const { body } = await writePolicy<Written>('POST', '/v1/publish', { type: 'policy_update', reason, payload }, {}, ['other_terms']);
     tellMeeting(occurrence, body.pending, t.review.skipped(shown.title, atDay(entry.start)));
   }
 

@@ -17,6 +17,7 @@ use super::calendar_name::{self, Naming};
 use super::change::{self, Change, Remarks};
 use super::later_amendments::Carrier;
 use super::mistakes::Checks;
+use super::pending_parts::AsProposal;
 use super::target::{EditTarget, Resolved};
 use super::{
     Channel, Edit, EditImpact, Interpretation, Request, booking_zone, completion, descriptions,
@@ -37,6 +38,7 @@ pub(super) fn edit(
     let office_warnings = office_warnings(state.log, &change);
     let checks = Checks::of(&change);
     let carrier = Carrier::of(&change);
+    let as_proposal = AsProposal::of(state, &target, &change);
     let (mut resolved, mut remarks) = change::resolve(state, &target, change, condition)?;
     if let (Some(checks), Resolved::Current(edits)) = (checks, &resolved) {
         checks.run(state, &target, edits)?;
@@ -47,6 +49,9 @@ pub(super) fn edit(
         let carried = carrier.carry(state, &target, edits)?;
         remarks.carried_proposal = carried.proposed;
         warnings.extend(carried.warnings);
+    }
+    if let (Some(proposal), Resolved::Current(edits)) = (as_proposal, &resolved) {
+        proposal.keep_pending(state, &target, edits, &mut remarks.carried_proposal);
     }
     warnings.extend(calendar_name::resolve(state, actor, naming, fields, &mut resolved)?);
     descriptions::keep_in_step(fields, &mut resolved)?;

@@ -19,9 +19,8 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::args::{DocumentArgs, DocumentCall};
-use crate::cli::client::{Client, Refused, read};
+use crate::cli::client::{Client, read};
 use crate::cli::print::{Cell, YELLOW, cell, clean, pretty, styled, table};
-use crate::cli::response::WorkingCopy;
 use crate::cli::streams;
 
 const FIELD: &str = "fasti:documents";
@@ -47,15 +46,14 @@ pub(super) fn call(client: &Client, call: DocumentCall, json: bool) -> anyhow::R
     })
 }
 
-/// Uploads the files and adds the new list to a payload. Returns the ETag of the version whose list it edited.
+/// Uploads the files, and adds the change of the list to a payload.
 pub(super) fn apply(
     client: &Client,
-    policy: &str,
     args: &DocumentArgs,
     payload: &mut Object,
-) -> anyhow::Result<Option<String>> {
+) -> anyhow::Result<()> {
     if args.document.is_empty() && args.remove_document.is_empty() {
-        return Ok(None);
+        return Ok(());
     }
     ensure!(
         !payload.contains_key(FIELD),
@@ -64,49 +62,10 @@ pub(super) fn apply(
     let names = BTreeSet::from_iter(args.document.iter().map(|file| file.file_name()));
     ensure!(names.len() == args.document.len(), "--document: two files have the same name");
 
-    let current: WorkingCopy = match client.fetch(&format!("/v1/policies/{}", path_segment(policy)))
-    {
-        Err(error) if Refused::status_of(&error) == Some(404) => WorkingCopy::default(),
-        other => other?,
-    };
-    // The working copy has the pending documents too. An ordinary event can have the policy's ID as its UID, and has no terms.
-    let terms = current.content.get("fasti:policy").and_then(Value::as_object);
-    let mut documents = match terms {
-        Some(terms) => {
-            let start = terms.get("start").and_then(Value::as_str);
-            let today_or_start = current.today().max(start);
-            let from = payload.get("fasti:from").and_then(Value::as_str);
-            documents_on(terms, from.or(today_or_start).unwrap_or_default())?
-        }
-        None => Vec::new(),
-    };
-
-    for name in &args.remove_document {
-        let position = documents.iter().position(|document| document.name == *name);
-        documents.remove(
-            position.with_context(|| {
-                format!("--remove-document: the policy has no document {name:?}")
-            })?,
-        );
-    }
-    for file in &args.document {
-        let new = upload(client, file)?;
-        match documents.iter_mut().find(|old| old.name == new.name) {
-            Some(old) => *old = new,
-            None => documents.push(new),
-        }
-    }
-    payload.insert(FIELD.into(), json!(documents));
-    Ok(terms.is_some().then(|| current.etag.clone()))
-}
-
-/// The list that a policy's stored terms have for a day: that of the latest amendment by then that sets one, or else the original.
-fn documents_on(terms: &Object, day: &str) -> anyhow::Result<Vec<Document>> {
-    let amendments = terms.get("amendments").and_then(Value::as_object).into_iter().flatten();
-    let begun = amendments.filter(|(from, _)| from.as_str() <= day);
-    let lists = begun.filter_map(|(from, fields)| Some((from, fields.get(FIELD)?)));
-    let latest = lists.max_by_key(|(from, _)| *from).map(|(_, list)| list);
-    listed(latest.or(terms.get("documents")))
+    let uploads = args.document.iter().map(|file| upload(client, file));
+    let added: Vec<Document> = uploads.collect::<anyhow::Result<_>>()?;
+    payload.insert(FIELD.into(), json!({ "add": added, "remove": args.remove_document }));
+    Ok(())
 }
 
 /// The `documents` of `GET /v1/status`.

@@ -32,14 +32,15 @@ const OPTIONS: &[(Term, &str)] = &[
     (fields::REVIEW, "--draft or --propose"),
 ];
 
-/// The members of a meeting that have an option of their own.
-const MEETING_OPTIONS: &[(&str, &str)] = &[
-    ("time", "--meeting-time"),
-    ("timeZone", "--meeting-zone"),
-    ("duration", "--meeting-length"),
-    ("title", "--meeting-title"),
-    ("room", "--meeting-room"),
-    ("except", "--meeting-except"),
+/// The parts of terms that have an option of their own.
+const PART_OPTIONS: &[(&str, &str)] = &[
+    ("fasti:meeting/time", "--meeting-time"),
+    ("fasti:meeting/timeZone", "--meeting-zone"),
+    ("fasti:meeting/duration", "--meeting-length"),
+    ("fasti:meeting/title", "--meeting-title"),
+    ("fasti:meeting/room", "--meeting-room"),
+    ("fasti:meeting/except", "--meeting-except"),
+    ("fasti:documents/remove", "--remove-document"),
 ];
 
 /// The ETag in a policy, or in the response to a publication.
@@ -67,10 +68,8 @@ pub(super) fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow:
     let mut payload = data.clone();
     add_options(&mut payload, options)?;
 
-    // These options edit a list that they have read, so they require the version that they read.
     let meeting = meeting::complete(client, &args.policy, &args.terms, &mut payload)?;
-    let read_version = documents::apply(client, &args.policy, &args.documents, &mut payload)?;
-    let if_match = args.if_match.or(meeting.version).or(read_version);
+    documents::apply(client, &args.documents, &mut payload)?;
 
     // The response does not say whether anything was written. A token may be unable to read the policy.
     let reports_unchanged = !json && !args.dry_run && payload.contains_key("fasti:amendments");
@@ -79,7 +78,7 @@ pub(super) fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow:
 
     let event = args.reason.added_to(json!({ "type": args.kind.as_str(), "payload": payload }));
     let path = write_path("/v1/publish", args.dry_run);
-    let response = match client.ask("POST", &path, if_match.as_deref(), Some(&event)) {
+    let response = match client.ask("POST", &path, args.if_match.as_deref(), Some(&event)) {
         Ok((response, _)) => response,
         Err(error) if json => return Err(error),
         Err(error) => {
@@ -126,8 +125,7 @@ fn with_option(message: &str, data: &Object) -> Option<String> {
         return None;
     }
 
-    let is_in_meeting = |member: &str| is_in(&format!("{}/{member}", fields::MEETING.name));
-    let option = match MEETING_OPTIONS.iter().find(|(member, _)| is_in_meeting(member)) {
+    let option = match PART_OPTIONS.iter().find(|(part, _)| is_in(part)) {
         Some((_, option)) => option,
         None => OPTIONS.iter().find_map(|(term, option)| is_in(term.name).then_some(option))?,
     };
