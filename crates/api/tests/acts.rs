@@ -278,3 +278,58 @@ fn a_new_time_keeps_a_meetings_room_and_skipped_days() {
     let kept = json!([amended["time"], amended["room"]["name"], amended["except"]]);
     assert_eq!(kept, json!(["10:00", "Hall", ["2090-03-05"]]));
 }
+
+#[test]
+fn a_publication_that_contradicts_itself_is_refused() {
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    operator
+        .publish("A", json!({ "start_date": "2020-01-01", "end_date": "2095-01-01", "limit": 50 }));
+    operator.publish("A", json!({ "fasti:from": "2090-01-01", "limit": 60 }));
+    let etag = || operator.get("/v1/policies/A")["etag"].take();
+    let before = etag();
+
+    let postponed =
+        json!({ "fasti:from": "2091-01-01", "fasti:amendments": { "2090-01-01": null } });
+    for (kind, mut payload, words) in [
+        ("policy_end", json!({ "end_date": "" }), "policy_end requires a date"),
+        ("policy_end", json!({ "end_date": "9999-12-31" }), "policy_end requires a date"),
+        ("policy_update", postponed.clone(), "also give its fields"),
+    ] {
+        payload["policy_id"] = json!("A");
+        let refused =
+            operator.send("POST /v1/publish", json!({ "type": kind, "payload": payload }));
+        refused.assert_problem(422, "invalid", words);
+    }
+    assert_eq!(etag(), before);
+
+    let mut moved = postponed;
+    moved["limit"] = json!(60);
+    assert_eq!(publish(&operator, "policy_update", "A", moved), "");
+    let limit =
+        |day| operator.get(&format!("/v1/policies/A/terms?on={day}"))["payload"]["limit"].take();
+    assert_eq!([limit("2090-01-01"), limit("2091-01-01")], [50, 60]);
+}
+
+#[test]
+fn a_malformed_value_in_an_occurrence_is_refused() {
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    let rules = json!([{ "@type": "RecurrenceRule", "frequency": "daily" }]);
+    operator.ok(
+        "PUT /v1/events/talk",
+        json!({ "start": "2090-03-10T09:00:00", "recurrenceRules": rules }),
+    );
+
+    for (name, value) in [
+        ("start", json!("2090-03-12 10:00")),
+        ("duration", json!("30m")),
+        ("status", json!("canceled")),
+        ("title", json!(5)),
+        ("excluded", json!("true")),
+    ] {
+        let patch = json!({ "recurrenceOverrides": { "2090-03-12T09:00:00": { name: value } } });
+        operator.send("PATCH /v1/events/talk", patch).assert_problem(422, "invalid", name);
+    }
+    assert_eq!(operator.get("/v1/events/talk")["recurrenceOverrides"], Value::Null);
+}

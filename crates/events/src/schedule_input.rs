@@ -81,7 +81,7 @@ pub fn check_rules(before: Option<&Object>, after: &Object) -> Result<(), Comman
         let Diagnostic::Unusable(problem) = found else { continue };
         let member = match problem {
             Problem::Rule(_) | Problem::ManyRules { .. } => "recurrenceRules",
-            Problem::Override { .. } => "recurrenceOverrides",
+            Problem::Override { .. } | Problem::Patch { .. } => "recurrenceOverrides",
             _ => continue,
         };
         return Err(invalid(member, problem.to_string()));

@@ -65,6 +65,26 @@ pub fn is_proposal(publication: &PolicyEvent) -> bool {
     publication.terms.get(REVIEW.member).is_some_and(|review| review == PROPOSAL)
 }
 
+/// Refuses a `fasti:from` that dates no field, beside the removal of an amendment.
+///
+/// Its author may mean to postpone that amendment, or to end it on that day. The publication would only remove it, for all days.
+pub(crate) fn check_from(publication: &PolicyEvent) -> Result<(), CommandError> {
+    let terms = &publication.terms;
+    let has_from = terms.get(FROM.member).is_some_and(|from| !from.is_null());
+    let listed = terms.get(AMENDMENTS.member).and_then(Value::as_object);
+    let removes_amendment = listed.is_some_and(|listed| listed.values().any(Value::is_null));
+    if !has_from || !removes_amendment {
+        return Ok(());
+    }
+
+    let is_dated = |name: &String| Term::named(name).is_none_or(|term| term.scope == Scope::Dated);
+    if publication.fields().keys().any(is_dated) {
+        return Ok(());
+    }
+    let problem = "an amendment is removed for all days; to move it, also give its fields, and to end it, publish the earlier values from that day";
+    Err(invalid(FROM.name, problem))
+}
+
 fn parse_review(value: &Value) -> Result<&'static str, CommandError> {
     match value.as_str() {
         Some(DRAFT) => Ok(DRAFT),

@@ -110,7 +110,7 @@ pub mod write_back;
 use fasti_base::error::{CommandError, Condition, Object, invalid};
 pub use fasti_base::level::TIMELINES;
 use fasti_base::mutation::{Mutation, is};
-use fasti_base::warning::{Warning, WarningKind};
+use fasti_base::warning::Warning;
 use fasti_events::event::Flat;
 use fasti_events::place::NAME;
 use fasti_events::policy_terms::Policy;
@@ -238,6 +238,7 @@ impl PolicyEvent {
         // A write-back has its sender's edits, which must not be lost over its envelope.
         if publication.base().is_none() && !is_delivery {
             check_misplaced(&envelope, is_cloud_event, &publication)?;
+            dating::check_from(&publication)?;
         }
 
         let ignored = ignored_members(&envelope, is_cloud_event, is_delivery);
@@ -314,10 +315,10 @@ impl PolicyEvent {
                 "missing: policy_start requires a date, such as \"2024-04-01\"",
             ));
         }
-        if kind == PolicyKind::End && end.is_none() && !has_placeholder {
+        if kind == PolicyKind::End && end.is_none() {
             return Err(invalid(
                 "end_date",
-                "missing: policy_end requires a date, such as \"2024-12-31\"",
+                "missing: policy_end requires a date, such as \"2024-12-31\"; policy_update can remove the last day",
             ));
         }
         if let (Some(start), Some(end)) = (start, end)
@@ -326,10 +327,6 @@ impl PolicyEvent {
             return Err(invalid("end_date", format!("{end} is before the start, {start}")));
         }
 
-        let mut warnings = Vec::new();
-        if kind == PolicyKind::End && open_ended {
-            warnings.push(Warning::new(WarningKind::NoEffect, "this policy_end has an end_date that means \"no end\", so the policy stays in effect"));
-        }
         Ok(Self {
             kind,
             policy,
@@ -342,7 +339,7 @@ impl PolicyEvent {
             verbatim,
             stated,
             status: None,
-            warnings,
+            warnings: Vec::new(),
             condition: Condition::Always,
             sent_by: SentBy::Program,
         })

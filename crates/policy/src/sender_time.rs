@@ -32,8 +32,6 @@ pub const OUTDATED: &str =
     "not applied, because Fasti has a change that is newer than this edit's time";
 const OVERTAKEN: &str =
     "not applied, because Fasti has a value that is newer than this publication's time";
-/// The warning for a time that is more than [`LEAD_MAX`] ahead.
-pub const AHEAD: &str = "\"time\" is more than five minutes ahead of this node's clock, so it counts as now; check the sender's clock";
 const SUPERSEDED: &str =
     "not applied, because it was set by a publication from the same source with a later time";
 const EXPECTED_TIME: &str =

@@ -45,13 +45,56 @@ pub fn validate(event: &Object, before: Option<&Object>) -> Result<(), CommandEr
         check_start(event, kind)?;
     }
 
+    check_values(event, is_changed, "")
+}
+
+/// Applies the checks of an event's properties to the values that an edit changes in its occurrences.
+///
+/// # Errors
+/// [`CommandError::Invalid`] naming the first invalid value.
+pub fn validate_overrides(event: &Object, before: Option<&Object>) -> Result<(), CommandError> {
+    let patches = event.get("recurrenceOverrides").and_then(Value::as_object);
+    let old_patches = before.and_then(|before| before.get("recurrenceOverrides"));
+    // A moved series takes its overrides along, under other recurrence IDs.
+    let is_stored = |name: &str, value: Option<&Value>| {
+        let mut old = old_patches.and_then(Value::as_object).into_iter().flat_map(Object::values);
+        old.any(|patch| patch.get(name) == value)
+    };
+
+    for (id, patch) in patches.into_iter().flatten() {
+        let Some(patch) = patch.as_object() else { continue };
+        let is_changed = |name: &str| !is_stored(name, patch.get(name));
+        let prefix = format!("recurrenceOverrides/{id}/");
+
+        let has_bad_start =
+            patch.get("start").is_some_and(|start| !is_local(start) && !start.is_null());
+        if has_bad_start && is_changed("start") {
+            let problem = "expected a local date-time such as \"2024-04-01T09:00:00\"";
+            return Err(invalid(&format!("{prefix}start"), problem));
+        }
+        let has_bad_flag =
+            patch.get("excluded").is_some_and(|flag| !flag.is_boolean() && !flag.is_null());
+        if has_bad_flag && is_changed("excluded") {
+            return Err(invalid(&format!("{prefix}excluded"), "expected true or false"));
+        }
+        check_values(patch, is_changed, &prefix)?;
+    }
+    Ok(())
+}
+
+/// Applies [`CHECKS`] to an event or an override. `prefix` is its path.
+fn check_values(
+    members: &Object,
+    is_changed: impl Fn(&str) -> bool,
+    prefix: &str,
+) -> Result<(), CommandError> {
     for (name, check, expected) in CHECKS {
-        if let Some(value) = event.get(*name)
+        if let Some(value) = members.get(*name)
             && !value.is_null()
-            && is_changed(name)
             && !check(value)
+            && is_changed(name)
         {
-            return Err(invalid(name, format!("expected {expected}")));
+            return Err(invalid(&format!("{prefix}{name}"), format!("expected {expected}")));
         }
     }
     Ok(())

@@ -54,8 +54,9 @@ pub(super) fn write_checked(
     let interpretation = tx.interpret(uid, change, condition)?;
     if let Interpretation::Edit(edit) = &interpretation {
         let effect = edit.effect();
+        let before = effect.before.as_ref().map(|event| event.object());
+        fasti_events::event::validate_overrides(effect.after.object(), before)?;
         if effect.warnings.has_kind(WarningKind::Schedule) {
-            let before = effect.before.as_ref().map(|event| event.object());
             schedule_input::check_rules(before, effect.after.object())?;
         }
         let unasked = effect.warnings.iter().filter(|warning| warning.kind.needs_confirmation());

@@ -161,18 +161,19 @@ fn a_matching_etag_or_no_time_replaces_any_value() {
 }
 
 #[test]
-fn a_time_counts_as_now_only_beyond_five_minutes() {
-    for (lead, expected) in [(4 * MINUTE, 1), (6 * MINUTE, 2)] {
-        let mut network = Network::new(json!({}));
-        let now = network.world.wall();
-        let result = network.update_at(network.core, now + lead, json!({"limit": 1}));
-        assert_eq!(
-            result.answer.warnings.texts().concat().contains("five minutes ahead"),
-            expected == 2
-        );
-        network.update_at(network.core, now + 3 * MINUTE, json!({"limit": 2}));
-        assert_eq!(network.terms()["limit"], expected);
-    }
+fn a_time_is_refused_only_beyond_five_minutes() {
+    let mut network = Network::new(json!({}));
+    let now = network.world.wall();
+    let time = rfc3339(now + 6 * MINUTE);
+    let early = json!({"type": "policy_update", "payload": {"limit": 3}, "time": time});
+    let refusal = network.world.ask(network.core, publication(early)).unwrap_err();
+    assert!(refusal.to_string().contains("five minutes ahead"), "{refusal}");
+    assert_eq!(network.terms()["limit"], Value::Null);
+
+    let result = network.update_at(network.core, now + 4 * MINUTE, json!({"limit": 1}));
+    assert_eq!(result.answer.warnings.texts(), [""; 0]);
+    network.update_at(network.core, now + 3 * MINUTE, json!({"limit": 2}));
+    assert_eq!(network.terms()["limit"], 1);
 }
 
 #[test]

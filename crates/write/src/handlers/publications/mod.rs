@@ -34,7 +34,10 @@ use crate::transaction::Transaction;
 pub fn publish(tx: &mut Transaction<'_>, request: &PolicyEvent) -> Result<Written, CommandError> {
     let has_etag = matches!(request.condition, Condition::Matches(_));
     match sender::load(tx, request, None) {
-        Some(sender) => timed::apply_newer(tx, request, sender),
+        Some(sender) => {
+            sender::check_time(tx, request)?;
+            timed::apply_newer(tx, request, sender)
+        }
         None if has_etag => timed::apply_newer(tx, request, Sender::default()),
         None => apply_all(tx, request),
     }

@@ -10,11 +10,12 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::error::{CommandError, invalid};
 use fasti_base::mutation::{Mutation, is};
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::document::author;
 use fasti_events::event::{self, Flat, Leaf};
-use fasti_policy::sender_time::{AHEAD, LEAD_MAX, Sender, Sent};
+use fasti_policy::sender_time::{LEAD_MAX, Sender, Sent};
 use fasti_policy::{PolicyEvent, amendments, marks, paths};
 use fasti_replication::log::graph::Index;
 use fasti_replication::statement::annotation::Cause;
@@ -25,6 +26,8 @@ use crate::transaction::Transaction;
 
 /// How far a delivery's version can be ahead of its time, in microseconds. Each delivery in one millisecond adds one.
 const VERSION_LEAD_MAX: i64 = 100_000;
+
+const AHEAD: &str = "more than five minutes ahead of this node's clock";
 
 /// `None` if the publication has no time of its own. `version` is that of a write-back's delivery, and `None` for other publications.
 pub(super) fn load(
@@ -61,10 +64,21 @@ pub(super) fn load(
     Some(sender)
 }
 
-/// The warning for a time that is so far in the future that it counts as now.
+/// Refuses a time in the future. It cannot be when the change was made, and its sender may mean when the change applies.
+pub(super) fn check_time(tx: &Transaction<'_>, request: &PolicyEvent) -> Result<(), CommandError> {
+    if !Sent::of(request).is_some_and(|sent| is_too_far_ahead(tx, sent.time)) {
+        return Ok(());
+    }
+    let problem =
+        format!("{AHEAD}; check both clocks, or use fasti:from for a change that applies later");
+    Err(invalid("time", problem))
+}
+
+/// The warning for a write-back with such a time. A clerk's edit is never dropped, so its time counts as now.
 pub(super) fn warning(tx: &Transaction<'_>, request: &PolicyEvent) -> Option<Warning> {
+    let text = format!("\"time\" is {AHEAD}, so it counts as now; check the sender's clock");
     is_too_far_ahead(tx, Sent::of(request)?.time)
-        .then(|| Warning::new(WarningKind::SenderFault, AHEAD))
+        .then(|| Warning::new(WarningKind::SenderFault, text))
 }
 
 /// Records the times of a publication that has succeeded.

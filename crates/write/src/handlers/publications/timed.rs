@@ -96,7 +96,6 @@ pub(super) fn apply_newer(
         sender.record_repeat(&repeat.target, repeat.value.as_ref());
     }
 
-    written.warnings.extend(sender::warning(tx, request));
     sender::store(tx, &uid, sender);
     resends::record::store(tx, request, latest_kind, &latest_fields);
     tx.report(outcomes, false, &mut written.warnings);
