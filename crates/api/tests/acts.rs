@@ -67,14 +67,18 @@ fn assert_says(warnings: &str, words: &str) {
 }
 
 #[test]
-fn new_days_of_a_canceled_policy_say_that_it_stays_canceled() {
+fn new_days_of_a_canceled_policy_need_a_confirmation() {
     let node = TestNode::start();
     let operator = User::office(&node);
     start(&operator, "A", "2020-01-01");
     publish(&operator, "policy_cancel", "A", json!({}));
-    let update = |payload: Value| publish(&operator, "policy_update", "A", payload);
+    let update = |mut payload: Value| {
+        payload["policy_id"] = json!("A");
+        confirm(&operator, "/v1/publish", &json!({ "type": "policy_update", "payload": payload }))
+    };
 
-    assert_eq!(update(json!({ "title": "Corrected" })), "");
+    assert_eq!(publish(&operator, "policy_update", "A", json!({ "title": "Corrected" })), "");
+    assert_eq!(publish(&operator, "policy_cancel", "A", json!({ "start_date": "2020-02-01" })), "");
     assert_says(&update(json!({ "start_date": "2089-01-01" })), "\"A\" stays canceled");
     assert_says(&update(json!({ "end_date": "2091-01-01" })), "\"A\" stays canceled");
     let amendment = update(json!({ "fasti:from": "2090-01-01", "limit": 5 }));
@@ -86,15 +90,23 @@ fn new_days_of_a_canceled_policy_say_that_it_stays_canceled() {
 }
 
 #[test]
-fn revoking_a_running_successor_says_that_its_predecessor_does_not_return() {
+fn ending_a_running_successor_needs_a_confirmation() {
     let node = TestNode::start();
     let operator = User::office(&node);
     let kim = supersede(&operator, "2021-01-01");
     let neither = "this leaves neither \"NEW\" nor its predecessor \"OLD\" in force: All offices";
 
-    let cancellation = publish(&operator, "policy_cancel", "NEW", json!({}));
-    assert_says(&cancellation, &format!("if approved, {neither}"));
-    assert_says(&decide(&kim, "revoke", "NEW"), neither);
+    let deletion = operator.send("DELETE /v1/events/policy-NEW", Value::Null);
+    assert_eq!(deletion.json()["warning_codes"], json!(["neither_in_force"]));
+    let cancellation = json!({ "type": "policy_cancel", "payload": { "policy_id": "NEW" } });
+    let refused = operator.send("POST /v1/publish", cancellation);
+    assert_eq!(refused.status, 409);
+    assert_says(
+        refused.json()["warnings"][0].as_str().unwrap(),
+        &format!("if approved, {neither}"),
+    );
+
+    assert_says(&confirm(&kim, "/v1/policies/NEW/revoke", &json!({})), neither);
     assert_eq!(standing(&kim, "OLD"), "superseded");
 
     // The predecessor also returns for the days on which its successor applied.
@@ -140,7 +152,7 @@ fn an_approval_that_does_not_bring_a_predecessor_back_says_so() {
     start(&operator, "OLD", "2020-01-01");
     start(&operator, "NEW", "2021-01-01");
     kim.ok("POST /v1/policies/NEW/approve", json!({ "supersedes": ["OLD"] }));
-    decide(&kim, "revoke", "NEW");
+    confirm(&kim, "/v1/policies/NEW/revoke", &json!({}));
 
     assert_says(&decide(&kim, "approve", "OLD"), "\"OLD\" stays superseded");
     assert_eq!(standing(&kim, "OLD"), "superseded");

@@ -59,7 +59,7 @@ fn each_user_gets_the_current_policies_with_their_own_actions() {
     assert_lists_agree(&everyone);
     kim.ok("POST /v1/policies/NEW/approve", json!({}));
     assert_lists_agree(&everyone);
-    kim.ok("POST /v1/policies/NEW/revoke", json!({}));
+    kim.ok("POST /v1/policies/NEW/revoke?confirm=true", json!({}));
     assert_lists_agree(&everyone);
 }
 

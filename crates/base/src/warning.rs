@@ -168,7 +168,11 @@ kinds! {
     RoomReleased = "room_released", Confirm;
     /// A superseded policy would bind beside its successor, also on past days.
     BothInForce = "both_in_force", Confirm;
-    /// The act applies to the policy that it names. Its predecessor stays superseded, as it was before.
+    /// Ending a successor would leave offices without any policy, because its predecessor does not return.
+    NeitherInForce = "neither_in_force", Confirm;
+    /// A canceled policy would get new days or an amendment, and still bind no office.
+    StaysCanceled = "stays_canceled", Confirm;
+    /// The approval is recorded, and its policy stays superseded, as it was before.
     Succession = "succession", Warn;
 
     // Senders and other users' changes.
@@ -254,6 +258,8 @@ kinds! {
     DocumentMissing = "document_missing", Warn;
     /// One private occurrence would hide a whole series that others see.
     SeriesHidden = "series_hidden", Confirm;
+    /// An import would disclose a private event only because it overwrites later edits.
+    Disclosed = "disclosed", Confirm;
     /// The event is stored, and is more private than its author may expect. That discloses nothing.
     StaysPrivate = "stays_private", Warn;
     /// The event is public here, and another office keeps its own private version.

@@ -408,6 +408,7 @@ impl Command {
             Self::Publish(publication) => publication.base().is_none(),
             Self::Put(_)
             | Self::Patch(_)
+            | Self::Cancel(_)
             | Self::Restore(_)
             | Self::Split(_)
             | Self::Book(_)
@@ -418,6 +419,7 @@ impl Command {
             | Self::ApproveChanges(_)
             | Self::ApproveSide(_)
             | Self::Reinstate(_)
+            | Self::Revoke(_)
             | Self::Resolve(_)
             | Self::Undo(_)
             | Self::UndoWithEffects(_) => true,

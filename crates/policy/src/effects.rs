@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 
 pub use self::named::Named;
 use self::offices::{Duty, OfficeChanges};
-pub use self::surprises::may_need_confirmation;
+pub use self::surprises::{changes_days, may_need_confirmation};
 use super::fields::AMENDMENTS;
 use super::timeline::Timeline;
 use crate::standing_words::StandingWords;

@@ -191,6 +191,11 @@ impl Watch {
         for (uid, touched) in policies {
             self.effects.append(touched.compare(State::new(log, calendars), &uid, &mut surprises));
         }
+
+        // A start whose reinstatement comes too late has an outcome that says so, and its other fields apply.
+        if self.outcomes.iter().any(|outcome| outcome.field == policy::STATUS) {
+            surprises.retain(|surprise| surprise.kind != WarningKind::StaysCanceled);
+        }
         surprises
     }
 

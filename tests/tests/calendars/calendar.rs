@@ -158,9 +158,8 @@ fn a_policy_is_proposed_approved_and_changed_and_every_office_says_so() {
     cluster.wait_until_equal().unwrap();
     let shown = says(&denver, &["policy", "show", "YSP"]);
     assert!(shown.contains("superseded") && shown.contains("superseded by  NEW"), "{shown}");
-    let revoked = fasti().says(&core, &["policy", "revoke", "NEW"]).unwrap();
-    assert!(revoked.status == 0 && revoked.out.contains("revoked"), "{revoked:?}");
-    assert!(revoked.err.contains(r#"neither "NEW" nor its predecessor "YSP""#), "{revoked:?}");
+    refuses(&core, &["policy", "revoke", "NEW"], r#"neither "NEW" nor its predecessor "YSP""#);
+    assert!(says(&core, &["policy", "revoke", "NEW", "--yes"]).contains("revoked"));
 }
 
 #[test]

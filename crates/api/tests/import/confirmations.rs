@@ -112,3 +112,27 @@ fn an_id_in_another_letter_case_stops_the_whole_file() {
     import(&node, "policies?confirm=true", &file("T-1 t-1"));
     assert_eq!(messages(&import(&node, route, &file("T-1 t-1"))), [""; 0]);
 }
+
+#[test]
+fn overwriting_discloses_no_private_event_unconfirmed() {
+    let node = TestNode::start();
+    let file = b"UID,Subject,Date,Private\nfair@example.org,Fair,2087-06-07,No";
+    import(&node, "events?source=list", file);
+    let patched = json(&node, "PATCH /v1/events/fair@example.org", r#"{"privacy":"private"}"#);
+    assert_eq!(patched.status, 200);
+
+    let route = "events?source=list&overwrite=true";
+    assert_asks(&node, route, file, "disclosed", "from private to public");
+    assert_eq!(import(&node, &format!("{route}&confirm=true"), file)["changed"], 1);
+}
+
+#[test]
+fn a_new_version_replaces_no_past_terms_unconfirmed() {
+    let node = TestNode::start();
+    let route = "policies?source=list";
+    import(&node, route, b"ID,Title,Start,Limit\nM-1,Meals,2020-01-01,50");
+
+    let next = b"ID,Title,Start,Limit\nM-1,Meals,2024-01-01,75";
+    assert_asks(&node, route, next, "past_changed", "--amend");
+    assert_eq!(messages(&import(&node, &format!("{route}&amend=true"), next)), [""; 0]);
+}

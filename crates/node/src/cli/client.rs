@@ -485,11 +485,13 @@ impl Client {
 
     /// Cancels the event at this path.
     pub(crate) fn cancel(&self, path: &str, if_match: Option<&str>) -> anyhow::Result<Canceled> {
-        let response = self.send("DELETE", path, if_match, None)?;
-        let effects = header(&response, "fasti-effects").map(str::to_owned);
-        let warning = header(&response, "fasti-warning").map(str::to_owned);
-        let (body, etag) = self.decode(response)?;
-        Ok(Canceled { body, etag, effects, warning })
+        self.confirming("DELETE", path, |path| {
+            let response = self.send("DELETE", path, if_match, None)?;
+            let effects = header(&response, "fasti-effects").map(str::to_owned);
+            let warning = header(&response, "fasti-warning").map(str::to_owned);
+            let (body, etag) = self.decode(response)?;
+            Ok(Canceled { body, etag, effects, warning })
+        })
     }
 
     fn send(

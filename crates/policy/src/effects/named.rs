@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 
 use fasti_base::error::Object;
+use fasti_events::status::Status;
 use jiff::civil::Date;
 use serde_json::Value;
 
 use crate::fields::{AMENDMENTS, FROM, SUSPENDED};
-use crate::{PolicyEvent, parse_day};
+use crate::{PolicyEvent, PolicyKind, parse_day};
 
 /// The days and values that a request explicitly changes. It also names the days between an old and a new first or last
 /// day.
@@ -17,6 +18,8 @@ pub struct Named {
     pub(super) from: Option<Date>,
     /// The days of the amendments that it writes or removes.
     pub(super) amendments: BTreeSet<Date>,
+    /// Whether it says that the policy is canceled.
+    pub(super) cancels: bool,
     /// Whether its author has seen the values that it replaces.
     has_base: bool,
     /// Whether it is a decision, an undo or a resolution, which names the changes that it covers.
@@ -25,8 +28,13 @@ pub struct Named {
 
 impl Named {
     /// For a decision, an undo or a resolution, which names all of its changes.
-    pub const ALL: Self =
-        Self { from: None, amendments: BTreeSet::new(), has_base: true, covers_all: true };
+    pub const ALL: Self = Self {
+        from: None,
+        amendments: BTreeSet::new(),
+        cancels: false,
+        has_base: true,
+        covers_all: true,
+    };
 
     /// For a publication. `has_base` tells whether its author has seen the values that it replaces.
     pub fn by_publication(publication: &PolicyEvent, today: Date, has_base: bool) -> Self {
@@ -40,12 +48,14 @@ impl Named {
             None if has_stay => amendments.extend([today]),
             None => {}
         }
-        Self { from, amendments, has_base, covers_all: false }
+        let cancels = publication.kind == PolicyKind::Cancel;
+        Self { from, amendments, cancels, has_base, covers_all: false }
     }
 
     /// For a whole event, or a merge patch for one.
     pub fn by_event(event: &Object, has_base: bool) -> Self {
-        Self { amendments: days_in(AMENDMENTS.value(event)), has_base, ..Self::default() }
+        let cancels = Status::has_cancellation(event);
+        Self { amendments: days_in(AMENDMENTS.value(event)), cancels, has_base, ..Self::default() }
     }
 
     /// Whether the request names all of its changes, like [`Self::ALL`].

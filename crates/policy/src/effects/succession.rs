@@ -150,7 +150,7 @@ pub fn on_cancellation(
             && is_displaced_by_nothing(&timeline, office, today)
     })?;
     Some(Warning::new(
-        WarningKind::Succession,
+        WarningKind::NeitherInForce,
         format!(
             "this leaves neither {:?} nor its predecessor {:?} in force: {offices}, from {today}; to bring the predecessor back, approve it again",
             after.id, predecessor.id

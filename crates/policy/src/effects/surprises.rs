@@ -12,13 +12,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
 use fasti_base::warning::{Warning, WarningKind};
+use fasti_events::status::Status;
 use jiff::civil::Date;
 use serde_json::Value;
 
 use super::offices::{Duty, DutyChange, OfficeChanges, StandingChange};
 use super::{Days, Facts, Named, Pair, office_list};
 use crate::duties::{DutyState, Request};
-use crate::fields::{AMENDMENTS, DEADLINES, DUE, FROM, MEETING, OFFICES, REQUEST, SUSPENDED, Term};
+use crate::fields::{
+    AMENDMENTS, DEADLINES, DUE, END, MEETING, OFFICES, REQUEST, START, SUSPENDED, Term,
+};
 use crate::meeting::{Meeting, meeting_on};
 use crate::timeline::Standing;
 use crate::{amendments, parts};
@@ -26,11 +29,18 @@ use crate::{amendments, parts};
 /// The terms from which standings, meetings and duties follow, besides the first and the last day.
 const BINDING_TERMS: [&Term; 5] = [&OFFICES, &SUSPENDED, &MEETING, &DUE, &REQUEST];
 
-/// Whether going from one version to another can have a surprise that needs a confirmation. It is cheap, and false for a new
-/// text, limit, first day or last day.
+/// Whether going from one version to another can have a surprise that needs a confirmation. It is cheap, and false for a
+/// running policy's new text, limit, first day or last day.
 pub fn may_need_confirmation(before: &Object, after: &Object, named: &Named) -> bool {
     let changes_deadlines = DEADLINES.value(before) != DEADLINES.value(after);
-    changes_binding_terms(before, after) || (named.from.is_some() && changes_deadlines)
+    changes_binding_terms(before, after)
+        || (named.from.is_some() && changes_deadlines)
+        || (Status::has_cancellation(before) && changes_days(before, after))
+}
+
+/// Whether two versions differ in their first day, last day or amendments.
+pub fn changes_days(before: &Object, after: &Object) -> bool {
+    [&START, &END, &AMENDMENTS].iter().any(|term| term.value(before) != term.value(after))
 }
 
 /// All surprises of a change. Creating a policy has none.
@@ -203,7 +213,7 @@ impl Change<'_> {
         let new = &after.timeline;
         let stays_canceled = old.is_canceled(self.today) && new.is_canceled(self.today);
         let has_days_left = new.last.is_none_or(|last| last >= self.today);
-        if !stays_canceled || !has_days_left {
+        if !stays_canceled || !has_days_left || self.named.cancels {
             return None;
         }
 
@@ -214,10 +224,10 @@ impl Change<'_> {
             format!("the amendment from {} binds", added.find(|day| new.is_canceled(**day))?)
         };
         let text = format!(
-            "{:?} stays canceled, so {change} no office from today on; to reinstate it, publish policy_start",
+            "{:?} stays canceled, so {change} no office from today on; only a new start reinstates it",
             after.id
         );
-        Some(Warning::new(WarningKind::NoEffect, text))
+        Some(Warning::new(WarningKind::StaysCanceled, text))
     }
 }
 

@@ -6,7 +6,7 @@ import { isOfVersions, isOutdated, summaryOf } from '../conflicts/summary';
 import { wholePolicy } from '../conflicts/unseen';
 import UnseenTerms from '../conflicts/UnseenTerms.svelte';
 import type { TakeOver } from '../lib/answers';
-import { get, inTurn, post, withQuery } from '../lib/api';
+import { confirmed, get, inTurn, post, withQuery } from '../lib/api';
 import { confirm } from '../lib/confirm.svelte';
 import { notices } from '../lib/notices.svelte';
 import { replacing } from '../lib/patch';
@@ -89,7 +89,8 @@ export async function discardChange(policy: Policy, action: string): Promise<boo
 /** The node's warnings. If the dry run fails, so would the decision: it then shows the error, and returns null. */
 async function dryRun(path: string): Promise<string[] | null> {
   try {
-    return warningsOf(await post<Warned>(`${path}?dry_run=true`));
+    // The decision itself asks for a confirmation, so its dry run must not be refused.
+    return warningsOf(await post<Warned>(confirmed(`${path}?dry_run=true`)));
   } catch (error) {
     notices.fail(isStale(error) ? t.policies.stale : error);
     return null;

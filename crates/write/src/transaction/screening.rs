@@ -6,7 +6,8 @@
 use fasti_base::error::{CommandError, Object};
 use fasti_base::ids::ResourceId;
 use fasti_events::parsed::Event;
-use fasti_policy::effects::{Named, may_need_confirmation};
+use fasti_events::status::Status;
+use fasti_policy::effects::{Named, changes_days, may_need_confirmation};
 use fasti_policy::id_in;
 use fasti_replication::bodies::approval::{Approval, object};
 use fasti_replication::log::graph::Index;
@@ -43,7 +44,11 @@ impl Transaction<'_> {
         if self.notes.screening != Screening::Off {
             self.refresh_bookings();
         }
-        self.stop_if(|tx| edit_may_surprise(uid, edit) || tx.edit_may_collide(uid, edit))
+        self.stop_if(|tx| {
+            edit_may_surprise(uid, edit)
+                || tx.status_may_surprise(uid, edit)
+                || tx.edit_may_collide(uid, edit)
+        })
     }
 
     /// Screens a request to book a resource for this version of an event. Its handler calls it before it writes the event.
@@ -73,6 +78,9 @@ impl Transaction<'_> {
                 !approval.supersedes.is_empty()
                     || tx.approval_may_surprise(&approval.uid, &object(&approval.content))
             }
+            Statement::Approval(Approval::Withdraw(withdrawal)) => {
+                tx.calendars.approvals().is_in_succession(&withdrawal.uid)
+            }
             _ => false,
         })
     }
@@ -81,6 +89,23 @@ impl Transaction<'_> {
         let before = edit.before.as_ref();
         !edit.is_own_part
             && added::may_follow_edit(self.state(), uid, before, &edit.after, self.time)
+    }
+
+    /// Whether an edit may cancel a successor, or move the days of a policy whose reinstatement is still pending.
+    fn status_may_surprise(&self, uid: &str, edit: &EditImpact) -> bool {
+        let approvals = self.calendars.approvals();
+        let Some(before) = &edit.before else { return false };
+        if !approvals.knows(uid) {
+            return false;
+        }
+
+        let after = edit.after.object();
+        if Status::has_cancellation(after) {
+            return approvals.is_in_succession(uid);
+        }
+        let is_adopted_as_canceled =
+            || self.policy(uid).version_to_restore().is_some_and(Status::has_cancellation);
+        changes_days(before.object(), after) && is_adopted_as_canceled()
     }
 
     /// A first proposal takes a published policy out of force. That surprises only if the policy is older than today.

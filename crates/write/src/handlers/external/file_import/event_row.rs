@@ -110,8 +110,10 @@ pub(super) fn import(
     if is_privacy_omitted && is_whole_event(&incoming) && privacy != Privacy::Public {
         notes.warnings.push(Warning::new(WarningKind::StaysPrivate, STAYS_PRIVATE));
     }
-    if let Some(stored) = &stored {
-        notes.warnings.extend(disclosure_warning(stored, privacy));
+    if let Some(stored) = &stored
+        && Privacy::of(stored) > privacy
+    {
+        notes.warnings.extend(check_disclosure(tx, stored, &incoming, privacy)?);
     }
 
     // Write the event, and record its row.
@@ -208,13 +210,22 @@ fn is_whole_event(incoming: &Incoming) -> bool {
         && matches!(incoming.method.as_deref(), None | Some("PUBLISH" | "REQUEST"))
 }
 
-/// The warning for a file that makes a stored event less private.
-fn disclosure_warning(stored: &Object, new: Privacy) -> Option<Warning> {
-    let old = Privacy::of(stored);
-    (old > new).then(|| {
-        Warning::new(
-            WarningKind::Overwritten,
-            format!("the file changes it from {} to {}", old.as_str(), new.as_str()),
-        )
-    })
+/// Checks an import that makes a stored event less private. That needs a confirmation, unless the file's author has changed its privacy.
+///
+/// For example, Ana makes an imported event private. A later `--overwrite` of the same file is meant to restore its times.
+fn check_disclosure(
+    tx: &Transaction<'_>,
+    stored: &Object,
+    incoming: &Incoming,
+    new: Privacy,
+) -> Result<Option<Warning>, CommandError> {
+    let text =
+        format!("the file changes it from {} to {}", Privacy::of(stored).as_str(), new.as_str());
+    let without_overwriting = merge::merge(Some(stored), incoming, false).event;
+    if without_overwriting.is_some_and(|event| Privacy::of(&event) == new) {
+        return Ok(Some(Warning::new(WarningKind::Overwritten, text)));
+    }
+
+    tx.require_confirmation(vec![Warning::new(WarningKind::Disclosed, text)])?;
+    Ok(None)
 }

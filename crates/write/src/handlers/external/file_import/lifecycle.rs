@@ -94,13 +94,13 @@ pub(super) fn is_version(
 pub(super) enum Offer {
     /// The row is skipped.
     Skip(String),
-    /// The row is imported.
-    Warn(String),
+    /// The row needs a confirmation.
+    Confirm(String),
 }
 
 /// The offer for the changed cells of a row with a [`later_start`].
 pub(super) fn offer(start: Date, changes: &Object, event: &Object, today: Date) -> Option<Offer> {
-    // Moving only the first day loses no terms, and has the usual warning if the policy goes out of force.
+    // Moving only the first day loses no terms.
     let changes_terms = changes.keys().any(|name| name != START.name && name != END.name);
     let loses_terms = changes_terms || !Timeline::of(event).amendments.is_empty();
     if !changes.contains_key(START.name) || !loses_terms {
@@ -113,8 +113,8 @@ pub(super) fn offer(start: Date, changes: &Object, event: &Object, today: Date) 
             "skipped: the new first day would take this policy out of force; {offer}, and --overwrite replaces them"
         )));
     }
-    Some(Offer::Warn(format!(
-        "the new first day replaces this policy's earlier terms; for a new version, {offer} (run `fasti undo` first)"
+    Some(Offer::Confirm(format!(
+        "the new first day replaces this policy's earlier terms; for a new version, {offer}"
     )))
 }
 

@@ -86,8 +86,8 @@ pub(super) fn prepare(
                 notes.skip(reason);
                 return Ok(None);
             }
-            Some(Offer::Warn(text)) => {
-                notes.warnings.push(Warning::new(WarningKind::PastChanged, text));
+            Some(Offer::Confirm(text)) => {
+                tx.require_confirmation(vec![Warning::new(WarningKind::PastChanged, text)])?;
             }
             None => {}
         }
