@@ -345,3 +345,28 @@ fn a_malformed_value_in_an_occurrence_is_refused() {
     }
     assert_eq!(operator.get("/v1/events/talk")["recurrenceOverrides"], Value::Null);
 }
+
+#[test]
+fn an_early_end_of_a_stay_replaces_its_former_end() {
+    for other_term in [json!({}), json!({ "limit": 60 })] {
+        let node = TestNode::start();
+        let operator = User::office(&node);
+        let stay_from = |day: &str, is_suspended: bool| {
+            let stay = json!({ "fasti:from": day, "fasti:suspended": is_suspended });
+            assert_eq!(publish(&operator, "policy_update", "A", stay), "");
+        };
+        let terms_on = |day: &str| operator.get(&format!("/v1/policies/A/terms?on={day}"));
+        start(&operator, "A", "2020-01-01");
+        operator.publish("A", json!({ "fasti:amendments": { "2090-06-01": other_term } }));
+
+        stay_from("2090-02-01", true);
+        stay_from("2090-06-01", false);
+        stay_from("2090-03-01", false);
+        assert_eq!(terms_on("2090-03-01")["standing"], "in_force");
+
+        stay_from("2090-05-01", true);
+        let july = terms_on("2090-07-01");
+        assert_eq!(july["standing"], "suspended");
+        assert_eq!(july["payload"]["limit"], other_term["limit"]);
+    }
+}

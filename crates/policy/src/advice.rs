@@ -17,7 +17,7 @@ use super::amendments::{self, ORIGINAL, locate};
 use super::carry::forward;
 use super::dating::Dated;
 use super::display::label;
-use super::fields::{DUE, Kind, MEETING, MOVES, Term};
+use super::fields::{DUE, Kind, MEETING, MOVES, SUSPENDED, Term};
 use super::timeline::Timeline;
 use super::{PolicyEvent, PolicyKind, STATUS, mistakes, parts};
 
@@ -73,7 +73,9 @@ pub fn on_edit(before: &Object, after: &Object, edits: &FieldEdits) -> BTreeSet<
         let name = path.split('/').next().unwrap_or(path);
         let is_removal = period != ORIGINAL && !all.contains_key(&period);
         let is_internal = Term::named(name).is_some_and(|term| term.kind == Kind::Internal);
-        if is_removal || is_internal || name == DUE.name {
+        // An earlier end of a stay takes the place of the former one.
+        let is_former_end = name == SUSPENDED.name && leaf.is_none();
+        if is_removal || is_former_end || is_internal || name == DUE.name {
             continue;
         }
 

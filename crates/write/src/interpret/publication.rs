@@ -23,7 +23,7 @@ use fasti_state::State;
 use fasti_state::rules::record::PolicyRecord;
 use fasti_state::rules::{office_names, policies};
 use jiff::civil::Date;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::target::EditTarget;
 use super::{partial, terms};
@@ -137,7 +137,12 @@ fn edits_in(
     }
 
     // Then the dated fields. `review` asks for a draft or a proposal in place of an immediate change.
-    let dated = terms::resolve(state, fields, amendment_edits(fields, amendments)?)?;
+    let former_ends = match (extent, amended) {
+        (Extent::Unknown, Some(event)) => former_ends_of_stays(event, &amendments),
+        _ => Vec::new(),
+    };
+    let mut dated = terms::resolve(state, fields, amendment_edits(fields, amendments)?)?;
+    dated.extend(former_ends.into_iter().map(|day| (path_in(day, SUSPENDED.name), None)));
     add_dated(&mut edits, dated)?;
     check_review(state, target, review, &edits)?;
 
@@ -163,6 +168,32 @@ fn upcoming_stay(event: &Object, today: Date) -> Option<Date> {
     let mut shown = amendments::begun(event, today).into_iter();
     let (day, _) = shown.rfind(|(_, fields)| fields.contains_key(SUSPENDED.name))?;
     (day > today).then_some(day)
+}
+
+/// The days on which those stays end that the `given` amendments end earlier.
+///
+/// A stay lasts until June, and is then ended in March. If June's end remained, it would end a new stay from May.
+fn former_ends_of_stays(event: &Object, given: &BTreeMap<Date, Option<Object>>) -> Vec<Date> {
+    let suspends =
+        |stay: &Value| *stay == true || stay.as_array().is_some_and(|list| !list.is_empty());
+    let stays: BTreeMap<Date, bool> =
+        amendments::values(event, &SUSPENDED).map(|(day, stay)| (day, suspends(stay))).collect();
+
+    let mut former_ends = Vec::new();
+    for (day, fields) in given {
+        let stay = fields.as_ref().and_then(|fields| fields.get(SUSPENDED.name));
+        let is_suspended = stays.range(..=*day).next_back().is_some_and(|(_, is_stay)| *is_stay);
+        if !is_suspended || stay.is_none_or(suspends) {
+            continue;
+        }
+
+        let Some((end, false)) = stays.iter().find(|(later, _)| *later > day) else { continue };
+        // A publication that also amends the days in between may rely on that end.
+        if !given.keys().any(|other| other > day && other <= end) {
+            former_ends.push(*end);
+        }
+    }
+    former_ends
 }
 
 /// Returns the edits that write `amendments`, which are keyed by their first day. A value of `None` removes that day's
