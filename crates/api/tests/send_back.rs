@@ -97,7 +97,10 @@ fn a_take_over_clears_no_edit_after_the_rejection() {
 fn the_user_who_takes_over_stays_an_author_however_the_proposal_ends() {
     let node = TestNode::start();
     let [ana, ben] = sent_back(&node);
-    assert_eq!(ben.get("/v1/policies/P")["take_over"]["whole"], true);
+    let offer = ben.get("/v1/policies/P")["take_over"].take();
+    assert_eq!(offer["whole"], true);
+    let changes = offer["changes"].to_string();
+    assert!(changes.contains("First day") && !changes.contains("Event "), "{changes}");
     take_over(&ben);
     assert_eq!([may_approve(&ana), may_approve(&ben)], [true, false]);
 

@@ -587,3 +587,15 @@ fn an_erasures_plan_says_that_a_policy_goes_out_of_force() {
     cluster.wait_until_equal().unwrap();
     assert_prints(texas, "policy terms A", "not adopted");
 }
+
+#[test]
+fn a_proposer_is_not_listed_as_a_signer() {
+    let cluster = Cluster::found(&fasti(), "Ohio").unwrap();
+    let ohio = &cluster.nodes[0];
+    run(ohio, "policy publish policy_start --policy A --start 2090-01-01 --propose");
+
+    let list = run(ohio, "policy list");
+    assert!(!list.contains("Ohio"), "{list}");
+    let card = run(ohio, "policy show A");
+    assert!(card.contains("by Ohio") && !card.contains("signed"), "{card}");
+}

@@ -6,6 +6,8 @@ use fasti_base::actor::Actor;
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeIdentity;
 use fasti_events::event;
+use fasti_events::place::CALENDAR;
+use fasti_events::policy_terms::Policy;
 use fasti_model::{
     ApprovalView, ChangedTerm, DatedPolicy, FieldView, PendingChange, PeriodView,
     PolicySettingsView, TakeOver, TermsView,
@@ -109,10 +111,16 @@ pub fn take_over(record: &PolicyRecord<'_>, actor: &Actor) -> Option<TakeOver> {
     let is_earlier = |at| !edits.iter().any(|edit| scope.precedes(*edit, at));
     let earlier = scope.fields(&record.uid, is_earlier).unwrap_or_default();
 
+    let whole = earlier.is_empty();
+    let content = &record.view().content;
     Some(TakeOver {
         authors: approval::authors(scope.state.log, offered.into_iter()),
-        whole: earlier.is_empty(),
-        changes: changes(scope, &event::unflatten(&earlier), &record.view().content),
+        whole,
+        changes: if whole {
+            all(scope, content)
+        } else {
+            changes(scope, &event::unflatten(&earlier), content)
+        },
     })
 }
 
@@ -178,6 +186,26 @@ pub fn changes(scope: Scope<'_>, old: &Object, new: &Object) -> Vec<ChangedTerm>
     all.into_iter()
         .map(|(label, before, after)| ChangedTerm { label, before, after, _non_exhaustive: () })
         .collect()
+}
+
+/// All terms of a version, as changes from none.
+pub fn all(scope: Scope<'_>, version: &Object) -> Vec<ChangedTerm> {
+    changes(scope, &defaults_in(version), version)
+}
+
+/// The members that every published policy has. They tell a reader nothing.
+fn defaults_in(version: &Object) -> Object {
+    let mut defaults = version.clone();
+    defaults.retain(|name, value| match name.as_str() {
+        "@type" => *value == "Event",
+        "status" => *value == "confirmed",
+        "showWithoutTime" => *value == true,
+        CALENDAR => *value == policy::POLICIES,
+        _ => false,
+    });
+    // Only in a policy do these members have the same labels.
+    defaults.insert(Policy::FIELD.into(), Object::new().into());
+    defaults
 }
 
 /// The terms and the standing for an office on a day. `id` is the policy's ID.

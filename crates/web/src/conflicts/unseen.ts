@@ -13,8 +13,6 @@ import { readableLabel } from './labels';
 
 /** The node's label for a text that no amendment changes. */
 const TEXT_LABEL = 'Text';
-/** Every policy has these, and its page omits them too. */
-const USUAL_TERMS = ['Status: confirmed', 'Event @type: Event', 'Event fasti:calendar: policies', 'Event showWithoutTime: true'];
 
 /** `preview` is the approval's dry run, and `adopted` the field's adopted value. There are no changes if the card shows everything. */
 export async function unseenTerms(card: Card, offer: Offer, preview: SideApproval, adopted: unknown): Promise<Unseen> {
@@ -31,7 +29,7 @@ export async function unseenTerms(card: Card, offer: Offer, preview: SideApprova
 
 /** Shows a policy whose terms are all new. */
 export function wholePolicy(terms: ChangedTerm[], text: string): Unseen {
-  const facts = terms.filter(({ label, after }) => label !== TEXT_LABEL && !USUAL_TERMS.includes(`${label}: ${after}`));
+  const facts = terms.filter(({ label }) => label !== TEXT_LABEL);
   // All of it is new, so marks would only make it harder to read.
   return { changes: differencesOfTerms(facts.map((term) => ({ ...term, before: term.after }))), text };
 }

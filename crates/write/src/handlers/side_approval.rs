@@ -231,7 +231,7 @@ fn other_terms(
     version: &Object,
 ) -> Result<Vec<ChangedTerm>, CommandError> {
     let Some(adopted) = record.version_to_restore() else {
-        return Ok(terms::changes(record.scope, &Object::new(), version));
+        return Ok(terms::all(record.scope, version));
     };
 
     // Compare the version with the one that would result if only the card's fields were approved.

@@ -282,7 +282,7 @@ fn row(dated: &DatedPolicy) -> [Cell; 8] {
 
 /// The signer and the time. A superseded or revoked policy keeps its approval on the days before its revocation.
 fn listed_signature(dated: &DatedPolicy) -> Option<(String, String)> {
-    let in_effect = signatures(&dated.policy, dated.stage_view().stage).into_iter().next();
+    let in_effect = signatures(&dated.policy).into_iter().next();
     let is_canceled =
         dated.terms.as_ref().is_none_or(|terms| terms.standing == Standing::Cancelled);
     match &dated.former_approval {

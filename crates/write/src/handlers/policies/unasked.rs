@@ -4,10 +4,7 @@
 
 use fasti_base::error::Object;
 use fasti_base::warning::{Warning, WarningKind};
-use fasti_events::place::CALENDAR;
-use fasti_events::policy_terms::Policy;
 use fasti_model::ChangedTerm;
-use fasti_policy::POLICIES;
 use fasti_query::views::terms;
 use fasti_state::rules::record::{PolicyRecord, approval};
 
@@ -21,7 +18,10 @@ pub(super) fn changes(record: &PolicyRecord<'_>, version: &Object) -> Vec<Warnin
     let id = &record.view().policy;
     let lifecycle = &record.lifecycle;
     let approved = if lifecycle.was_approved() { lifecycle.separate_content() } else { None };
-    let changes = terms::changes(record.scope, approved.unwrap_or(&defaults_in(version)), version);
+    let changes = match approved {
+        Some(approved) => terms::changes(record.scope, approved, version),
+        None => terms::all(record.scope, version),
+    };
     if changes.is_empty() && !record.view().changed {
         return Vec::new();
     }
@@ -44,21 +44,6 @@ pub(super) fn retraction(record: &PolicyRecord<'_>) -> Option<Warning> {
     let user = by.person.unwrap_or(by.name);
     let text = format!("this approves a change to {id:?} whose request {user} had retracted");
     Some(Warning::new(WarningKind::RetractedRequest, text))
-}
-
-/// The members that every published policy has. A first approval signs them too, but they tell the approver nothing.
-fn defaults_in(version: &Object) -> Object {
-    let mut defaults = version.clone();
-    defaults.retain(|name, value| match name.as_str() {
-        "@type" => *value == "Event",
-        "status" => *value == "confirmed",
-        "showWithoutTime" => *value == true,
-        CALENDAR => *value == POLICIES,
-        _ => false,
-    });
-    // Only in a policy do these members have the same labels.
-    defaults.insert(Policy::FIELD.into(), Object::new().into());
-    defaults
 }
 
 /// Such as `it signs budget: 999 (approved: 100)`.

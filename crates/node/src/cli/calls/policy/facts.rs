@@ -31,7 +31,7 @@ pub(super) fn shown(response: &Value, json: bool) -> anyhow::Result<String> {
     let policy = &dated.policy;
     let status = dated.stage_view();
     let mut facts = vec![("stage", stage(status))];
-    for (by, when) in signatures(policy, status.stage) {
+    for (by, when) in signatures(policy) {
         facts.push(("signed", cell(format!("by {by} at {when}"))));
     }
     facts.extend(dated.terms.iter().flat_map(term_facts));
@@ -51,11 +51,8 @@ fn review_facts(dated: &DatedPolicy, stage: PolicyStage) -> Vec<(&'static str, C
     for by in &policy.changed_by {
         facts.push(("pending", cell(format!("edited by {}", signed(by)))));
     }
-    // The signers of a first proposal are already listed as "signed".
-    if stage != PolicyStage::Proposed {
-        for by in policy.proposed.iter().flat_map(|version| &version.by) {
-            facts.push(("proposed", cell(format!("by {}", signed(by)))));
-        }
+    for by in policy.proposed.iter().flat_map(|version| &version.by) {
+        facts.push(("proposed", cell(format!("by {}", signed(by)))));
     }
     if let Some(by) = &dated.retracted_by {
         let text = format!("by {}, but the change is still pending", signed(by));
@@ -135,10 +132,9 @@ pub(super) fn stage(view: StageView) -> Cell {
     styled(view.to_string(), style)
 }
 
-/// The signers of a first proposal, or else of the approval, each with the time.
-pub(super) fn signatures(policy: &PolicyView, stage: PolicyStage) -> Vec<(String, String)> {
-    let versions = if stage == PolicyStage::Proposed { &policy.proposed } else { &policy.approved };
-    let signers = versions.iter().flat_map(|version| &version.by);
+/// The signers of the approval, each with the time.
+pub(super) fn signatures(policy: &PolicyView) -> Vec<(String, String)> {
+    let signers = policy.approved.iter().flat_map(|version| &version.by);
     signers.map(|by| (signer(&by.name, by.person.as_deref()), time(by.time))).collect()
 }
 
