@@ -115,7 +115,23 @@ fn another_spelling_evades_neither_four_eyes_nor_a_block_and_removal_raises_no_r
         through_proxy(&node, name, "GET /v1/me", "").assert_problem(403, "disabled", "enable");
     }
     ok(&node, "DELETE /v1/users/former", "");
+    ok(&node, "PATCH /v1/users/former", r#"{"disabled":false}"#);
     assert_eq!(through_proxy(&node, "lee", "GET /v1/session", "").json()["role"], "reader");
+}
+
+#[test]
+fn a_removed_user_cannot_sign_on_until_enabled() {
+    let node = TestNode::start_with(|guard| guard.sign_on.proxy = Some("secret".into()));
+    assert_eq!(through_proxy(&node, "kim", "GET /v1/me", "").status, 200);
+    assert_eq!(ok(&node, "DELETE /v1/users/kim", "")["warnings"], Value::Null);
+    for name in ["kim", "Kim"] {
+        through_proxy(&node, name, "GET /v1/me", "").assert_problem(403, "disabled", "removed");
+    }
+
+    let promotion = json(&node, "PATCH /v1/users/kim", r#"{"disabled":false,"role":"editor"}"#);
+    promotion.assert_problem(422, "invalid", "only be enabled");
+    ok(&node, "PATCH /v1/users/kim", r#"{"disabled":false}"#);
+    assert_eq!(through_proxy(&node, "kim", "GET /v1/session", "").json()["role"], "staff");
 }
 
 #[test]

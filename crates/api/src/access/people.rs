@@ -229,17 +229,28 @@ impl People {
             .as_ref()
             .is_some_and(|sign_on| !sign_on.subject.starts_with(PROXY_SUBJECT));
         let may_return = has_left_groups || has_permanent_subject;
+        let is_barred = user.signs_on.is_some() && !has_left_groups;
         changed.removed.push(User {
             passwords: Vec::new(),
             chosen: None,
             removed: Some(now()),
             may_return,
+            is_barred,
             ..user
         });
 
         self.store(&mut users, changed)?;
         self.rights_reduced.send_replace(());
         Ok(())
+    }
+
+    /// Lets a removed user sign on again.
+    pub(crate) fn readmit(&self, account: &Account) -> Result<(), PeopleError> {
+        let mut users = self.users();
+        let mut changed = users.clone();
+        let user = changed.removed.iter_mut().find(|user| user.account.id() == account.id());
+        user.ok_or(PeopleError::Unknown)?.is_barred = false;
+        self.store(&mut users, changed)
     }
 
     /// Revokes the unused tickets that a user issued.

@@ -205,6 +205,13 @@ pub(crate) async fn edit(
     Id(name): Id,
     JsonBody(edit): JsonBody<UserEdit>,
 ) -> Result<(Extension<Did>, Json<EditedUser>), Problem> {
+    let barred = app.people.resolve(&name).filter(|user| user.is_barred);
+    if let Some(user) = barred
+        && edit.disabled == Some(false)
+    {
+        return readmit(&app, user, &edit).await;
+    }
+
     let before = app.people.current(&name)?;
     if edit.responsible == Some(true) && edit.role.unwrap_or(before.role) < PersonRole::Editor {
         return Err(invalid(
@@ -257,6 +264,25 @@ pub(crate) async fn edit(
     let done = audit::did(actions.join("; ") + &effects.for_audit());
     let user = UserSummary::new(user, &app.address_name().await?);
     Ok((done, Json(EditedUser { user, effects })))
+}
+
+/// Lets a removed user sign on again. They become a user only then, so nothing else about them can change.
+async fn readmit(
+    app: &AppState,
+    user: User,
+    edit: &UserEdit,
+) -> Result<(Extension<Did>, Json<EditedUser>), Problem> {
+    let actions = describe_edit(&user, edit);
+    let [action] = &actions[..] else {
+        return Err(Problem::unprocessable(
+            "a removed user can only be enabled; change the rest after they sign in",
+        ));
+    };
+
+    let account = user.account.clone();
+    app.people.change(move |people| people.readmit(&account)).await?;
+    let user = UserSummary::new(user, &app.address_name().await?);
+    Ok((audit::did(action.clone()), Json(EditedUser { user, effects: Offboarding::default() })))
 }
 
 /// One action for the audit log for each field that an edit sets.
@@ -316,7 +342,7 @@ pub(crate) struct RemovedUser {
 }
 
 pub(crate) const REMOVE: Doc = Doc::new("removeUser", "Remove a user")
-    .details("All of the user's credentials stop working immediately. A new user with the same name inherits nothing.")
+    .details("All of the user's credentials stop working immediately, and single sign-on refuses them until they are enabled. A new user with the same name inherits nothing.")
     .errors(&[404]);
 
 pub(crate) async fn remove(
@@ -328,10 +354,7 @@ pub(crate) async fn remove(
     let author = user.account.author().to_owned();
     app.people.change(move |people| people.remove(&author, false)).await?;
 
-    let mut effects = depart(&app, &user, existing).await;
-    if user.signs_on.is_some() {
-        effects.revocations.warnings.push(Warning::new(WarningKind::Access, "single sign-on admits this person again unless the identity provider refuses them; only a disabled user is refused here"));
-    }
+    let effects = depart(&app, &user, existing).await;
     let done = audit::did(format!("removed {}{}", user.label(), effects.for_audit()));
     Ok((done, Json(RemovedUser { id: user.account.id().to_string(), name: user.name, effects })))
 }

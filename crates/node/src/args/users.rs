@@ -60,7 +60,7 @@ pub enum AccountCall {
         #[arg(long, conflicts_with = "when")]
         never: bool,
     },
-    /// Let a disabled user sign in again; revoked credentials stay revoked
+    /// Let a disabled user, or a removed one with single sign-on, sign in again; revoked credentials stay revoked
     Enable {
         /// The user's name or ID
         name: String,

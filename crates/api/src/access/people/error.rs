@@ -29,7 +29,7 @@ pub(crate) enum PeopleError {
     },
     /// A user would have too many of these, such as "addresses".
     TooMany(&'static str),
-    /// The user is disabled, or their account has expired.
+    /// The user is disabled or removed, or their account has expired.
     Disabled,
     /// There is no such user.
     Unknown,
@@ -83,7 +83,7 @@ impl From<PeopleError> for Problem {
             PeopleError::Disabled => (
                 StatusCode::FORBIDDEN,
                 "disabled",
-                "this user is disabled, or their account has expired; an operator can run fasti user enable NAME".into(),
+                "this user is disabled or removed, or their account has expired; an operator can run fasti user enable NAME".into(),
             ),
             PeopleError::UnknownPassword => (
                 StatusCode::NOT_FOUND,

@@ -151,7 +151,9 @@ fn first_sign_on(
     who: &Identity,
     office: &Office,
 ) -> Result<User, PeopleError> {
-    if users.current.values().any(|user| user.is_disabled() && may_be_same(user, who)) {
+    let disabled = users.current.values().filter(|user| user.is_disabled());
+    let barred = users.removed.iter().filter(|user| user.is_barred);
+    if disabled.chain(barred).any(|user| may_be_same(user, who)) {
         return Err(PeopleError::Disabled);
     }
 

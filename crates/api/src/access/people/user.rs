@@ -61,6 +61,9 @@ pub(crate) struct User {
     /// Whether single sign-on with the same subject restores this removed user.
     #[serde(default)]
     pub(super) may_return: bool,
+    /// Whether single sign-on refuses this removed user, until an operator enables them.
+    #[serde(default)]
+    pub(crate) is_barred: bool,
     pub(crate) role: PersonRole,
     /// The time of creation. All times here are Unix milliseconds.
     pub(crate) added: i64,
