@@ -279,3 +279,37 @@ fn every_scope_opens_exactly_its_documented_routes() {
         assert_eq!(opened, rows.matches(" /").count(), "{scope}");
     }
 }
+
+#[test]
+fn no_list_gives_a_token_a_draft() {
+    let node = TestNode::start();
+    let operator = Caller::operator(&node);
+    operator.publish(
+        json!({ "start_date": "2090-01-01", "title": "Layoffs", "fasti:review": "draft" }),
+    );
+    let vendor = operator.token("vendor", "integration", None);
+
+    for list in ["/v1/policies", "/v1/report/overview"] {
+        let has_draft = |caller: &Caller<'_>| {
+            caller.call(&format!("GET {list}")).to_string().contains("Layoffs")
+        };
+        assert_eq!([has_draft(&operator), has_draft(&vendor)], [true, false], "{list}");
+    }
+    assert_eq!(vendor.call("GET /v1/policies/P")["title"], "Layoffs");
+}
+
+#[test]
+fn the_nodes_token_lists_bookings_without_private_titles() {
+    let node = TestNode::start();
+    let operator = Caller::operator(&node);
+    let ann = operator.user("ann");
+    operator.ok("POST /v1/resources", &json!({ "name": "Hall" }));
+    let event = json!({
+        "title": "Interview", "start": "2090-01-02T09:00:00", "duration": "PT1H", "timeZone": "America/Denver", "privacy": "private",
+    });
+    ann.ok("POST /v1/bookings", &json!({ "resource": "Hall", "event": event }));
+
+    let title =
+        |caller: &Caller<'_>| caller.call("GET /v1/bookings")["bookings"][0]["title"].take();
+    assert_eq!([title(&ann), title(&operator)], ["Interview", "Busy"]);
+}

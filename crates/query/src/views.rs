@@ -22,10 +22,11 @@ pub mod terms;
 
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
+use fasti_base::person::User;
 use fasti_events::parsed::Event;
 use fasti_model::EventView;
 use fasti_state::State;
-use fasti_state::present::{Outlet, Presented, present};
+use fasti_state::present::{Outlet, Presented, UserInput, present};
 use fasti_state::rules::{effective, meetings};
 
 use self::event_history::decision;
@@ -51,11 +52,28 @@ pub fn event(state: State<'_>, actor: &Actor, uid: &str) -> Result<EventView, Co
 
 /// An event's title, or an empty string.
 pub fn title(state: State<'_>, actor: &Actor, uid: &str) -> String {
+    title_for(state, meetings::user_input(state, actor, uid), uid)
+}
+
+/// Like [`title`], for a list. There the node's token sees a user's private event as her colleagues do.
+fn listed_title(state: State<'_>, actor: &Actor, uid: &str) -> String {
+    let is_node_token = actor.name() == Some("");
+    match meetings::people_if_restricted(state, uid) {
+        Some(people) if is_node_token => {
+            let access = people.access(&User::public());
+            let colleague =
+                UserInput { access, personal: Default::default(), addresses: Vec::new() };
+            title_for(state, Some(colleague), uid)
+        }
+        _ => title(state, actor, uid),
+    }
+}
+
+fn title_for(state: State<'_>, user: Option<UserInput>, uid: &str) -> String {
     // Unlike `event`, this needs no approval state, which reads a policy's history.
-    let presented = state.event(uid).and_then(|copy| {
-        let user = meetings::user_input(state, actor, uid);
-        present(copy.into_versions().with_user(user), Outlet::Office)
-    });
+    let presented = state
+        .event(uid)
+        .and_then(|copy| present(copy.into_versions().with_user(user), Outlet::Office));
     presented
         .map(|found| Event::new(found.into_view().event).title().to_owned())
         .unwrap_or_default()

@@ -74,6 +74,11 @@ const WRITES: &[(&str, &str)] = &[
     ("DELETE", "/v1/subscriptions/{name}"),
 ];
 
+/// Whether a path lists policies. A named token reads these as a reader, so that a program that copies a list gets no drafts.
+pub(crate) fn lists_policies(path: &str) -> bool {
+    ["/v1/policies", "/v1/report/overview", "/v1/export/policies"].contains(&path)
+}
+
 /// The scopes that open a row of the route table.
 pub(crate) fn of_route(method: &str, path: &str) -> &'static [TokenScope] {
     match (method, path) {

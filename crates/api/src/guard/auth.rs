@@ -29,7 +29,7 @@ use self::admitted::Admitted;
 use crate::access::attempts::ClientNetwork;
 use crate::access::people::{CredentialError, Hash, Proof};
 use crate::access::places::ConnectionPermit;
-use crate::access::scopes::TokenScope;
+use crate::access::scopes::{TokenScope, lists_policies};
 use crate::access::sessions::{SessionId, Whose};
 use crate::access::tokens::Token;
 use crate::guard::audit::{self, Claimed, RequiredRole};
@@ -170,7 +170,12 @@ async fn run_admitted(
     mut request: Request,
     next: Next,
 ) -> Response {
-    request.extensions_mut().insert(Arc::clone(&known.caller));
+    let caller = if known.token.is_some() && lists_policies(request.uri().path()) {
+        Arc::new(Person { name: known.caller.name.clone(), role: PersonRole::Reader })
+    } else {
+        Arc::clone(&known.caller)
+    };
+    request.extensions_mut().insert(caller);
     request.extensions_mut().insert(known.session);
     request.extensions_mut().insert(known.by);
     request.extensions_mut().insert(known.token.clone());

@@ -13,7 +13,7 @@ use serde_json::json;
 use super::{displacement_reason, free_times, holders, id, utc};
 use crate::viewer::Context;
 use crate::views::choices::{choice, conflict_value};
-use crate::views::title;
+use crate::views::listed_title;
 
 /// A displaced claim as a conflict. Its values are the claims that hold the time, and then the displaced one.
 pub(crate) fn displaced(cx: Context<'_>, register: ResourceBookings<'_>, key: Key) -> ConflictView {
@@ -41,7 +41,7 @@ pub(crate) fn displaced(cx: Context<'_>, register: ResourceBookings<'_>, key: Ke
         id: id(register, key),
         kind: ConflictKind::Booking,
         problem: format!("{resource}: {}", displacement_reason(state.log, register, key)),
-        title: title(state, actor, &booked.uid),
+        title: listed_title(state, actor, &booked.uid),
         uid: booked.uid.clone(),
         path: String::new(),
         resource: resource.clone(),
@@ -61,7 +61,7 @@ fn side(
     let booked = register.book(claim.book);
     let span = register.span(claim);
     let value = json!({
-        "title": title(state, actor, &booked.uid), "uid": booked.uid,
+        "title": listed_title(state, actor, &booked.uid), "uid": booked.uid,
         "start": utc(span.start), "end": utc(span.end),
     });
     let label = if claim == displaced { "displaced" } else { "has the booking" };
