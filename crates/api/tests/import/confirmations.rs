@@ -136,3 +136,24 @@ fn a_new_version_replaces_no_past_terms_unconfirmed() {
     assert_asks(&node, route, next, "past_changed", "--amend");
     assert_eq!(messages(&import(&node, &format!("{route}&amend=true"), next)), [""; 0]);
 }
+
+#[test]
+fn a_renumbered_row_does_not_bring_its_erased_record_back() {
+    for (subject, header) in [("policies", "ID,Title,Start"), ("events", "UID,Subject,Date")] {
+        let node = TestNode::start();
+        let file =
+            |id: &str| format!("{header}\n{id},Fair,2087-06-07\nK-1,Vote,2087-06-14").into_bytes();
+        let route = format!("{subject}?source=list");
+        import(&node, &route, &file("P-3"));
+        import(&node, &format!("{route}&changed_ids=keep"), &file("P-7"));
+
+        let uid = if subject == "policies" { "policy-P-3" } else { "P-3" };
+        let erasure = json!({ "events": [uid] });
+        assert_eq!(json(&node, "POST /v1/erasures", &erasure.to_string()).status, 202);
+
+        let report = import(&node, &route, &file("P-7"));
+        assert_eq!([&report["created"], &report["skipped"]], [0, 1], "{report}");
+        let overwriting = format!("{route}&overwrite=true");
+        assert_asks(&node, &overwriting, &file("P-7"), "restores_erased", "it was erased");
+    }
+}

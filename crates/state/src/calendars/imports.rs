@@ -16,6 +16,7 @@
 //! Table::Meta   "import/r" source (12) row name     -> SourceRow
 //! Table::Meta   "import/e" event (12) source (12) [day] -> the key of that SourceRow
 //! Table::Meta   "import/t" title (12) start (12) row -> the UID in the SourceRow with the key `row`
+//! Table::Meta   "import/d" source (12) name's hash (12) -> nothing; present if a user erased that row's event
 //! Table::Meta   "import/x"                          -> nothing; present once every row has its "import/t" key
 //! ```
 
@@ -49,6 +50,7 @@ enum RowKind {
     SourceRow = b'r',
     ByEvent = b'e',
     ByMarks = b't',
+    Erased = b'd',
 }
 
 /// The mappings and rows of all import sources.
@@ -205,6 +207,9 @@ impl ImportIndex {
                 self.pages.remove(Table::Meta, &event_key(source, &old));
                 self.remove_row(&row_key);
             }
+            None if self.is_erased(source, name) => {
+                self.pages.remove(Table::Meta, &erased_key(source, name));
+            }
             None => {}
         }
 
@@ -266,6 +271,18 @@ impl ImportIndex {
         self.sources(uid).into_iter().filter_map(row).collect()
     }
 
+    /// Whether a user erased the event that a source's row had become.
+    pub fn is_erased(&self, source: Tag, name: &str) -> bool {
+        self.pages.read(Table::Meta, &erased_key(source, name)).is_some()
+    }
+
+    /// Remembers which rows an erased event came from, without its UID or any cell. A row's key need not lead to that UID.
+    pub(crate) fn mark_erased(&mut self, uid: &str) {
+        for (source, name, _) in self.rows_about(uid) {
+            self.pages.put(Table::Meta, &erased_key(source, &name), Vec::new());
+        }
+    }
+
     /// Removes the rows about an erased event.
     pub(crate) fn purge(&mut self, uid: &str) {
         let mut keys = Vec::new();
@@ -286,6 +303,10 @@ impl ImportIndex {
 fn event_key(source: Tag, row: &SourceRow) -> Vec<u8> {
     let day = row.amendment.as_deref().unwrap_or_default();
     key(RowKind::ByEvent, Tag::of(&row.uid), &[&source.0[..], day.as_bytes()].concat())
+}
+
+fn erased_key(source: Tag, name: &str) -> Vec<u8> {
+    key(RowKind::Erased, source, &Tag::of(name).0)
 }
 
 /// The end of a scan of the keys in which a tag follows `prefix`. It is one byte longer than the highest tag.

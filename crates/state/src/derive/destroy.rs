@@ -13,6 +13,7 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::Statement;
 
+use super::people::purge_import_rows;
 use crate::retention::Rules;
 use crate::rules::{history, holds};
 use crate::{CalendarState, State};
@@ -48,7 +49,7 @@ pub fn finish_erasure(log: &mut Replica, calendars: &mut CalendarState, erasure:
             }
             let can_wait = can_await_later_erasure(state, &uid, erasure, &entries);
             if !can_wait && state.event(&uid).is_none() {
-                has_destroyed |= purge_local_data(calendars, &uid);
+                has_destroyed |= purge_local_data(log, calendars, &uid);
             }
             calendars.sent_mut().purge_values(&uid);
             erased_uids.push(uid);
@@ -85,13 +86,13 @@ fn can_await_later_erasure(state: State<'_>, uid: &str, erasure: Index, entries:
 }
 
 /// Removes the data about an event that is not in the log. Returns whether it had private details.
-fn purge_local_data(calendars: &mut CalendarState, uid: &str) -> bool {
+fn purge_local_data(log: &Replica, calendars: &mut CalendarState, uid: &str) -> bool {
     let is_private = calendars.private().contains(uid);
     if is_private {
         calendars.private_mut().purge(uid);
     }
     calendars.people_mut().purge(uid);
-    calendars.imports_mut().purge(uid);
+    purge_import_rows(log, calendars, uid);
     calendars.sent_mut().purge(uid);
     is_private
 }

@@ -77,8 +77,16 @@ pub(super) fn purge_if_final(log: &Replica, calendars: &mut CalendarState, uid: 
     let erasures = history::erasures(State::new(log, calendars), uid);
     if erasures.iter().all(|at| !log.erasures().open().contains(at)) {
         calendars.people_mut().purge(uid);
-        calendars.imports_mut().purge(uid);
+        purge_import_rows(log, calendars, uid);
     }
+}
+
+/// Removes the records of a destroyed event's imports. Unless it has only expired, its rows must not bring it back.
+pub(super) fn purge_import_rows(log: &Replica, calendars: &mut CalendarState, uid: &str) {
+    if history::is_erased_by_user(State::new(log, calendars), uid) {
+        calendars.imports_mut().mark_erased(uid);
+    }
+    calendars.imports_mut().purge(uid);
 }
 
 /// Adds the rows for some of the events that release 0.1 stored.

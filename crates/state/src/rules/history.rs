@@ -289,6 +289,11 @@ pub fn is_destroyed(state: State<'_>, uid: &str) -> bool {
     was_removed && state.event(uid).is_none()
 }
 
+/// Whether the event [is destroyed](is_destroyed) because a user erased it.
+pub fn is_erased_by_user(state: State<'_>, uid: &str) -> bool {
+    is_destroyed(state, uid) && !has_expired(state, uid)
+}
+
 /// Whether an edit published a policy's terms again, and so changed nothing but the type of publication.
 pub fn only_sets_type(log: &Replica, at: Index) -> bool {
     edit_of(log.graph(), at)

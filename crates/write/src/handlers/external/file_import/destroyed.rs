@@ -13,6 +13,7 @@ use fasti_policy::parse_day;
 use fasti_state::rules::{expiry, history};
 use serde_json::Value;
 
+use super::source::Source;
 use crate::transaction::Transaction;
 
 const EXPIRED: &str = "skipped: it has expired and was destroyed; --overwrite imports it again if no retention period forbids that";
@@ -21,13 +22,22 @@ const ERASED: &str =
     "skipped: it was erased; remove it from the file, or give a new record another ID";
 const RETURNS: &str = "it was erased, and this import brings it back";
 
-/// The reason to skip an event, which the import would write under this UID.
+/// A file's row, and the UID under which the import would write it.
+#[derive(Clone, Copy)]
+pub(super) struct Row<'a> {
+    pub(super) source: &'a Source<'a>,
+    pub(super) key: &'a str,
+    pub(super) uid: &'a str,
+}
+
+/// The reason to skip an event.
 pub(super) fn event_refusal(
     tx: &Transaction<'_>,
-    uid: &str,
+    row: Row<'_>,
     event: &Object,
     overwrite: bool,
 ) -> Result<Option<&'static str>, CommandError> {
+    let uid = row.uid;
     let event = Event::new(event.clone());
     let expired_at = expired_at(tx, uid);
     let is_new = expired_at.is_some() || tx.working_copy(uid).is_none();
@@ -44,32 +54,33 @@ pub(super) fn event_refusal(
         let last_second = event.series().ok().and_then(|series| series.last_second());
         last_second.is_some_and(|second| second <= expired_at / 1000)
     });
-    refusal(tx, uid, is_expired, overwrite)
+    refusal(tx, row, is_expired, overwrite)
 }
 
 /// The reason to skip a policy's row. A register may reuse an expired policy's ID for a later one.
 pub(super) fn policy_refusal(
     tx: &Transaction<'_>,
-    uid: &str,
+    row: Row<'_>,
     cells: &Object,
     overwrite: bool,
 ) -> Result<Option<&'static str>, CommandError> {
+    let uid = row.uid;
     let is_expired = expired_at(tx, uid).is_some_and(|expired_at| {
         let day = tx.policy(uid).scope.day_at(expired_at);
         let start = cells.get(START.name).and_then(Value::as_str).and_then(parse_day);
         start.is_none_or(|start| start < day)
     });
-    refusal(tx, uid, is_expired, overwrite)
+    refusal(tx, row, is_expired, overwrite)
 }
 
 /// `is_expired` says whether the row is the record that retention destroyed.
 fn refusal(
     tx: &Transaction<'_>,
-    uid: &str,
+    row: Row<'_>,
     is_expired: bool,
     overwrite: bool,
 ) -> Result<Option<&'static str>, CommandError> {
-    let reason = if is_erased_by_user(tx, uid) {
+    let reason = if is_erased(tx, row) {
         ERASED
     } else if is_expired {
         EXPIRED
@@ -84,8 +95,12 @@ fn refusal(
     Ok(None)
 }
 
-fn is_erased_by_user(tx: &Transaction<'_>, uid: &str) -> bool {
-    history::is_destroyed(tx.state(), uid) && !history::has_expired(tx.state(), uid)
+/// A row may have been stored under another UID than a new one gets, as after its list was renumbered.
+fn is_erased(tx: &Transaction<'_>, Row { source, key, uid }: Row<'_>) -> bool {
+    if history::is_erased_by_user(tx.state(), uid) {
+        return true;
+    }
+    source.is_row_erased(tx, key) && tx.working_copy(uid).is_none()
 }
 
 /// When an event expired, as a Unix time in milliseconds. A confidential event has no erasure that could tell it, so its time is now.

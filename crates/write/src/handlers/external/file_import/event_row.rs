@@ -100,7 +100,8 @@ pub(super) fn import(
     if let Some(calendar) = calendar {
         set_calendar(tx, source, &uid, &mut event, calendar, &mut notes.warnings);
     }
-    if let Some(reason) = destroyed::event_refusal(tx, &uid, &event, overwrite)? {
+    let row = destroyed::Row { source, key, uid: &uid };
+    if let Some(reason) = destroyed::event_refusal(tx, row, &event, overwrite)? {
         notes.warnings.clear();
         notes.kept_edits = false;
         return Ok(notes.skip(reason.into()));

@@ -76,6 +76,19 @@ impl<'a> Source<'a> {
         (!row.is_foreign).then_some(row)
     }
 
+    /// Whether a user erased the item that the row with this key had become, under any of the list's names.
+    pub(super) fn is_row_erased(&self, tx: &Transaction<'_>, key: &str) -> bool {
+        let imports = tx.calendars().imports();
+        let name = fingerprint(&[key]);
+        [Some(self.tag), self.first_source_tag()].into_iter().flatten().any(|source| {
+            // The row stays until the erasure is final.
+            match imports.row(source, &name) {
+                Some(row) => history::is_erased_by_user(tx.state(), &row.uid),
+                None => imports.is_erased(source, &name),
+            }
+        })
+    }
+
     /// The row that the file no longer has. `name` has one of two forms:
     ///
     /// - The fingerprint of a recorded row's key.

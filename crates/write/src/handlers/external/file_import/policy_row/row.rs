@@ -189,7 +189,8 @@ fn find_policy(
     }
 
     // The policy is new, unless it was destroyed or its ID has changed.
-    if let Some(reason) = destroyed::policy_refusal(tx, &row.uid, cells, source.context.overwrites)?
+    let new_row = destroyed::Row { source, key: id, uid: &row.uid };
+    if let Some(reason) = destroyed::policy_refusal(tx, new_row, cells, source.context.overwrites)?
     {
         notes.skip(reason.into());
         return Ok(None);
