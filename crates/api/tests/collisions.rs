@@ -98,6 +98,7 @@ fn each_write_of_an_event_or_a_booking_names_its_collisions() {
     let calendar = [("content-type", "text/calendar")];
     let saved = sam.request("PUT /dav/calendars/default/app.ics", &calendar, &text);
     assert!(saved.header("fasti-warning").contains("Hall is taken"), "{:?}", saved.headers);
+    assert_eq!(saved.header("fasti-warning-codes"), "collision");
     for (query, status) in [("?dry_run=true", 409), ("", 409), ("?confirm=true", 200)] {
         let file = text.replace("UID:app", "UID:file@example.org\r\nSUMMARY:File");
         let report = office.request(&format!("POST /v1/import/events{query}"), &calendar, &file);

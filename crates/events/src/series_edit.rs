@@ -98,7 +98,7 @@ pub fn warn_of_orphans(before: &Flat, edits: &FieldEdits) -> Option<Warning> {
     Some(Warning::new(
         WarningKind::Conflict,
         format!(
-            "the series no longer has {} of its changed occurrences, first {}; keep or discard them with `fasti conflicts`",
+            "the series no longer has {} of its changed occurrences, first {}; keep or discard them in the list of conflicts",
             orphans.len(),
             orphans.first()?
         ),

@@ -163,13 +163,13 @@ impl<R: Output> Output for Rendered<R> {
 
 /// A header or an extension, which precedes the body in a response tuple.
 pub(crate) trait ResponsePart {
-    const HEADER: Option<Header> = None;
+    const HEADERS: &'static [Header] = &[];
 }
 
 impl<T> ResponsePart for Extension<T> {}
 
 impl<P: ResponsePart> ResponsePart for Option<P> {
-    const HEADER: Option<Header> = P::HEADER;
+    const HEADERS: &'static [Header] = P::HEADERS;
 }
 
 /// Declares a response header. Values are appended, so a header may occur several times.
@@ -187,7 +187,7 @@ macro_rules! headers {
         }
 
         impl ResponsePart for $type {
-            const HEADER: Option<Header> = Some(Header { name: $name, description: $description });
+            const HEADERS: &'static [Header] = &[Header { name: $name, description: $description }];
         }
     )+};
 }
@@ -196,7 +196,6 @@ headers! {
     ETag = "ETag", "The entity tag, in double quotes.";
     Location = "Location", "The URL of the new resource, or the redirect target.";
     Pending = "Fasti-Pending", "`true` if the event is approved, so that the change awaits approval.";
-    WarningHeader = "Fasti-Warning", "The warnings of a response that has no member for them, in ASCII.";
     EffectList = "Fasti-Effects", "The effects on a policy, in ASCII and separated by semicolons. A dry run has the whole list.";
     DroppedDeliveries = "Fasti-Dropped-Deliveries", "The number of pending and dead deliveries that are no longer sent.";
     DocumentUrl = "Fasti-Document", "The document's `automerge:` URL.";
@@ -205,11 +204,44 @@ headers! {
     SetCookie = "Set-Cookie", "Sets or clears a cookie of the web UI.";
 }
 
+/// The warnings of a response that has no member for them.
+pub(crate) struct WarningHeader {
+    texts: HeaderValue,
+    codes: HeaderValue,
+}
+
 impl WarningHeader {
-    /// The header for these warnings, unless there are none.
+    /// The headers for these warnings, unless there are none.
     pub(crate) fn of(warnings: &[Warning]) -> Option<Self> {
-        header_text(&warnings.texts()).map(Self)
+        let mut codes = warnings.codes();
+        codes.sort_unstable();
+        codes.dedup();
+        Some(Self { texts: header_text(&warnings.texts())?, codes: codes.join(", ").parse().ok()? })
     }
+}
+
+impl IntoResponseParts for WarningHeader {
+    type Error = Infallible;
+
+    fn into_response_parts(self, mut parts: ResponseParts) -> Result<ResponseParts, Infallible> {
+        for (header, value) in Self::HEADERS.iter().zip([self.texts, self.codes]) {
+            parts.headers_mut().append(header.name, value);
+        }
+        Ok(parts)
+    }
+}
+
+impl ResponsePart for WarningHeader {
+    const HEADERS: &'static [Header] = &[
+        Header {
+            name: "Fasti-Warning",
+            description: "The warnings of a response that has no member for them, in ASCII.",
+        },
+        Header {
+            name: "Fasti-Warning-Codes",
+            description: "The code of each kind among those warnings, separated by commas.",
+        },
+    ];
 }
 
 /// Joins lines into a header's value, unless there are none. Proxies accept only short ASCII headers.
@@ -236,7 +268,7 @@ macro_rules! tuples {
             fn describe(operation: &mut Operation<'_>) -> Vec<Success> {
                 let mut successes = R::describe(operation);
                 for success in &mut successes {
-                    $(success.headers.extend($part::HEADER);)+
+                    $(success.headers.extend($part::HEADERS);)+
                 }
                 successes
             }

@@ -240,7 +240,7 @@ fn a_second_stay_lifts_the_first_only_if_confirmed_or_seen() {
     let mut network = Network::new(json!({}));
     network.publish(json!({"fasti:from": "2024-01-01", "fasti:suspended": ["Erie"]}));
     let stay = publication(json!({"fasti:from": "2024-03-01", "fasti:suspended": ["Hub"]}));
-    let lifted = ["lifts a stay", "Erie, from 2024-03-01", "fasti:suspended"];
+    let lifted = ["lifts a stay", "Erie, from 2024-03-01"];
     let effects = network.confirm(stay, &[&lifted]);
     let expected = [
         "All offices, from 2024-03-01: Suspended for: Erie -> Hub",
@@ -374,7 +374,7 @@ fn a_new_due_date_clears_marks_only_if_confirmed_and_the_report_keeps_them() {
     network.sign_off(network.erie);
     let effects = network.confirm(
         publication(json!({"fasti:implement_by": "2024-06-01"})),
-        &[&["clears", "Core, Hub", "fasti:implement_by"], &["clears", "Erie"]],
+        &[&["clears", "Core, Hub", "sign-off request"], &["clears", "Erie"]],
     );
     let expected = [
         "All offices, all days: Sign-off due: 2023-06-01 -> 2024-06-01",

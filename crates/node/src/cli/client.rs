@@ -58,6 +58,7 @@ pub(crate) struct Problem {
     kind: Option<String>,
     detail: String,
     hint: Option<String>,
+    path: Option<String>,
     #[serde(default)]
     warnings: Vec<String>,
     #[serde(default)]
@@ -73,6 +74,8 @@ pub(crate) struct Refused {
     /// The problem type (RFC 9457, 3.1.1).
     pub(crate) kind: String,
     detail: String,
+    /// The invalid field, as a JSON Pointer without the leading slash.
+    pub(crate) path: Option<String>,
     /// The effects that need a confirmation.
     pub(crate) warnings: Vec<String>,
     /// The kind of each.
@@ -87,9 +90,10 @@ impl Refused {
             Some(hint) => format!("{}; {hint}", problem.detail),
             None => problem.detail,
         };
-        let Problem { warnings, warning_codes, .. } = problem;
+        let Problem { path, warnings, warning_codes, .. } = problem;
         // It can quote users' text.
-        let mut refused = Self { status, kind, detail: one_line(&detail), warnings, warning_codes };
+        let mut refused =
+            Self { status, kind, detail: one_line(&detail), path, warnings, warning_codes };
         if refused.needs_confirmation() {
             refused.detail = format!("{UNCONFIRMED}\n{}", refused.effect_lines().trim_end());
         }
@@ -114,6 +118,7 @@ impl Refused {
             warning_codes: effects.codes().into_iter().map(str::to_owned).collect(),
             detail: CommandError::NeedsConfirmation(effects).to_string(),
             hint: None,
+            path: None,
         };
         Self::new(409, problem)
     }

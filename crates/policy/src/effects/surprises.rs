@@ -29,6 +29,8 @@ use crate::{amendments, parts};
 /// The terms from which standings, meetings and duties follow, besides the first and the last day.
 const BINDING_TERMS: [&Term; 5] = [&OFFICES, &SUSPENDED, &MEETING, &DUE, &REQUEST];
 
+const DATE_IT: &str = "to keep them, make the change apply from a day";
+
 /// Whether going from one version to another can have a surprise that needs a confirmation. It is cheap, and false for a
 /// running policy's new text, limit, first day or last day.
 pub fn may_need_confirmation(before: &Object, after: &Object, named: &Named) -> bool {
@@ -93,10 +95,9 @@ impl Change<'_> {
         let lifted = self.offices.standings.iter().filter(|(change, _)| self.lifts_stay(change));
         let warning = |(change, offices): (&StandingChange, &BTreeSet<usize>)| {
             let text = format!(
-                "this lifts a stay of {:?}: {}; to keep it, list these offices in {} too",
+                "this lifts a stay of {:?}: {}; to keep it, list these offices too",
                 self.before.id,
-                self.standing_line(change, offices),
-                SUSPENDED.name
+                self.standing_line(change, offices)
             );
             Warning::new(WarningKind::StayLifted, text)
         };
@@ -197,7 +198,7 @@ impl Change<'_> {
                 continue;
             }
             let text = format!(
-                "this changes the deadline {name:?} of {:?} also before {from}, because deadlines are never dated: All offices, all days: {old_day} -> {}",
+                "this changes the deadline {name:?} of {:?} also before {from}, because a deadline has one date for all periods: All offices, all days: {old_day} -> {}",
                 after.id,
                 new_day.map_or_else(|| "none".into(), Date::to_string)
             );
@@ -274,7 +275,7 @@ impl Past<'_> {
         let past = reached.find(|days| self.had_standing(offices, before, *days))?;
         let mut text = format!("this changes the standing of {id:?} on past days: {}", line(past));
         if !ends_adoption {
-            text = format!("{text}; to keep them, date the change with {}", FROM.name);
+            text = format!("{text}; {DATE_IT}");
         }
         Some(Warning::new(WarningKind::PastChanged, text))
     }
@@ -317,7 +318,7 @@ impl Past<'_> {
 
         let id = &policy.id;
         let line = change.effect(id, self.change.offices.names(offices)).text;
-        let text = format!("this {problem} under {id:?} ({}): {line}", DUE.name);
+        let text = format!("this {problem} under {id:?}: {line}");
         Some(Warning::new(WarningKind::DutyCleared, text))
     }
 
@@ -390,11 +391,9 @@ impl Past<'_> {
             [self.yesterday, before, after].into_iter().all(is_in_force)
         })?;
         let text = format!(
-            "this changes past meetings of {:?} ({}): {}, first on {day}; to keep them, date the change with {}",
+            "this changes past meetings of {:?}: {}, first on {day}; {DATE_IT}",
             after.id,
-            MEETING.name,
-            office_list(offices.names(&attending).as_deref()),
-            FROM.name
+            office_list(offices.names(&attending).as_deref())
         );
         Some(Warning::new(WarningKind::PastChanged, text))
     }

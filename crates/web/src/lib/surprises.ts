@@ -28,26 +28,17 @@ export class Declined extends Error {
 /** Whether an event is a policy or is derived from one. A write to any other event has no effects. */
 export const affectsPolicy = (uid: string): boolean => /^(policy|fasti-part)-/.test(uid);
 
-/** The web UI's words for those of the command line. Quoted names are the users' own, so they match first and stay. */
-const JARGON = /"(?:[^"\\]|\\.)*"|\b(a|the) stay\b|deadlines are never dated|sign-off request original|back, approve it again/g;
-const PLAIN: Record<string, string> = {
-  'deadlines are never dated': 'a deadline has one date for all periods',
-  'sign-off request original': 'first sign-off',
-  // The web UI offers no approval of a superseded policy.
-  'back, approve it again': 'back, approve it again on the command line',
-};
+/** The page itself shows that a change is pending, and the result of a merge. */
+const SHOWN_BY_PAGE = ['pending', 'merged'];
 
-/** Without the advice on payload fields and commands, which is for programs. */
+/** The node's texts as sentences, with days in the reader's format. */
 export const readable = (warnings: string[]): string[] =>
-  warnings
-    .map((text) => withReadableDays(text).replace(/ \(fasti:\w+\)|; [^;]*(fasti:|`fasti |publish policy_)[^;]*$/g, '').replaceAll(' -> ', ' → '))
-    .map((text) => text.replace(JARGON, (phrase, article?: string) => (article ? `${article} suspension` : (PLAIN[phrase] ?? phrase))))
-    .map((text) => text.charAt(0).toUpperCase() + text.slice(1));
+  warnings.map((text) => withReadableDays(text).replaceAll(' -> ', ' → ')).map((text) => text.charAt(0).toUpperCase() + text.slice(1));
 
-/** The readable warnings of some kinds. It omits those about payload fields, and that a change is pending, which the page says. */
+/** The readable warnings of some kinds. */
 export function warningsOf({ warnings = [], warning_codes: codes = [] }: Warned, isWanted: (code: string) => boolean = () => true): string[] {
-  const wanted = warnings.filter((_, index) => codes[index] !== 'pending' && isWanted(codes[index] ?? ''));
-  return readable(wanted).filter((text) => !text.includes('fasti:'));
+  const isShown = (code = '') => !SHOWN_BY_PAGE.includes(code) && isWanted(code);
+  return readable(warnings.filter((_, index) => isShown(codes[index])));
 }
 
 let isLeavingRoom = false;

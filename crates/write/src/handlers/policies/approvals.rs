@@ -178,7 +178,7 @@ fn warn_if_still_pending(tx: &mut Transaction<'_>, uid: &str) {
     if tx.policy(uid).view().changed {
         let id = policies::label(tx.state(), uid);
         tx.warn(Warning::new(WarningKind::Remainder, format!(
-            "the change to {id:?} still awaits approval; to discard it, find it in `fasti conflicts` and resolve it with --keep restore"
+            "the change to {id:?} still awaits approval; to discard it, restore the adopted version in the list of conflicts"
         )));
     }
 }

@@ -83,7 +83,7 @@ pub(super) fn publish(client: &Client, args: PublishArgs, json: bool) -> anyhow:
         Err(error) if json => return Err(error),
         Err(error) => {
             let refused = error.downcast_ref::<Refused>();
-            let message = refused.and_then(|refused| with_option(&refused.to_string(), &data));
+            let message = refused.and_then(|refused| with_option(refused, &data));
             return Err(message.map_or(error, anyhow::Error::msg));
         }
     };
@@ -115,8 +115,11 @@ fn add_options(data: &mut Object, options: Object) -> anyhow::Result<()> {
 
 /// Replaces the field at the start of an error message with its option, unless `--data` set the field. For example,
 /// `"payload/end_date": PROBLEM` becomes `--end: PROBLEM`.
-fn with_option(message: &str, data: &Object) -> Option<String> {
-    let (path, problem) = message.strip_prefix('"')?.split_once("\": ")?;
+fn with_option(refused: &Refused, data: &Object) -> Option<String> {
+    let path = refused.path.as_deref()?;
+    let message = refused.to_string();
+    let problem = message.strip_prefix(&format!("{path:?}: "))?;
+
     let path = path.strip_prefix("payload/").unwrap_or(path);
     let is_in = |field: &str| {
         path.strip_prefix(field).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
