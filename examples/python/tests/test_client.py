@@ -257,10 +257,11 @@ class ClientTest(NodeTest):
         engine = SyncEngine()
         with self.assertRaisesRegex(RequestError, "endDate.*end_date"):
             engine.publish_event("policy_start", start("M") | {"endDate": "2025-01-01"})
-        with self.assertWarnsRegex(PublishWarning, "ahead of this node's clock"):
-            first = engine.publish_event(
+        with self.assertRaisesRegex(RequestError, "ahead of this node's clock"):
+            engine.publish_event(
                 "policy_start", start("M"), time=datetime(2200, 1, 1, tzinfo=UTC)
             )
+        first = engine.publish_event("policy_start", start("M"))
         engine.publish_event(
             "policy_start", start("M", "2024-05-01"), if_match=first.etag
         )

@@ -37,5 +37,5 @@ fn a_status_or_a_last_day_that_would_not_count_is_refused() {
     ];
     let outcome = run(&history, None);
     assert_eq!(outcome.findings.found, []);
-    assert_eq!(outcome.statuses()[1..], [422, 422, 201, 201]);
+    assert_eq!(outcome.statuses()[1..], [422, 422, 201, 409]);
 }

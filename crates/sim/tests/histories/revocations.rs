@@ -68,7 +68,7 @@ fn an_act_that_leaves_neither_or_both_of_a_succession_in_force_breaks_no_rule() 
         }),
     ];
     let revoke = Step::Decide { by, policy: "B", action: "revoke", body: json!({}) };
-    for act in [revoke, confirmed(approve())] {
+    for act in [confirmed(revoke), confirmed(approve())] {
         let history = [&succession[..], &[act]].concat();
         assert_eq!(run(&history, None).findings.found, []);
     }

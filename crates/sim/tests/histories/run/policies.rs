@@ -570,7 +570,9 @@ impl Run {
             return None;
         }
         let is_far_ahead = self.time > Some(now + LEAD_MAX);
-        if is_far_ahead != response.warnings().contains("ahead of") {
+        // Only a write-back applies with such a time.
+        let must_be_refused = is_far_ahead && base.is_none();
+        if must_be_refused || is_far_ahead != response.warnings().contains("ahead of") {
             self.findings.add(read_back::fault("a time that is ahead"), response.text());
         }
         if self.time.is_some() || base.is_some() {
