@@ -13,6 +13,17 @@ pub fn uid(id: &str) -> String {
     format!("{UID_PREFIX}{id}")
 }
 
+/// Sorts IDs as people expect: 2.9 before 2.10, and `hr-2` before `HR-10`.
+pub fn sort_key(id: &str) -> String {
+    let characters: Vec<char> = id.to_lowercase().chars().collect();
+    let runs = characters.chunk_by(|one, next| one.is_ascii_digit() == next.is_ascii_digit());
+    let padded = |run: &[char]| {
+        let text = String::from_iter(run);
+        if run[0].is_ascii_digit() { format!("{text:0>20}") } else { text }
+    };
+    runs.map(padded).collect()
+}
+
 /// The ID that this event has if it is a policy.
 pub fn candidate_id(uid: &str) -> Option<&str> {
     uid.strip_prefix(UID_PREFIX).filter(|id| is_valid(id))

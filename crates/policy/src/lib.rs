@@ -129,7 +129,7 @@ pub use self::effects::{EffectKind, Effects, PolicyEffect, differences};
 #[doc(hidden)]
 pub use self::fields::{TERMS, Term};
 use self::id::ID_BYTES_MAX;
-pub use self::id::{candidate_id, id_in, id_of, is_policy, uid};
+pub use self::id::{candidate_id, id_in, id_of, is_policy, sort_key, uid};
 use self::last_sent::SentBy;
 pub use self::outcomes::{FieldOutcome, OutcomeKind};
 pub use self::paragraphs::ChangedParagraph;

@@ -106,3 +106,28 @@ fn a_truncated_register_is_imported_only_with_a_confirmation() {
     let confirmed = import(&["--same-list", "--yes"]);
     assert!(confirmed.out.contains("(5 changed); 15 canceled"), "{confirmed:?}");
 }
+
+#[test]
+fn numbered_policies_are_listed_in_numeric_order() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let dir = cluster.nodes[0].dir();
+    // So many take several batches.
+    let ids: Vec<_> = (2..=600).map(|number| format!("2.{number}")).collect();
+    let rows: String = ids.iter().map(|id| format!("{id},Rule,2020-01-06\n")).collect();
+    let file = cluster.root().join("register.csv");
+    std::fs::write(&file, format!("ID,Title,Start\n{rows}")).unwrap();
+    says(dir, &["policy", "import", file.to_str().unwrap()]);
+
+    for command in [
+        "policy list",
+        "report --schedule",
+        "report --schedule --format csv",
+        "report --format csv",
+    ] {
+        let output = says(dir, &command.split(' ').collect::<Vec<_>>());
+        let first_cells = output.lines().filter_map(|line| line.split([' ', ',']).next());
+        let mut listed: Vec<_> = first_cells.filter(|cell| cell.starts_with("2.")).collect();
+        listed.dedup();
+        assert_eq!(listed, ids, "{command}");
+    }
+}

@@ -53,7 +53,10 @@ async fn payloads(app: &AppState) -> Result<Vec<Object>, Problem> {
             sheet.add(id.clone(), rows)?;
         }
     }
-    Ok(sheet.rows.into_values().flatten().collect())
+
+    let mut policies: Vec<_> = sheet.rows.into_iter().collect();
+    policies.sort_by_cached_key(|(id, _)| fasti_policy::sort_key(id));
+    Ok(policies.into_iter().flat_map(|(_, rows)| rows).collect())
 }
 
 #[derive(Default)]

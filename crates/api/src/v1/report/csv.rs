@@ -20,7 +20,7 @@ use super::compliance::{
 };
 use super::office_notes::{self, Source};
 use super::wording::{
-    Section, evidence_key, office_first, pending, rejections, sections, state, utc, word,
+    Section, evidence_key, office_first, pending, rejections, sorted_sections, state, utc, word,
 };
 use super::{periods, times};
 use crate::http::csv;
@@ -52,7 +52,7 @@ struct EvidenceCells {
 /// RFC 4180: a row for each policy and holder. Rows for other versions follow, with `holds` empty.
 pub(super) fn csv(DatedReport { report, compliance, .. }: &DatedReport) -> String {
     let mut table = Table { report, text: HEADER.to_owned() };
-    for section in sections(report, compliance) {
+    for section in sorted_sections(report, compliance) {
         if let Some(compliance @ Compliance { latest: Some(latest), .. }) = section.compliance {
             write_policy(&mut table, section, compliance, *latest);
         }

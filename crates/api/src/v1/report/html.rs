@@ -18,7 +18,7 @@ use super::office_notes::{self, Source};
 use super::schedule;
 use super::wording::{
     NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, field_names,
-    missing, pending, proposals, rejections, sections, signer, utc,
+    missing, pending, proposals, rejections, signer, sorted_sections, utc,
 };
 
 /// The page's content security policy: it may load nothing.
@@ -59,7 +59,7 @@ pub(super) fn page(
                 }
 
                 (schedule_table(&schedule::rows(whole), live))
-                @for section in sections(report, compliance) {
+                @for section in sorted_sections(report, compliance) {
                     (policy_section(section))
                 }
                 @if report.policies.is_empty() {

@@ -26,7 +26,7 @@ use super::progress::{
     Progress, has_signed_off, is_asked_to_sign_off, late_confirmations, revocation_holders,
     signers_of_other_versions,
 };
-use super::wording::{Section, as_of_words, clean, day, sections, signer, utc, word};
+use super::wording::{Section, as_of_words, clean, day, signer, sorted_sections, utc, word};
 use super::{hindsight, periods};
 use crate::http::csv;
 
@@ -181,7 +181,7 @@ struct Counts {
 }
 
 pub(super) fn rows(report: &DatedReport) -> Vec<Row> {
-    sections(&report.report, &report.compliance)
+    sorted_sections(&report.report, &report.compliance)
         .filter_map(|section| Row::of(section, None))
         .collect()
 }

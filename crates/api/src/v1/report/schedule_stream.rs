@@ -1,6 +1,7 @@
 //! Streams the report's schedule of adopted policies as text or CSV, with one batch of policies in memory at a time.
 //!
-//! For each batch, [`next_piece`] reads the rows, adds the present state of systems and rooms, and lays them out. The core caches
+//! For each batch, [`next_piece`] reads the rows and adds the present state of systems and rooms. Batches come in the order of
+//! UIDs, where 2.10 precedes 2.9, so the finished lines wait to be sorted. The core caches
 //! a row as text, so rows pass through it as JSON. A verified bundle takes the same steps, without a present state.
 
 use std::mem;
@@ -24,8 +25,11 @@ use crate::text_cache;
 
 /// A longer cell shifts the rest of its own row, and does not widen the others.
 const COLUMN_CHARS_MAX: usize = 50;
-/// The size of the cells that wait to be aligned together, which is about 5,000 rows. Later rows can widen a column.
-const ALIGNED_BYTES_MAX: usize = 512 << 10;
+/// No cell has it, because each is on one line.
+const SEPARATOR: &str = "\n";
+/// The size of the lines that wait to be sorted and aligned together, which is about 50,000 rows. A longer schedule has several
+/// such parts.
+const PART_BYTES_MAX: usize = 8 << 20;
 
 /// The schedule that a user asked for.
 pub(super) struct Request {
@@ -40,6 +44,9 @@ pub(super) struct Stream {
     /// `None` before the first batch.
     position: Option<Position>,
     layout: Layout,
+    /// The lines of the current part.
+    waiting: Vec<Line>,
+    waiting_bytes: usize,
     /// The text that has yet to be sent.
     ready: String,
 }
@@ -64,9 +71,24 @@ struct BatchQuery {
     days: Option<DatedDays>,
 }
 
+/// A row in its layout.
+struct Line {
+    sort_key: String,
+    /// A line of CSV, or else cells with [`SEPARATOR`] between them.
+    text: String,
+}
+
 enum Layout {
-    Csv { has_rows: bool },
+    Csv(FirstRow),
     Text(Columns),
+}
+
+/// The first row of CSV also has the notes about the whole schedule.
+enum FirstRow {
+    Unknown,
+    /// The first of the waiting rows, with those notes.
+    Waiting(Line),
+    Written,
 }
 
 /// Reads batches until there is text to send. Returns the stream too, unless it has ended.
@@ -94,16 +116,19 @@ async fn next_piece(
 
 impl Stream {
     pub(super) fn text(request: Request) -> Self {
-        let layout = Layout::Text(Columns::default());
-        Self { request, position: None, layout, ready: String::new() }
+        Self::new(request, Layout::Text(Columns::default()), String::new())
     }
 
     pub(super) fn csv(request: Request, has_bom: bool) -> Self {
-        let mut ready = CSV_HEADER.to_owned();
+        let mut header = CSV_HEADER.to_owned();
         if has_bom {
-            ready.insert(0, BYTE_ORDER_MARK);
+            header.insert(0, BYTE_ORDER_MARK);
         }
-        Self { request, position: None, layout: Layout::Csv { has_rows: false }, ready }
+        Self::new(request, Layout::Csv(FirstRow::Unknown), header)
+    }
+
+    fn new(request: Request, layout: Layout, ready: String) -> Self {
+        Self { request, position: None, layout, waiting: Vec::new(), waiting_bytes: 0, ready }
     }
 
     /// Streams the schedule from a node.
@@ -149,28 +174,61 @@ impl Stream {
     fn with_batch(mut self, Batch { mut report, rows }: Batch) -> Self {
         let selection = &self.request.selection;
         selection.notes.name_in(&mut report);
-        match &mut self.layout {
-            Layout::Csv { has_rows } => {
-                for row in &rows {
-                    let is_first_row = !mem::replace(has_rows, true);
-                    self.ready.push_str(&schedule::csv_row(row, &report, selection, is_first_row));
-                }
-            }
-            Layout::Text(columns) => {
-                if self.position.is_none() {
-                    self.ready.push_str(&schedule::introduction(&report, selection));
-                }
-                for row in rows {
-                    columns.add_row(&row.cells(&selection.live), &mut self.ready);
-                }
-                if report.next.is_none() {
-                    columns.finish(&mut self.ready);
-                }
-            }
+        if self.position.is_none() && matches!(self.layout, Layout::Text(_)) {
+            self.ready.push_str(&schedule::introduction(&report, selection));
+        }
+
+        for row in &rows {
+            let line = self.layout.line(row, &report, selection);
+            self.waiting_bytes += line.sort_key.len() + line.text.len();
+            self.waiting.push(line);
+        }
+        if report.next.is_none() || self.waiting_bytes >= PART_BYTES_MAX {
+            self.waiting_bytes = 0;
+            self.layout.write(mem::take(&mut self.waiting), &mut self.ready);
         }
 
         self.position = report.next.map(|after| Position { heads: report.heads, after });
         self
+    }
+}
+
+impl Layout {
+    fn line(&mut self, row: &Row, report: &ReportView, selection: &Selection) -> Line {
+        let sort_key = fasti_policy::sort_key(&row.uid);
+        let Self::Csv(first_row) = self else {
+            let cells: Vec<_> =
+                row.cells(&selection.live).iter().map(|cell| one_line(cell)).collect();
+            return Line { sort_key, text: cells.join(SEPARATOR) };
+        };
+
+        let csv_line = |is_first_row| Line {
+            sort_key: sort_key.clone(),
+            text: schedule::csv_row(row, report, selection, is_first_row),
+        };
+        let is_first_so_far = match first_row {
+            FirstRow::Unknown => true,
+            FirstRow::Waiting(first) => sort_key < first.sort_key,
+            FirstRow::Written => false,
+        };
+        if is_first_so_far {
+            *first_row = FirstRow::Waiting(csv_line(true));
+        }
+        csv_line(false)
+    }
+
+    /// Sorts and writes the lines of one part.
+    fn write(&mut self, mut lines: Vec<Line>, out: &mut String) {
+        lines.sort_by(|one, other| one.sort_key.cmp(&other.sort_key));
+        match self {
+            Self::Csv(first_row) => {
+                if let FirstRow::Waiting(first) = mem::replace(first_row, FirstRow::Written) {
+                    lines[0] = first;
+                }
+                out.extend(lines.into_iter().map(|line| line.text));
+            }
+            Self::Text(columns) => columns.write(&lines, out),
+        }
     }
 }
 
@@ -201,48 +259,30 @@ impl Batch {
 #[derive(Default)]
 struct Columns {
     widths: [usize; HEADINGS.len()],
-    waiting: Vec<Vec<String>>,
-    waiting_bytes: usize,
     has_rows: bool,
 }
 
 impl Columns {
-    fn add_row(&mut self, cells: &[String], out: &mut String) {
-        if !self.has_rows {
-            self.has_rows = true;
-            self.add_line(&HEADINGS.map(str::to_uppercase));
+    /// Writes one part of the table. A later part can widen a column.
+    fn write(&mut self, lines: &[Line], out: &mut String) {
+        let is_first_part = !mem::replace(&mut self.has_rows, true);
+        if is_first_part && lines.is_empty() {
+            return out.push_str("No approved or published policy applies.\n");
         }
+        let headings = is_first_part.then(|| HEADINGS.join(SEPARATOR).to_uppercase());
+        let texts = headings.iter().chain(lines.iter().map(|line| &line.text));
 
-        self.add_line(cells);
-        if self.waiting_bytes >= ALIGNED_BYTES_MAX {
-            self.flush(out);
+        for text in texts.clone() {
+            for (width, cell) in self.widths.iter_mut().zip(text.split(SEPARATOR)) {
+                *width = cell.chars().count().clamp(*width, COLUMN_CHARS_MAX);
+            }
         }
-    }
-
-    fn finish(&mut self, out: &mut String) {
-        if self.has_rows {
-            self.flush(out);
-        } else {
-            out.push_str("No approved or published policy applies.\n");
-        }
-    }
-
-    fn add_line(&mut self, cells: &[String]) {
-        let line = Vec::from_iter(cells.iter().map(|cell| one_line(cell)));
-        for (width, cell) in self.widths.iter_mut().zip(&line) {
-            *width = cell.chars().count().clamp(*width, COLUMN_CHARS_MAX);
-            self.waiting_bytes += cell.len();
-        }
-        self.waiting.push(line);
-    }
-
-    fn flush(&mut self, out: &mut String) {
-        for line in mem::take(&mut self.waiting) {
-            let cells = line.iter().zip(self.widths).map(|(cell, width)| format!("{cell:width$}"));
-            out.push_str(&clean(Vec::from_iter(cells).join("  ").trim_end()));
+        for text in texts {
+            let cells = text.split(SEPARATOR).zip(self.widths);
+            let cells: Vec<_> = cells.map(|(cell, width)| format!("{cell:width$}")).collect();
+            out.push_str(&clean(cells.join("  ").trim_end()));
             out.push('\n');
         }
-        self.waiting_bytes = 0;
     }
 }
 
@@ -251,17 +291,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_long_table_is_written_in_parts_that_keep_its_columns() {
-        let title = "x".repeat(1000);
+    fn the_parts_of_a_long_table_keep_its_columns() {
         let mut columns = Columns::default();
         let mut out = String::new();
-        for number in (0..=1000).rev() {
-            columns.add_row(&[format!("POLICY-{number}"), title.clone()], &mut out);
+        for id in ["POLICY-1000", "POLICY-1"] {
+            let text = [id, "x"].join(SEPARATOR);
+            columns.write(&[Line { sort_key: String::new(), text }], &mut out);
         }
-        assert!((500..1000).contains(&out.lines().count()));
-
-        columns.finish(&mut out);
-        assert_eq!(out.lines().count(), 1002);
+        assert_eq!(out.lines().count(), 3);
         assert!(out.lines().skip(1).all(|line| line.find('x') == Some("POLICY-1000  ".len())));
     }
 }

@@ -17,7 +17,7 @@ use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::office_notes::{self, Source};
 use super::wording::{
     NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, field_names,
-    missing, pending, proposals, rejections, sections, signer, utc,
+    missing, pending, proposals, rejections, signer, sorted_sections, utc,
 };
 
 /// The width of the narrowest common terminal.
@@ -50,7 +50,7 @@ pub(super) fn render(
         wrap(&mut out, "", &note);
     }
     wrap(&mut out, "", &format!("created at {} by {}", utc(report.made), report.name));
-    for section in sections(report, compliance) {
+    for section in sorted_sections(report, compliance) {
         out.push('\n');
         terms(&mut out, section);
         decisions(&mut out, section);

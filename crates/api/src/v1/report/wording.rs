@@ -90,6 +90,16 @@ pub(super) fn sections<'a>(
         .map(|(policy, compliance)| Section { policy, compliance })
 }
 
+/// The [`sections`] in the order for readers, with policy 2.9 before 2.10.
+pub(super) fn sorted_sections<'a>(
+    report: &'a ReportView,
+    compliance: &'a [Option<Compliance>],
+) -> impl Iterator<Item = Section<'a>> {
+    let mut sections: Vec<_> = sections(report, compliance).collect();
+    sections.sort_by_cached_key(|section| fasti_policy::sort_key(&section.policy.policy.uid));
+    sections.into_iter()
+}
+
 /// A time (milliseconds since 1970) in UTC.
 pub(super) fn utc(millis: i64) -> String {
     Timestamp::from_millisecond(millis)

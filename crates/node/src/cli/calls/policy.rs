@@ -239,7 +239,8 @@ fn list(client: &Client, args: PolicyListArgs, json: bool) -> anyhow::Result<Str
     if json {
         return Ok(pretty(&response));
     }
-    let Policies { policies } = read(&response)?;
+    let Policies { mut policies } = read(&response)?;
+    policies.sort_by_cached_key(|dated| fasti_policy::sort_key(&dated.policy.policy));
     if policies.is_empty() {
         return Ok(
             "no policies; publish one: fasti policy publish policy_start --policy ID --start DATE\n"
