@@ -247,3 +247,34 @@ fn a_blocked_maildir_stalls_nothing_else() {
     maildir.wait_for_unread(0);
     assert_eq!(statuses(&office, BOB), ["ACCEPTED"]);
 }
+
+/// The bytes are from Python's codecs.
+#[test]
+fn a_proposal_in_an_asian_charset_reaches_the_organizer_in_the_guests_words() {
+    let (maildir, office) = Maildir::with_office(&[]);
+    office.save(&[meeting("", &[GUEST])]);
+    let proposal = meeting("", &[GUEST]).replace("0310T", "0312T");
+    let proposal = calendar(&[format!("METHOD:COUNTER\n{proposal}")]);
+    let cases = [
+        ("iso-2022-jp", "GyRCTWg9NSROMlBNS0Z8GyhC", "来週の火曜日"),
+        ("shift_jis", "l4iPVILMkIWXapP6", "来週の水曜日"),
+        ("gb2312", "z8LW3Lb+", "下周二"),
+        ("big5", "pFW2Z6RU", "下週三"),
+        ("euc-kr", "tNnAvSDB1iDIrb/kwM8=", "다음 주 화요일"),
+    ];
+
+    for (number, (charset, encoded, words)) in (0..).zip(cases) {
+        let message = format!(
+            "From: {GUEST}\nContent-Type: multipart/alternative; boundary=b\n\n\
+             --b\nContent-Type: text/plain; charset={charset}\nContent-Transfer-Encoding: base64\n\n{encoded}\n\
+             --b\nContent-Type: text/calendar; method=COUNTER\n\n{proposal}\n--b--\n"
+        );
+        maildir.deliver("new", number, &message);
+        maildir.wait_for_unread(0);
+
+        let bytes = office.sink.messages_to(ANN).pop().unwrap();
+        let passed_on = MessageParser::default().parse(&bytes).unwrap();
+        let text = passed_on.body_text(0).unwrap();
+        assert!(text.contains(words), "{charset}: {text}");
+    }
+}
