@@ -5,6 +5,8 @@ Every user and calendar exists but `missing`. A user's own calendar has the id `
 Documented, in the reference or the models of the SDK:
 
 - Delta needs a window, which its links carry on, and takes no `$select`, `$expand` or `$filter`.
+- A delta link gives 410 after a reset. An expired one gives some 40X with a code such as `syncStateNotFound`
+  ("Use delta query to track changes", "Token duration"). Here that is 400, with the control `expire_delta`.
 - `cancelledOccurrences` (`OID.{master}.{day}`) needs `$select`; `exceptionOccurrences` needs `$select` and `$expand`,
   and has the fields selected for the master. Both come only with a GET of the master.
 - The US government clouds have neither, nor `occurrenceId` (`v1.0-Fairfax.csdl` in microsoftgraph/msgraph-metadata).

@@ -185,6 +185,10 @@ async def story_delta_tells_what_changed_until_it_is_forgotten(client):
     client.stand_in.control(forget_sync=True)
     with refused(410):
         await client.pages(delta.with_url(link))
+    client.stand_in.control(expire_delta=True)
+    with refused(400, "syncStateNotFound"):
+        await client.pages(delta.with_url(link))
+    client.stand_in.control(expire_delta=False)
 
 
 async def story_attendees_get_mail(client):

@@ -6,6 +6,7 @@ edit with it as people do: it meets no trouble, and nothing it does is counted.
 `POST /control` takes a JSON object with any of:
 
 - `"forget_sync": true`: the sync, delta and page tokens issued so far give 410.
+- `"expire_delta": true`: Graph's unknown tokens give 400 instead, until it is set to false.
 - `"revoke": true`: the access tokens issued so far give 401.
 - `"throttle": n`: the next n API requests give 429.
 - `"lose_answers": n`: the next n writes that succeed are applied, and then the connection is dropped.
@@ -100,7 +101,7 @@ class Service:
         self.delayed: list[Request] = []
         self.switches = dict.fromkeys(
             ["over_quota", "ignore_if_match", "stale_searches", "empty_pages", "forget_transactions", "delay_writes"]
-            + ["government_cloud"],
+            + ["government_cloud", "expire_delta"],
             False,
         )
         self.log = deque(maxlen=10_000)
@@ -218,6 +219,8 @@ class Service:
 
     def recall(self, purpose, token):
         if (purpose, token) not in self.states:
+            if self.switches["expire_delta"]:
+                raise Refusal(400, "syncStateNotFound", "The token has expired: sync in full.")
             raise Refusal(410, None, "The token is no longer good: sync in full.")
         return self.states[purpose, token]
 

@@ -101,7 +101,7 @@ impl Api {
         })
     }
 
-    /// Like [`Self::get`], with another `Prefer` header.
+    /// Like [`Self::get`], with another `Prefer` header. An expired delta link gives `None` too.
     pub(super) async fn get_as(
         &self,
         url: String,
@@ -110,6 +110,7 @@ impl Api {
         let answer = self.send(Method::GET, url, None, prefer, String::new()).await?;
         match answer.status {
             StatusCode::NOT_FOUND | StatusCode::GONE => Ok(None),
+            _ if has_lost_sync_state(&answer) => Ok(None),
             _ => read(&answer).map(Some),
         }
     }
@@ -209,6 +210,17 @@ pub(super) fn text(value: &Value) -> &str {
 /// A JSON array, or else the empty one.
 pub(super) fn list(value: &Value) -> &[Value] {
     value.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// Graph can report an expired delta link with any status from 400 up, and a code such as `syncStateNotFound`
+/// (learn.microsoft.com/graph/delta-query-overview, "Token duration").
+fn has_lost_sync_state(answer: &Answer) -> bool {
+    if !answer.status.is_client_error() {
+        return false;
+    }
+    let body: Value = serde_json::from_slice(&answer.body).unwrap_or_default();
+    let code = text(&body["error"]["code"]).to_lowercase();
+    code.contains("syncstate") || code == "resyncrequired"
 }
 
 /// A successful response's JSON object, or else the service's error.

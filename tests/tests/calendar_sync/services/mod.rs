@@ -4,6 +4,7 @@ mod caldav;
 pub(super) mod cloud;
 mod conditions;
 mod duplicates;
+mod expired_links;
 mod late_writes;
 mod outlook_series;
 pub(super) mod quirks;
