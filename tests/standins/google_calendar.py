@@ -11,6 +11,7 @@ Documented, in the discovery document or the guides:
 - Extended properties: a key over 44 characters is dropped and a value over 1024 cut, in silence.
 - The scope `calendar.events` doesn't cover `calendars.get`.
 - A rate limit gives 403 or 429, with the domain `usageLimits` and no `Retry-After` (guide "Handle API errors").
+- A project's requests beyond 1,000,000 a day are billed, not refused (guide "Usage limits"), so none is refused here.
 - `move` changes the organizer. Unless the old one is an attendee, they keep a canceled stub that has only its id.
 
 `google_meetings.py` has the attendees' and rooms' copies.

@@ -202,8 +202,8 @@ impl<S: Service> Remote for Cloud<S> {
         Ok(event)
     }
 
-    fn interval(&self, token: Option<&str>) -> Duration {
-        self.service.interval(token)
+    fn interval(&self, token: Option<&str>, offices: u32) -> Duration {
+        self.service.interval(token, offices)
     }
 
     fn parts(&self, text: &str) -> Option<Parts> {

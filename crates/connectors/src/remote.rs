@@ -135,8 +135,8 @@ pub(crate) trait Remote: Send + Sync {
         false
     }
 
-    /// The default time between polls, given the token that the next one uses.
-    fn interval(&self, token: Option<&str>) -> Duration {
+    /// The default time between polls, given the token that the next one uses, and the number of the network's offices.
+    fn interval(&self, token: Option<&str>, _offices: u32) -> Duration {
         if token.is_some() { INCREMENTAL_INTERVAL } else { LISTING_INTERVAL }
     }
 

@@ -17,7 +17,7 @@ use fasti_replication::gossip::overlay::Overlay;
 use fasti_replication::notice::{SignedNotice, Topic};
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::Role;
-use fasti_state::calendars::rows::{DISPLAY_NAME, OFFICE_NAME};
+use fasti_state::calendars::rows::{DISPLAY_NAME, OFFICE_COUNT, OFFICE_NAME};
 
 use crate::introductions::Introductions;
 use crate::step::Effect;
@@ -98,6 +98,7 @@ impl Topology {
             self.warn_of_surplus(log, &members, alarms);
             effects.extend(self.admit(log, members, &sponsors, now));
             store_office_name(log, pages);
+            store_office_count(log, pages);
         }
 
         let neighbors = self.peers_to_dial(log, gossip, pages, &sponsors);
@@ -285,6 +286,14 @@ fn advertised(gossip: &Gossip, pages: &Pages, key: &OfficeId) -> Vec<String> {
 
 fn presence_row(key: &OfficeId) -> Vec<u8> {
     [&key.0[..], &[Topic::Presence as u8]].concat()
+}
+
+/// Connectors divide a service's quota by it.
+fn store_office_count(log: &Replica, pages: &mut Pages) {
+    let count = log.roster().members().len() as u32;
+    if pages.read_as(Table::Meta, OFFICE_COUNT.as_bytes()) != Some(count) {
+        pages.put_as(Table::Meta, OFFICE_COUNT.as_bytes(), &count);
+    }
 }
 
 /// Readers need the name for the calendar addresses of this office's users, and the current name for display.

@@ -39,8 +39,11 @@ const LINES: [&str; 3] = ["RRULE", "RDATE", "EXDATE"];
 /// The most changed occurrences that are read for one series. No log entry can hold more.
 const EXCEPTIONS_MAX: usize = 5000;
 
-/// Google allows an account 600 requests a minute, and one account may serve all calendars. Polls use at most half.
+/// Google allows an account 600 requests a minute, and charges a project for more than 1,000,000 a day
+/// (developers.google.com/workspace/calendar/api/guides/quota). Polls at this spacing use at most half of each.
 const POLL_SPACING: Duration = Duration::from_millis(200);
+/// The longest interval for the sake of other offices, which may have no Google calendars at all.
+const SHARED_INTERVAL_MAX: Duration = Duration::from_secs(60);
 
 /// The number of Google calendars in this process.
 static CALENDARS: AtomicU32 = AtomicU32::new(0);
@@ -74,8 +77,8 @@ impl Service for Google {
         &self.address
     }
 
-    fn interval(&self, _: Option<&str>) -> Duration {
-        INCREMENTAL_INTERVAL.max(POLL_SPACING * CALENDARS.load(Ordering::Relaxed))
+    fn interval(&self, _: Option<&str>, offices: u32) -> Duration {
+        poll_interval(CALENDARS.load(Ordering::Relaxed), offices)
     }
 
     async fn test(&self) -> Result<String, DeliveryError> {
@@ -436,4 +439,28 @@ fn recurrence(first: &Fields, lines: &[Value]) -> Result<Recurrence, EventError>
         }
     }
     Ok(recurrence)
+}
+
+/// The time between the polls of each of a node's `calendars`. All `offices` may use one project, so each gets an equal share.
+fn poll_interval(calendars: u32, offices: u32) -> Duration {
+    let alone = POLL_SPACING * calendars;
+    let shared = SHARED_INTERVAL_MAX.min(alone * offices);
+    INCREMENTAL_INTERVAL.max(alone).max(shared)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_network_with_600_calendars_stays_below_googles_daily_threshold() {
+        for offices in 1..=100 {
+            for calendars in 1..=600 / offices {
+                let polls_of_each = 86_400.0 / poll_interval(calendars, offices).as_secs_f64();
+                let requests = polls_of_each * f64::from(calendars * offices);
+                assert!(requests < 1_000_000.0, "{offices} offices with {calendars} calendars");
+            }
+        }
+        assert_eq!(poll_interval(2, 5), Duration::from_secs(2));
+    }
 }

@@ -94,7 +94,7 @@ impl Service for Microsoft {
     }
 
     /// Graph allows 10,000 requests per mailbox in ten minutes. Incremental polls use 300.
-    fn interval(&self, token: Option<&str>) -> Duration {
+    fn interval(&self, token: Option<&str>, _offices: u32) -> Duration {
         if token.is_none_or(|token| token.contains(LISTING)) {
             LISTING_INTERVAL
         } else {

@@ -23,8 +23,8 @@ pub(crate) trait Service: Send + Sync {
     /// The mail address of the calendar's owner.
     fn address(&self) -> &str;
 
-    /// The default time between polls, given the token that the next one uses.
-    fn interval(&self, token: Option<&str>) -> Duration;
+    /// The default time between polls, given the token that the next one uses, and the number of the network's offices.
+    fn interval(&self, token: Option<&str>, offices: u32) -> Duration;
 
     /// Checks that the calendar exists and is accessible, and describes it.
     fn test(&self) -> impl Future<Output = Result<String, DeliveryError>> + Send;

@@ -154,7 +154,9 @@ impl Importer {
             };
         }
 
-        let interval = options.interval_or(self.mirror.remote.interval(self.token.current()));
+        let offices = Reader::office(&*self.mirror.disk).office_count().unwrap_or(1);
+        let default = self.mirror.remote.interval(self.token.current(), offices);
+        let interval = options.interval_or(default);
         if self.queue.is_empty() {
             interval
         } else if self.deletions.is_waiting() {

@@ -2,7 +2,7 @@
 
 use fasti_base::disk::{DiskError, Table, read};
 use fasti_base::level::Level;
-use fasti_state::calendars::rows::{DISPLAY_NAME, LEVEL, MAY_WRITE, OFFICE_NAME};
+use fasti_state::calendars::rows::{DISPLAY_NAME, LEVEL, MAY_WRITE, OFFICE_COUNT, OFFICE_NAME};
 use serde::de::DeserializeOwned;
 
 use super::Reader;
@@ -26,6 +26,11 @@ impl Reader<'_> {
     /// This office's current name. After a rename, its users' addresses keep [`Self::office_name`].
     pub fn display_name(&self) -> Result<String, DiskError> {
         self.fact(DISPLAY_NAME)
+    }
+
+    /// The number of member offices.
+    pub fn office_count(&self) -> Result<u32, DiskError> {
+        self.fact(OFFICE_COUNT)
     }
 
     /// The default if the core has not stored it yet.

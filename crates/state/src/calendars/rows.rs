@@ -498,6 +498,8 @@ pub const SKIPPED_NUMBERS: &str = "skipped numbers";
 pub const OFFICE_NAME: &str = "office name";
 /// The name of this office that users see.
 pub const DISPLAY_NAME: &str = "office display name";
+/// The number of member offices.
+pub const OFFICE_COUNT: &str = "office count";
 /// Whether this office may write.
 pub const MAY_WRITE: &str = "may write";
 /// The network's active feature level.
