@@ -7,7 +7,9 @@
 
 mod identity;
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::Read as _;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -31,10 +33,11 @@ use fasti_outbound::target::{TargetError, Timeout, parse_options};
 use fasti_outbox::all_agreed;
 use fasti_proxy::Proxy;
 use fasti_query::Reader;
+use flate2::read::MultiGzDecoder;
 use http_body_util::Full;
 use hyper::header::{
-    ACCEPT, AUTHORIZATION, CONTENT_TYPE, ETAG, HeaderName, HeaderValue, IF_MODIFIED_SINCE,
-    IF_NONE_MATCH, LAST_MODIFIED, USER_AGENT,
+    ACCEPT, ACCEPT_ENCODING, AUTHORIZATION, CONTENT_TYPE, ETAG, HeaderName, HeaderValue,
+    IF_MODIFIED_SINCE, IF_NONE_MATCH, LAST_MODIFIED, USER_AGENT,
 };
 use hyper::{Method, Request, StatusCode, Uri};
 use jiff::Timestamp;
@@ -49,6 +52,8 @@ const KNOWN_AS: &str = "fasti:uid";
 
 /// Enough for the 100,000 events that a network is designed for, at about 300 bytes each.
 const BYTES_MAX: usize = 32 * 1024 * 1024;
+/// The first bytes of gzip (RFC 1952, section 2.3.1).
+const GZIP_SIGNATURE: [u8; 2] = [0x1f, 0x8b];
 const EVENTS_MAX: usize = 20_000;
 /// The greatest [`ical::weight`]. A real calendar of [`BYTES_MAX`] has less.
 const WEIGHT_MAX: u64 = 2 << 20;
@@ -163,7 +168,8 @@ impl Published {
             .method(Method::GET)
             .uri(&self.uri)
             .header(USER_AGENT, http::AGENT)
-            .header(ACCEPT, "text/calendar");
+            .header(ACCEPT, "text/calendar")
+            .header(ACCEPT_ENCODING, "gzip");
         let optional = [
             (IF_NONE_MATCH, &known.etag),
             (IF_MODIFIED_SINCE, &known.modified),
@@ -203,14 +209,28 @@ impl Version {
     }
 }
 
+/// A response's body without its compression. The signature also finds a `.ics.gz` file, which has no `Content-Encoding`.
+fn unpacked(body: &[u8]) -> Result<Cow<'_, [u8]>, FeedError> {
+    let too_large = FeedError::TooLarge { max: BYTES_MAX };
+    if body.len() >= BYTES_MAX {
+        return Err(too_large);
+    }
+    if !body.starts_with(&GZIP_SIGNATURE) {
+        return Ok(body.into());
+    }
+
+    let mut bytes = Vec::new();
+    let mut decoder = MultiGzDecoder::new(body).take(BYTES_MAX as u64);
+    decoder.read_to_end(&mut bytes).map_err(|_| FeedError::Truncated)?;
+    if bytes.len() >= BYTES_MAX { Err(too_large) } else { Ok(bytes.into()) }
+}
+
 /// The events of an answer and the findings about them, if it is a whole calendar.
 fn events_in(answer: &Answer, options: &Options) -> Result<(Vec<Object>, Summary), FeedError> {
-    if answer.body.len() >= BYTES_MAX {
-        return Err(FeedError::TooLarge { max: BYTES_MAX });
-    }
+    let body = unpacked(&answer.body)?;
     let content_type = answer.headers.get(CONTENT_TYPE).and_then(|value| value.to_str().ok());
     let label = options.encoding.as_deref().or(content_type.and_then(encoding::charset));
-    let text = encoding::decode(&answer.body, label).map_err(FeedError::Encoding)?;
+    let text = encoding::decode(&body, label).map_err(FeedError::Encoding)?;
     if !text.bytes.trim_ascii_end().to_ascii_uppercase().ends_with(b"END:VCALENDAR") {
         return Err(FeedError::Truncated);
     }

@@ -85,8 +85,9 @@ fn answer(mut stream: TcpStream, shelf: &Mutex<Shelf>) -> std::io::Result<()> {
         shelf.sent += 1;
         (shelf.text.clone(), shelf.is_endless)
     };
+    let coding = if text.starts_with(&[0x1f, 0x8b]) { "Content-Encoding: gzip\r\n" } else { "" };
     let head = format!(
-        "HTTP/1.1 200 OK\r\nContent-Type: text/calendar; charset=windows-1250\r\nETag: {}\r\nConnection: close\r\n\r\n",
+        "HTTP/1.1 200 OK\r\n{coding}Content-Type: text/calendar; charset=windows-1250\r\nETag: {}\r\nConnection: close\r\n\r\n",
         tag(&text)
     );
     stream.write_all(head.as_bytes())?;
@@ -275,4 +276,32 @@ fn a_feed_named_like_a_calendar_creates_no_twin() {
     };
     wait_for("both imports", || Ok(calendars()?.len() == 2)).unwrap();
     assert_eq!(calendars().unwrap(), ["\"closed\"", "\"school\""]);
+}
+
+/// RFC 9110, section 8.4.1.3.
+#[test]
+fn a_compressed_feed_is_read_within_the_size_limit() {
+    let (server, cluster) = (Server::start(), Cluster::found(&fasti(), "Denver").unwrap());
+    let node = &cluster.nodes[0];
+    let gzip = |bytes: &[u8]| {
+        let mut encoder = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        encoder.write_all(bytes).unwrap();
+        encoder.finish().unwrap()
+    };
+    let feed = gzip(
+        b"BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:1\nDTSTART;VALUE=DATE:20360704\nSUMMARY:Fair\nEND:VEVENT\nEND:VCALENDAR\n",
+    );
+    server.answer_with(feed.clone());
+    node.call(&["system", "add", "town", &server.url, "--option", "look_every_s=1"]).unwrap();
+    wait_for("the event", || Ok(titles(node) == ["Fair"])).unwrap();
+
+    let cut_off = feed[..feed.len() - 4].to_vec();
+    let forty_mebibytes = gzip(&vec![b'x'; 1 << 20]).repeat(40);
+    for (body, problem) in [(cut_off, "not a complete calendar"), (forty_mebibytes, "larger than")]
+    {
+        server.answer_with(body);
+        wait_for(problem, || Ok(node.call(&["system", "show", "town"])?.contains(problem)))
+            .unwrap();
+        assert_eq!(titles(node), ["Fair"]);
+    }
 }
