@@ -6,6 +6,7 @@
 //! that the feed does not bring it back. A *finding* is an error or warning from parsing the feed.
 
 mod identity;
+mod unrecorded;
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,9 +47,12 @@ use serde_json::{Value, json};
 use tokio::sync::mpsc;
 
 use self::identity::adopt_known_uids;
+use self::unrecorded::add_unrecorded;
 
 /// The member with an event's UID in the feed, which differs from the one in Fasti.
 const KNOWN_AS: &str = "fasti:uid";
+/// In a receipt's state: the fingerprint of the URL that the event came from.
+const URL: &str = "fasti:url";
 
 /// Enough for the 100,000 events that a network is designed for, at about 300 bytes each.
 const BYTES_MAX: usize = 32 * 1024 * 1024;
@@ -294,6 +298,8 @@ pub struct Follower {
     published: Arc<Published>,
     subscription: Arc<Subscription>,
     reports: mpsc::UnboundedSender<Report>,
+    /// The fingerprint of the feed's URL.
+    url: String,
     version: Version,
     /// The findings about that version, which stay while it is unchanged.
     findings: Option<String>,
@@ -302,7 +308,10 @@ pub struct Follower {
 /// An event as it was last published, and the latest log entries that had changed it by then.
 struct Known {
     event: Object,
-    heads: Vec<EntryHash>,
+    /// `None` if it has no receipt. `event` is then the stored event, and the core recovers the published one.
+    heads: Option<Vec<EntryHash>>,
+    /// Its [`URL`], if its receipt has one.
+    url: Option<String>,
     /// Whether its remainder recognizes it under another UID.
     has_identity: bool,
 }
@@ -319,6 +328,11 @@ struct Change<'a> {
 impl Known {
     fn is_erased(&self) -> bool {
         self.event.contains_key(ERASED)
+    }
+
+    /// Whether this subscription has imported it from the URL with this fingerprint. Receipts of release 0.8 name none.
+    fn is_from(&self, url: &str) -> bool {
+        self.heads.is_some() && self.url.as_ref().is_none_or(|own| own == url)
     }
 
     fn is_upcoming(&self) -> bool {
@@ -338,7 +352,8 @@ impl Follower {
         subscription: Arc<Subscription>,
         reports: mpsc::UnboundedSender<Report>,
     ) -> Self {
-        Self { published, subscription, reports, version: Version::default(), findings: None }
+        let url = ical::fingerprint(&[&published.uri.to_string()]);
+        Self { published, subscription, reports, url, version: Version::default(), findings: None }
     }
 
     /// Polls the feed until the task is aborted.
@@ -369,9 +384,11 @@ impl Follower {
         let (events, summary) = parsed?;
         self.findings = describe(&summary);
 
-        let known = self.known()?;
         let mut events: BTreeMap<String, Object> =
             events.into_iter().map(|event| self.placed(event)).collect();
+        let mut known = self.known()?;
+        let disk = &*self.published.disk;
+        add_unrecorded(&mut known, disk, &self.subscription, self.calendar(), &events)?;
         let adopted = adopt_known_uids(&mut events, &known);
         // An event that cannot be read is still published, so it keeps its last readable version.
         let unreadable = summary.unreadable.iter().map(|uid| uid_beside(uid, self.calendar()));
@@ -386,7 +403,7 @@ impl Follower {
                 Some(known) if known.is_erased() => false,
                 // This stores only a new receipt, so that an erasure leaves enough to recognize the event.
                 Some(known) if has_new_uid && !known.has_identity => true,
-                Some(known) => known.event != *event,
+                Some(known) => known.url.as_ref() != Some(&self.url) || known.event != *event,
             };
             if needs_import {
                 changes.push(Change { uid, event: Some(event), has_new_uid });
@@ -458,8 +475,10 @@ impl Follower {
                 SplitReceipt::<Object, Object>::decode(TargetKind::Feed, &receipt)
             {
                 let has_identity = state.contains_key(IDENTITY);
+                let url = state.get(URL).and_then(Value::as_str).map(str::to_owned);
                 let event = content.unwrap_or(state);
-                known.insert(uid.to_owned(), Known { event, heads, has_identity });
+                known
+                    .insert(uid.to_owned(), Known { event, heads: Some(heads), url, has_identity });
             }
         })?;
         // A legal hold can undo an erasure. The stored event then stands in for the feed's last version.
@@ -478,17 +497,22 @@ impl Follower {
         known: &'a BTreeMap<String, Known>,
         published: &BTreeSet<String>,
     ) -> Result<Vec<&'a str>, FeedError> {
-        let ahead: Vec<&str> = known
-            .iter()
-            .filter(|(_, known)| known.is_upcoming())
-            .map(|(uid, _)| uid.as_str())
-            .collect();
-        let gone: Vec<&str> =
-            ahead.iter().copied().filter(|uid| !published.contains(*uid)).collect();
-        if gone.len() >= LOSS_MIN && 2 * gone.len() > ahead.len() {
-            return Err(FeedError::MassDeletion { gone: gone.len(), total: ahead.len() });
+        let upcoming: Vec<_> = known.iter().filter(|(_, known)| known.is_upcoming()).collect();
+        let is_gone = |uid: &String| !published.contains(uid);
+
+        // A new URL or subscription is an operator's decision, so it may replace all events.
+        let guarded = upcoming.iter().filter(|(_, known)| known.is_from(&self.url));
+        let total = guarded.clone().count();
+        let gone = guarded.filter(|(uid, _)| is_gone(uid)).count();
+        if gone >= LOSS_MIN && 2 * gone > total {
+            return Err(FeedError::MassDeletion { gone, total });
         }
-        Ok(gone)
+
+        Ok(upcoming
+            .into_iter()
+            .filter(|(uid, _)| is_gone(uid))
+            .map(|(uid, _)| uid.as_str())
+            .collect())
     }
 
     /// Imports one event or its removal. Returns false if the core deferred it.
@@ -511,12 +535,13 @@ impl Follower {
             event.insert("fasti:invite".into(), json!(false));
         }
 
-        let state = remainder(&receipt, has_changing_uid);
+        let mut state = remainder(&receipt, has_changing_uid);
+        state[URL] = json!(self.url);
         let edit = ImportEdit {
             subscription: self.subscription.id,
             uid: uid.to_owned(),
             event,
-            before: known.map(|known| (known.event.clone(), known.heads.clone())),
+            before: known.and_then(|known| Some((known.event.clone(), known.heads.clone()?))),
             calendar: None,
             receipt: SplitReceipt { state, content: Some(receipt) }.encode(),
             owner: Default::default(),

@@ -3,6 +3,7 @@
 
 mod changing_uids;
 mod erasures;
+mod subscriptions;
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{TcpListener, TcpStream};

@@ -127,7 +127,8 @@ mod tests {
         let erased = json!({ KNOWN_AS: "old@no-uid", "fasti:identity": identity, ERASED: true });
 
         for former in [stored, erased.as_object().unwrap().clone()] {
-            let known = Known { event: former, heads: Vec::new(), has_identity: true };
+            let known =
+                Known { event: former, heads: Some(Vec::new()), url: None, has_identity: true };
             let mut events = BTreeMap::from([
                 ("a".to_owned(), event("a@no-uid", "Parade")),
                 ("b".to_owned(), event("b@no-uid", "Fair")),

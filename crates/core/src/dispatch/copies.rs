@@ -88,6 +88,7 @@ fn import_copy(
 
     // These facts are about the state before the edit.
     let existed = !history::heads(node.state(), uid).is_empty();
+    let is_newly_found = edit.before.is_none();
     let has_original = !sender.has_stand_in && is_original(&edit, &observed, existed);
     let organizer = sender.organizer_for_room(node, uid);
     // If the edit books a room, it does so on behalf of this system.
@@ -119,7 +120,6 @@ fn import_copy(
     }
 
     // The system's copy can differ from the result even if nothing changed here.
-    let is_newly_found = edit.before.is_none();
     let needs_delivery = is_newly_found
         || sender.is_edit_in_rooms_calendar(&edit, &findings)
         || copy_heads != history::heads(node.state(), uid)

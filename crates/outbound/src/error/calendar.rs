@@ -116,7 +116,7 @@ pub enum FeedError {
     TooManyEvents { max: usize },
     /// Most of the upcoming events disappeared from the feed at once, so Fasti kept them.
     #[error(
-        "{gone} of {total} events disappeared from the feed at once and were kept; if that was intended, remove the subscription and cancel them"
+        "{gone} of {total} events disappeared from the feed at once and were kept; if that was intended, remove the subscription and add it again"
     )]
     MassDeletion { gone: usize, total: usize },
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::actor::is_user_name;
-use fasti_base::person::Tag;
+use fasti_base::person::{SYSTEM_PREFIX, Tag};
 use fasti_events::address;
 use fasti_events::meeting::Meeting;
 use fasti_events::parsed::Event;
@@ -44,6 +44,8 @@ pub(super) fn update(
         && event.policy().is_none()
         && !history::was_erased(state, uid);
     let new_author = if updates_author { author(state, uid) } else { None };
+    // An import records its system too, but a restored node gets its later imports from its peers.
+    let source = if updates_author { creating_system(state, uid) } else { None };
 
     // A private calendar concerns the invitees of all its events.
     let calendar = format!("{CALENDAR_UIDS}{}", event.calendar());
@@ -54,6 +56,7 @@ pub(super) fn update(
     calendars.people_mut().update(uid, |people| {
         if updates_author {
             people.author = new_author;
+            people.sources.extend(source);
         }
 
         let becomes_secret = people.is_secret == Some(false) && is_secret == Some(true);
@@ -135,4 +138,15 @@ fn author(state: State<'_>, uid: &str) -> Option<Tag> {
     let first = graph.index_by_prefix(&state.calendars.documents().created(graph, uid)?)?;
     let name = state.log.person_of(first).filter(|name| is_user_name(name))?;
     Some(Tag::of(&address::of_person(&name, &state.log.address_name_of(&graph.author(first)))))
+}
+
+/// The name of the system whose import at this office created an event.
+fn creating_system(state: State<'_>, uid: &str) -> Option<Tag> {
+    let graph = state.log.graph();
+    let first = graph.index_by_prefix(&state.calendars.documents().created(graph, uid)?)?;
+    if state.log.origin_of(first) != state.log.origin() {
+        return None;
+    }
+    let name = state.log.person_of(first)?;
+    name.starts_with(SYSTEM_PREFIX).then(|| Tag::of(&name))
 }

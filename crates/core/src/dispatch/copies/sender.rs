@@ -14,7 +14,7 @@ use std::sync::Arc;
 use fasti_base::error::CommandError;
 use fasti_base::ids::Incarnation;
 use fasti_model::command::{ImportEdit, Observation};
-use fasti_model::systems::Subscription;
+use fasti_model::systems::{Subscription, TargetKind};
 use fasti_state::rules::meetings;
 use fasti_write::handlers::ended_conflicts;
 use fasti_write::handlers::external::import::{self, Imported, Role};
@@ -87,6 +87,9 @@ impl<'a> Sender<'a> {
         let observed = self.observed;
         let target = &self.subscription.target;
 
+        if target.kind() == Some(TargetKind::Feed) {
+            import::recover_feed_version(tx, edit);
+        }
         // Fasti cannot erase text in a system that it only reads, so that system must not bring it back.
         if target.is_import_only() {
             let is_feed = !target.is_calendar();

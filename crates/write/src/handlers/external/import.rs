@@ -4,7 +4,7 @@
 //! both sides shared. The caller takes these steps:
 //!
 //! 1. Remove the differences that are not a user's edit: text that was erased in Fasti ([`redactions`]), Fasti's own writes
-//!    ([`echoes`]), and fields that the item has only in part ([`partial`]).
+//!    ([`echoes`]), and fields that the item has only in part ([`partial`]). A feed may first need its `before` ([`feed_version`]).
 //! 2. Import the item ([`item`]). A room's calendar also books or releases its room ([`rooms`]).
 //!
 //! In step 2, [`home`] finds the calendar with the event's original, and [`table`] defines the changes that this calendar may make
@@ -13,6 +13,7 @@
 mod changes;
 mod context;
 mod echoes;
+mod feed_version;
 mod home;
 mod item;
 mod organizer;
@@ -24,6 +25,7 @@ mod table;
 
 pub use self::context::{Context, Imported};
 pub use self::echoes::skip_members_write;
+pub use self::feed_version::recover_feed_version;
 pub use self::home::is_forgotten_copy;
 pub use self::item::{ignore, import, restore};
 pub use self::organizer::{is_edited_invitation, overrules_invitees};

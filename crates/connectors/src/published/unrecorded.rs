@@ -1,0 +1,58 @@
+//! Finds the events that a feed has imported, but for which its subscription has no receipts.
+//!
+//! Receipts end with their subscription, and backups omit them. Each event still has the names of the subscriptions that imported
+//! it at this office, as its *sources*.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use fasti_base::disk::{Disk, DiskError};
+use fasti_base::person::Tag;
+use fasti_calendar::Object;
+use fasti_model::systems::Subscription;
+use fasti_query::Reader;
+use fasti_state::calendars::copies::editor_of;
+use fasti_state::calendars::people::read_people;
+
+use super::{KNOWN_AS, Known};
+
+const PAGE: usize = 1000;
+
+/// Adds those events of the feed's `calendar` to the `known` ones. `published` has the feed's present events, by UID.
+pub(super) fn add_unrecorded(
+    known: &mut BTreeMap<String, Known>,
+    disk: &dyn Disk,
+    subscription: &Subscription,
+    calendar: &str,
+    published: &BTreeMap<String, Object>,
+) -> Result<(), DiskError> {
+    let reader = Reader::office(disk);
+    let mut sources = BTreeMap::new();
+    let mut next = Some(String::new());
+    while let Some(after) = next {
+        let page = reader.items(calendar, &after, PAGE)?;
+        for head in page.items.into_iter().filter(|head| !known.contains_key(&head.uid)) {
+            let people = read_people(disk, Tag::of(&head.uid))?;
+            sources.insert(head.uid, people.sources);
+        }
+        next = page.next;
+    }
+
+    // The feed's present events show its former names, unless such a subscription still exists.
+    let of_published = sources.iter().filter(|(uid, _)| published.contains_key(*uid));
+    let mut names: BTreeSet<Tag> = of_published.flat_map(|(_, names)| names).copied().collect();
+    for other in fasti_outbox::subscriptions(disk)? {
+        names.remove(&editor_of(&other.name));
+    }
+    names.insert(editor_of(&subscription.name));
+
+    for (uid, _) in sources.into_iter().filter(|(_, sources)| !sources.is_disjoint(&names)) {
+        // A user may have split the series, and the new half has no UID in the feed.
+        if let Some(view) = reader.event(&uid)?
+            && view.event.contains_key(KNOWN_AS)
+        {
+            let event = view.event;
+            known.insert(uid, Known { event, heads: None, url: None, has_identity: false });
+        }
+    }
+    Ok(())
+}
