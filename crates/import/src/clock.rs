@@ -4,8 +4,8 @@
 //! as `14.30` or `9-11`. In this file, `half` means AM or PM.
 
 use fasti_calendar::{Object, Zone};
-use jiff::civil::Time;
-use jiff::tz::Offset;
+use jiff::civil::{DateTime, Time};
+use jiff::tz::{Offset, TimeZoneDatabase};
 use jiff::{SignedDuration, Span, SpanRelativeTo};
 use serde_json::json;
 
@@ -98,6 +98,18 @@ pub(crate) fn is_overnight(text: &str) -> bool {
     text.contains("pm") && text.ends_with("am")
 }
 
+/// Whether a time is the first or the last minute of a day, as programs write a plain date.
+pub(crate) fn bounds_day(time: Time) -> bool {
+    time == Time::midnight() || time >= Time::constant(23, 59, 0, 0)
+}
+
+/// Whether a text has a time with AM or PM.
+pub(crate) fn has_half(text: &str) -> bool {
+    let text = compact(text).replace('.', "");
+    let mut after_digits = text.split(|c: char| c.is_ascii_digit()).skip(1);
+    after_digits.any(|rest| rest.starts_with("am") || rest.starts_with("pm"))
+}
+
 /// Whether a time such as `1:30` or `2-4` could be in either half of the day. `01:30` and `1h30` are 24-hour times.
 pub(crate) fn lacks_half(text: &str) -> bool {
     // A date may precede the hour.
@@ -135,8 +147,15 @@ pub(crate) fn duration(text: &str, unit: Option<&str>) -> Option<SignedDuration>
     (!length.is_negative()).then(|| SignedDuration::from_secs(length.as_secs()))
 }
 
+/// Whether an abbreviation that usually names another region is that of `zone` at this time, as `MST` is in Arizona's summer.
+pub(crate) fn abbreviates(name: &str, zone: &Zone, local: DateTime) -> bool {
+    let rules = region(name).and_then(|_| TimeZoneDatabase::bundled().get(zone.name()).ok());
+    let Some((rules, instant)) = rules.zip(zone.to_timestamp(local)) else { return false };
+    rules.to_offset_info(instant).abbreviation().eq_ignore_ascii_case(name)
+}
+
 /// The IANA name for an abbreviation such as `EST`.
-pub(crate) fn region(name: &str) -> Option<&'static str> {
+fn region(name: &str) -> Option<&'static str> {
     let name = compact(name);
     let is_listed =
         |names: &str| names.split(' ').any(|known| known == name.trim_end_matches("time"));

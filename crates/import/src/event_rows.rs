@@ -12,9 +12,11 @@ use fasti_calendar::reader::Finding;
 use fasti_calendar::{Object, Zone};
 use serde_json::{Value, json};
 
-use crate::clock;
+use self::times::Conventions;
 use crate::error::listed;
 use crate::item::Item;
+use crate::mapping::{Mapping, STATUS};
+use crate::status::{Question, Status};
 use crate::table::columns::Layout;
 use crate::table::{Cell, Row, RowError, Table};
 
@@ -42,7 +44,10 @@ pub(crate) const LAYOUT: Layout = Layout {
         ("description", "description notes beschreibung descripción"),
         ("location", "location ort emplacement lieu ubicación lugar"),
         ("categories", "categories kategorien catégories categorías"),
-        ("status", "status meetingstatus eventstatus statut estado"),
+        (
+            STATUS,
+            "status meetingstatus eventstatus statut estado canceled cancelled iscanceled iscancelled",
+        ),
         ("private", "private privat privé privado"),
         (
             "sensitivity",
@@ -65,6 +70,9 @@ pub(crate) const LAYOUT: Layout = Layout {
 /// Reads the rows of one file.
 pub(crate) struct EventRowReader<'a> {
     zone: &'a str,
+    mapping: &'a Mapping,
+    /// By the name of each sheet.
+    conventions: BTreeMap<String, Conventions>,
     /// For each identity, the number of each distinct event, by the fingerprint of its content.
     twins: BTreeMap<String, BTreeMap<String, usize>>,
     /// The row that each UID was imported from.
@@ -74,8 +82,15 @@ pub(crate) struct EventRowReader<'a> {
 }
 
 impl<'a> EventRowReader<'a> {
-    pub(crate) fn new(zone: &'a str) -> Self {
-        Self { zone, twins: BTreeMap::new(), rows: BTreeMap::new(), reported: BTreeSet::new() }
+    pub(crate) fn new(zone: &'a str, mapping: &'a Mapping) -> Self {
+        Self {
+            zone,
+            mapping,
+            conventions: BTreeMap::new(),
+            twins: BTreeMap::new(),
+            rows: BTreeMap::new(),
+            reported: BTreeSet::new(),
+        }
     }
 
     /// The zone of rows that name none.
@@ -92,12 +107,16 @@ impl<'a> EventRowReader<'a> {
         Ok(Item { content: event, ..Item::default() })
     }
 
-    /// `None` if an earlier row is the same event.
+    /// `None` if the user skips the row's status, or if an earlier row is the same event.
     pub(crate) fn read(
         &mut self,
         row: &Row<'a>,
         findings: &mut Vec<Finding>,
     ) -> Result<Option<Item>, RowError> {
+        if self.status(row)? == Status::Skip {
+            return Ok(None);
+        }
+
         let mut warnings = Vec::new();
         let mut event = self.event(row, &mut |cell, problem| {
             warnings.push((format!("{} {problem}", cell.text), cell.error(problem)));
@@ -121,20 +140,24 @@ impl<'a> EventRowReader<'a> {
         Ok(Some(Item { content: event, former_uid, ..Item::default() }))
     }
 
-    /// A row's event, without its UID. `warn` gets each cell whose value was guessed, and the problem.
+    /// A row's event, without its UID. `warn` gets a cell with an unknown sensitivity, and the problem.
     fn event(
-        &self,
+        &mut self,
         row: &Row<'_>,
         warn: &mut dyn FnMut(Cell<'_>, &str),
     ) -> Result<Object, RowError> {
         let text = |field: &str| row.get(field).map(|cell| cell.text);
         let mut event = Object::from_iter([("@type".to_owned(), json!("Event"))]);
-        times::add(row, self.zone_of(row.table), &mut event, warn)?;
-        if let Some(cell) = row.get("zone")
-            && let Some(region) = clock::region(cell.text)
-        {
-            warn(cell, &format!("is read as local time in {region}"));
-        }
+        let zone = self.zone_of(row.table);
+        let conventions = self.conventions.entry(row.table.name().to_owned());
+        let conventions = *conventions.or_insert_with(|| Conventions::of(row.table, &zone));
+        times::add(row, zone, conventions, &mut event)?;
+        let status = match self.status(row)? {
+            Status::Ended => Some("cancelled"),
+            Status::Draft => Some("tentative"),
+            // An event is confirmed by default.
+            Status::Current | Status::Skip => None,
+        };
 
         let members = [
             ("title", text("title").map(Value::from)),
@@ -145,7 +168,7 @@ impl<'a> EventRowReader<'a> {
             ),
             ("keywords", text("categories").map(keywords)),
             ("links", links(row)),
-            ("status", row.get("status").and_then(|cell| status(cell, warn)).map(Value::from)),
+            ("status", status.map(Value::from)),
             ("privacy", privacy_value(row, warn)?),
             ("freeBusyStatus", text("show_as").is_some_and(is_free).then(|| json!("free"))),
         ];
@@ -155,6 +178,36 @@ impl<'a> EventRowReader<'a> {
             }
         }
         Ok(event)
+    }
+
+    /// The status that a row's status columns give it. If they disagree, a cancellation wins.
+    fn status(&self, row: &Row<'_>) -> Result<Status, RowError> {
+        let mut statuses = Vec::new();
+        for cell in row.all_cells() {
+            let Some(column) = cell.column() else { continue };
+            let is_read = column.meaning == STATUS;
+            if !(is_read || column.may_be == Some(STATUS)) || cell.is_placeholder() {
+                continue;
+            }
+
+            let stated = match (column.question, cell.flag()) {
+                (Some(question @ Question::HasEnded), Ok(is_yes)) => Some(question.answer(is_yes)),
+                _ => Status::of_event(cell.text),
+            };
+            match self.mapping.status(cell.text).or(stated) {
+                Some(Status::Current) => {}
+                _ if !is_read => return Err(cell.unread(STATUS)),
+                Some(status) => statuses.push(status),
+                None => {
+                    return Err(cell.error(&format!(
+                        "is not a clear status; choose with --status \"{}=confirmed\", tentative, canceled or skip",
+                        cell.text
+                    )));
+                }
+            }
+        }
+        let decisive = [Status::Skip, Status::Ended, Status::Draft];
+        Ok(decisive.into_iter().find(|status| statuses.contains(status)).unwrap_or(Status::Current))
     }
 
     /// Without a UID column, the title and start identify an event.
@@ -247,25 +300,6 @@ fn differing_cells<'a>(one: Row<'a>, other: Row<'a>) -> Vec<Cell<'a>> {
 /// The cells that are not imported, by their column's name and their text.
 fn omitted_cells(row: Row<'_>) -> BTreeMap<(String, &str), Cell<'_>> {
     row.omitted().map(|cell| ((cell.column_name(), cell.text), cell)).collect()
-}
-
-/// `None` for a confirmed event, which is the default.
-fn status(cell: Cell<'_>, warn: &mut dyn FnMut(Cell<'_>, &str)) -> Option<&'static str> {
-    if cell.is_any("canceled|cancelled|abgesagt|annulé|annulée|cancelado|cancelada") {
-        return Some("cancelled");
-    }
-    if cell.is_any("tentative|provisional|vorläufig|provisoire") {
-        return Some("tentative");
-    }
-    if !cell.is_any("confirmed|scheduled|active|held|completed|bestätigt|confirmé|confirmado")
-        && !cell.is_placeholder()
-    {
-        warn(
-            cell,
-            "is not confirmed, tentative or canceled; rows with this status are imported as confirmed",
-        );
-    }
-    None
 }
 
 /// The event's `privacy`. Null states that it is not private, and `None` that the row does not say.

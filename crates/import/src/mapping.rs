@@ -22,6 +22,11 @@ pub(crate) const REPEALED: &str = "repealed";
 /// Removes a remembered meaning.
 pub(crate) const AUTO: &str = "auto";
 
+/// Whether several columns can have a meaning.
+pub(crate) fn is_repeatable(meaning: &str) -> bool {
+    [SKIP, TEXT, STATUS, REPEALED].contains(&meaning)
+}
+
 /// Choices about how a spreadsheet is read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
@@ -43,7 +48,7 @@ pub struct Mapping {
     /// The text to put before each policy's ID. An empty one removes a remembered prefix.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id_prefix: Option<String>,
-    /// The meanings of the values in a policy's status column.
+    /// The meanings of the values in a status column.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub statuses: BTreeMap<String, Status>,
     /// The source's name. Imports set it.
@@ -118,8 +123,9 @@ impl OtherSource {
 impl Mapping {
     /// Only the choices that change which rows a file has.
     pub(crate) fn choices(&self) -> Self {
-        let Self { columns, sheets, date_order, header_row, id_prefix, .. } = self.clone();
-        Self { columns, sheets, date_order, header_row, id_prefix, ..Self::default() }
+        let Self { columns, sheets, date_order, header_row, id_prefix, statuses, .. } =
+            self.clone();
+        Self { columns, sheets, date_order, header_row, id_prefix, statuses, ..Self::default() }
     }
 
     /// The columns that the user chose or that the last import read, in the form of [`name_key`].
@@ -131,6 +137,12 @@ impl Mapping {
     pub(crate) fn column(&self, name: &str) -> Option<&str> {
         let found = self.columns.iter().find(|(chosen, _)| is_same_name(chosen, name));
         found.map(|(_, meaning)| meaning.as_str())
+    }
+
+    /// The user's meaning for a value in a status column.
+    pub(crate) fn status(&self, value: &str) -> Option<Status> {
+        let found = self.statuses.iter().find(|(chosen, _)| is_same_name(chosen, value));
+        found.map(|(_, status)| *status)
     }
 
     pub(crate) fn reads_sheet(&self, name: &str) -> bool {

@@ -14,6 +14,8 @@ pub struct Options {
     pub zone: Option<String>,
     /// The zone of a spreadsheet's times if the user chose none.
     pub default_zone: String,
+    /// The network's zone, in which an instant becomes a policy's day.
+    pub network_zone: String,
     /// The order of day, month and year, where the file does not reveal it.
     pub date_order: Option<DateOrder>,
     /// The label of the text's encoding, such as `windows-1250`.
@@ -50,6 +52,7 @@ impl Options {
             subject,
             zone: None,
             default_zone: "UTC".into(),
+            network_zone: "UTC".into(),
             date_order: None,
             encoding: None,
             unpacked_bytes_max: 32 << 20,

@@ -2,23 +2,27 @@
 //!
 //! A column fills a term that Fasti interprets, such as `start_date`, or else becomes a custom field. A row with a day under
 //! [`FROM`] amends its policy from that day on. A status and a day of repeal say whether a row is in force: see `lifecycle`.
+//!
+//! A policy's rows are imported together or not at all. Without its refused amendment, it would bind with the wrong terms.
 
 mod lifecycle;
 mod stored;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_calendar::Object;
 use fasti_calendar::ical::fingerprint;
 use fasti_calendar::reader::Finding;
+use fasti_calendar::{Object, Zone};
 use fasti_model::command::RowStatus;
 use fasti_policy::TERMS;
+use jiff::Timestamp;
+use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use self::lifecycle::is_lifecycle;
 use self::stored::former_fields;
 use crate::item::{FROM, Item};
-use crate::mapping::{Mapping, REPEALED, SKIP, STATUS, TEXT, name_key};
+use crate::mapping::{Mapping, REPEALED, SKIP, STATUS, TEXT};
 use crate::options::Options;
 use crate::status::Status;
 use crate::table::columns::{Column, Layout, field_name};
@@ -107,15 +111,15 @@ pub(crate) fn is_day(field: &str) -> bool {
 }
 
 /// Reads the rows of one file.
-pub(crate) struct PolicyRowReader {
-    /// Goes before each ID that lacks it.
-    prefix: String,
-    /// The user's meanings of statuses. `None` for an exported workbook, in which a status is only text.
-    statuses: Option<BTreeMap<String, Status>>,
+pub(crate) struct PolicyRowReader<'a> {
+    /// The network's zone, in which days begin.
+    zone: Zone,
+    today: Date,
+    mapping: &'a Mapping,
+    /// Whether Fasti exported the workbook. It has the full IDs, and a status in it is only text.
+    is_export: bool,
     /// What the whole file has for each ID.
     ids: BTreeMap<String, RowsOfPolicy>,
-    /// The unknown statuses that already have a warning.
-    reported: BTreeSet<String>,
     /// The rows so far, by their policy's ID and their amendment's day.
     rows_by_id: BTreeMap<(String, Option<String>), ReadRow>,
 }
@@ -128,48 +132,53 @@ struct ReadRow {
 
 #[derive(Default)]
 struct RowsOfPolicy {
+    count: usize,
     /// The amendments that are still to be read.
     amendments_left: usize,
     /// Whether a row other than an amendment is current.
     has_current: bool,
+    /// The number of its first row that is refused.
+    refused_row: Option<usize>,
 }
 
-/// The facts about the other rows with one row's ID.
-#[derive(Default)]
-struct OtherRows {
-    /// Whether an amendment is still to be read.
-    is_followed: bool,
-    /// Whether the file has the policy's current version. Always false for an amendment.
-    has_current: bool,
-}
-
-impl PolicyRowReader {
+impl<'a> PolicyRowReader<'a> {
     /// `rows` are all that will be read.
-    pub(crate) fn new<'a>(
-        mapping: &Mapping,
+    pub(crate) fn new<'r>(
+        zone: &str,
+        mapping: &'a Mapping,
         is_export: bool,
-        rows: impl Iterator<Item = Row<'a>>,
+        rows: impl Iterator<Item = Row<'r>>,
     ) -> Self {
-        // An exported workbook already has the full IDs.
-        let prefix = if is_export { None } else { mapping.id_prefix.clone() };
+        let zone = Zone::iana(zone).unwrap_or_else(Zone::utc);
         let mut reader = Self {
-            prefix: prefix.unwrap_or_default(),
-            statuses: (!is_export).then(|| mapping.statuses.clone()),
+            today: zone.to_local(Timestamp::now()).date(),
+            zone,
+            mapping,
+            is_export,
             ids: BTreeMap::new(),
-            reported: BTreeSet::new(),
             rows_by_id: BTreeMap::new(),
         };
+        let visible = rows.filter(|row| !row.is_hidden());
+        let rows: Vec<_> = visible.filter_map(|row| Some((reader.id(&row).ok()?, row))).collect();
 
-        for row in rows.filter(|row| !row.is_hidden()) {
-            let Ok(id) = reader.id(&row) else { continue };
-            if is_amendment(&row) {
-                reader.ids.entry(id).or_default().amendments_left += 1;
-            } else {
-                // An unknown status counts as current.
-                let is_current = matches!(reader.status(&row), Ok(Status::Current) | Err(_));
-                reader.ids.entry(id).or_default().has_current |= is_current;
+        for (id, row) in &rows {
+            reader.ids.entry(id.clone()).or_default().count += 1;
+        }
+        // Only the rows that share an ID depend on each other.
+        let shared: Vec<_> = rows.iter().filter(|(id, _)| reader.ids[id].count > 1).collect();
+        for (id, row) in &shared {
+            let is_current = matches!(reader.status(row), Ok(Status::Current));
+            let policy = reader.ids.entry(id.clone()).or_default();
+            policy.amendments_left += usize::from(is_amendment(row));
+            policy.has_current |= is_current && !is_amendment(row);
+        }
+        for (id, row) in &shared {
+            if row.check().and_then(|()| reader.read_alone(row, &mut Vec::new())).is_err() {
+                reader.ids.entry(id.clone()).or_default().refused_row.get_or_insert(row.number());
             }
         }
+
+        reader.rows_by_id.clear();
         reader
     }
 
@@ -177,7 +186,7 @@ impl PolicyRowReader {
     pub(crate) fn identity(&self, row: &Row<'_>) -> Result<Object, RowError> {
         let mut fields = Object::from_iter([("policy_id".to_owned(), json!(self.id(row)?))]);
         if let Some(cell) = row.get(FROM) {
-            fields.insert(FROM.into(), value(FROM, cell)?);
+            fields.insert(FROM.into(), self.value(FROM, cell)?);
         }
         Ok(fields)
     }
@@ -188,40 +197,44 @@ impl PolicyRowReader {
         row: &Row<'_>,
         findings: &mut Vec<Finding>,
     ) -> Result<Option<Item>, RowError> {
-        let status = self.status(row);
-        let id = self.id(row);
-        let OtherRows { is_followed, has_current } = match &id {
-            Ok(id) => self.advance(id, row),
-            Err(_) => OtherRows::default(),
-        };
+        let is_followed = self.advance(row);
+        let Some(item) = self.read_alone(row, findings)? else { return Ok(None) };
+        if let Some(refused) = self.rows_of(row).and_then(|policy| policy.refused_row) {
+            let problem =
+                format!("is not imported, because row {refused} of the same policy is refused");
+            return Err(row.require("policy_id")?.error(&problem));
+        }
+        Ok(Some(Item { is_followed, ..item }))
+    }
 
-        let mut warn = |reason: String| findings.push(Finding::warning(row.number(), reason));
+    /// Like [`Self::read`], even if another row of the policy is refused.
+    fn read_alone(
+        &mut self,
+        row: &Row<'_>,
+        findings: &mut Vec<Finding>,
+    ) -> Result<Option<Item>, RowError> {
+        let status = self.status(row)?;
+        let has_current =
+            !is_amendment(row) && self.rows_of(row).is_some_and(|policy| policy.has_current);
         match status {
-            Ok(Status::Skip) => return Ok(None),
+            Status::Skip => return Ok(None),
             // A register can list a policy's earlier or planned versions under the same ID.
-            Ok(Status::Draft | Status::Ended) if has_current => {
-                warn(format!(
+            Status::Draft | Status::Ended if has_current => {
+                let reason = format!(
                     "skipped: this row is not in force, and another row has the current version of {:?}",
-                    id?
-                ));
-                return Ok(None);
-            }
-            // Each unknown status gets one warning.
-            Err(cell) if self.reported.insert(name_key(cell.text)) => {
-                let problem = format!(
-                    "is not a known status, so the dates of such rows decide; choose with --status \"{}=current\", draft, ended or skip",
-                    cell.text
+                    self.id(row)?
                 );
-                warn(cell.error(&problem).to_string());
+                findings.push(Finding::warning(row.number(), reason));
+                return Ok(None);
             }
             _ => {}
         }
 
-        let mut item = match self.read_terms(row) {
+        let mut item = match self.read_terms(row, findings) {
             Ok(Some(item)) => item,
             Ok(None) => return Ok(None),
             // Drafts often have no number or date yet.
-            Err(error) if matches!(status, Ok(Status::Draft)) => {
+            Err(error) if status == Status::Draft => {
                 findings
                     .push(Finding::warning(row.number(), format!("skipped this draft: {error}")));
                 return Ok(None);
@@ -229,53 +242,68 @@ impl PolicyRowReader {
             Err(error) => return Err(error),
         };
 
-        let repeal = self.repeal(row);
-        let has_status = self.statuses.is_some() && row.table.columns.list.iter().any(is_lifecycle);
-        item.is_followed = is_followed;
+        let is_repealed = self.end_with_repeal(row, &mut item)?;
+        self.check_unread_days(row, &item)?;
+        let has_status = !self.is_export && row.table.columns.list.iter().any(is_lifecycle);
         item.status = match status {
-            Ok(Status::Current) if has_status => Some(RowStatus::Current),
-            Ok(Status::Draft) => Some(RowStatus::Draft),
+            Status::Current if has_status => Some(RowStatus::Current),
+            Status::Draft => Some(RowStatus::Draft),
             // The day of a repeal decides, even if it is still to come.
-            Ok(Status::Ended) if repeal.is_none() => Some(RowStatus::Ended),
+            Status::Ended if !is_repealed => Some(RowStatus::Ended),
             _ => None,
         };
-        self.end_with_repeal(row, repeal, &mut item)?;
         Ok(Some(item))
     }
 
-    /// Counts a row as read.
-    fn advance(&mut self, id: &str, row: &Row<'_>) -> OtherRows {
-        let Some(rows) = self.ids.get_mut(id) else { return OtherRows::default() };
-        let is_amendment = is_amendment(row);
-        if is_amendment {
-            rows.amendments_left = rows.amendments_left.saturating_sub(1);
+    fn rows_of(&self, row: &Row<'_>) -> Option<&RowsOfPolicy> {
+        self.ids.get(&self.id(row).ok()?)
+    }
+
+    /// Counts a row as read. Returns whether an amendment of its policy is still to be read.
+    fn advance(&mut self, row: &Row<'_>) -> bool {
+        let Some(policy) = self.id(row).ok().and_then(|id| self.ids.get_mut(&id)) else {
+            return false;
+        };
+        if is_amendment(row) {
+            policy.amendments_left = policy.amendments_left.saturating_sub(1);
         }
-        OtherRows {
-            is_followed: rows.amendments_left > 0,
-            has_current: rows.has_current && !is_amendment,
-        }
+        policy.amendments_left > 0
     }
 
     /// The policy's ID, with the prefix.
     fn id(&self, row: &Row<'_>) -> Result<String, RowError> {
         // A no-break space would make an ID that looks the same but names another policy.
         let id = row.require("policy_id")?.text.replace(['\u{a0}', '\u{202f}'], " ");
-        Ok(if id.starts_with(&self.prefix) { id } else { format!("{}{id}", self.prefix) })
+        Ok(match &self.mapping.id_prefix {
+            Some(prefix) if !self.is_export && !id.starts_with(prefix) => format!("{prefix}{id}"),
+            _ => id,
+        })
     }
 
-    /// The row's item, without its status. `None` if an export repeats a policy for another office.
-    fn read_terms(&mut self, row: &Row<'_>) -> Result<Option<Item>, RowError> {
+    /// The row's item, without its status. `None` if it repeats an earlier row.
+    fn read_terms(
+        &mut self,
+        row: &Row<'_>,
+        findings: &mut Vec<Finding>,
+    ) -> Result<Option<Item>, RowError> {
         let id = self.id(row)?;
         let mut payload = self.identity(row)?;
         let day = payload.get(FROM).map(Value::to_string);
-        add_fields(row, &mut payload)?;
-        check_period(row)?;
+        self.add_fields(row, &mut payload)?;
+        check_period(row, &payload)?;
 
         let columns = &row.table.columns;
         let hash = fingerprint(&[&json!(payload).to_string()]);
         let key = (id, day);
         match self.rows_by_id.get(&key) {
-            Some(earlier) if columns.is_export && earlier.fingerprint == hash => return Ok(None),
+            Some(earlier) if earlier.fingerprint == hash => {
+                // An export repeats a policy for each office.
+                if !columns.is_export {
+                    let reason = format!("skipped: this row repeats row {}", earlier.number);
+                    findings.push(Finding::warning(row.number(), reason));
+                }
+                return Ok(None);
+            }
             // Two rows would overwrite each other in every import.
             Some(ReadRow { number: first, .. }) => {
                 let problem =
@@ -303,47 +331,73 @@ impl PolicyRowReader {
             ..Item::default()
         }))
     }
+
+    /// Adds the values and links of a row's cells to its payload.
+    fn add_fields(&self, row: &Row<'_>, payload: &mut Object) -> Result<(), RowError> {
+        let is_amendment = is_amendment(row);
+        for cell in row.cells() {
+            let Some(column) = cell.column() else { continue };
+            let is_removed = is_amendment && cell.is_any(REMOVED);
+            let value = if is_removed { Value::Null } else { self.value(column.meaning, cell)? };
+            payload.entry(name(column, row.table)).or_insert(value);
+        }
+
+        // Only an amendment can suspend a policy. Another row may only say that it is not suspended.
+        if !is_amendment && let Some(cell) = row.get(SUSPENDED) {
+            let suspended = payload.shift_remove(SUSPENDED);
+            if suspended != Some(json!(false)) {
+                return Err(cell
+                    .error("needs its own row, with the stay's first day under \"Amended from\""));
+            }
+        }
+
+        for (column, link) in row.cells().filter_map(|cell| cell.column().zip(cell.link())) {
+            payload
+                .entry(format!("{}_url", name(column, row.table)))
+                .or_insert_with(|| json!(link));
+        }
+        Ok(())
+    }
+
+    /// A cell's value in the form that its field has in a payload.
+    fn value(&self, field: &str, cell: Cell<'_>) -> Result<Value, RowError> {
+        Ok(match field {
+            "end_date" if cell.is_placeholder() || cell.is_any(NO_END) => json!(""),
+            DUE if cell.is_placeholder() => Value::Null,
+            OFFICES if cell.is_any("all|all offices") => json!([]),
+            SUSPENDED if cell.is_any("all|all offices") => json!(true),
+            SUSPENDED if cell.flag().is_ok() => json!(cell.flag()?),
+            // A JSON list allows names with commas.
+            OFFICES | SUSPENDED if cell.text.starts_with("[\"") => serde_json::from_str(cell.text)
+                .map_err(|_| cell.error("is not a valid list of offices"))?,
+            OFFICES | SUSPENDED => cell
+                .text
+                .split([',', ';', '\n'])
+                .map(str::trim)
+                .filter(|name| !name.is_empty())
+                .collect(),
+            _ if is_day(field) => json!(cell.local_date(&self.zone)?.0.to_string()),
+            _ => json!(cell.text),
+        })
+    }
 }
 
 pub(crate) fn is_amendment(row: &Row<'_>) -> bool {
     row.get(FROM).is_some()
 }
 
-/// Adds the values and links of a row's cells to its payload.
-fn add_fields(row: &Row<'_>, payload: &mut Object) -> Result<(), RowError> {
-    let is_amendment = is_amendment(row);
-    for cell in row.cells() {
-        let Some(column) = cell.column() else { continue };
-        let is_removed = is_amendment && cell.is_any(REMOVED);
-        let value = if is_removed { Value::Null } else { value(column.meaning, cell)? };
-        payload.entry(name(column, row.table)).or_insert(value);
-    }
-
-    // Only an amendment can suspend a policy. Another row may only say that it is not suspended.
-    if !is_amendment && let Some(cell) = row.get(SUSPENDED) {
-        let suspended = payload.shift_remove(SUSPENDED);
-        if suspended != Some(json!(false)) {
-            return Err(
-                cell.error("needs its own row, with the stay's first day under \"Amended from\"")
-            );
-        }
-    }
-
-    for (column, link) in row.cells().filter_map(|cell| cell.column().zip(cell.link())) {
-        payload.entry(format!("{}_url", name(column, row.table))).or_insert_with(|| json!(link));
+/// Refuses a row whose last day precedes its first.
+fn check_period(row: &Row<'_>, payload: &Object) -> Result<(), RowError> {
+    if let Some((first, last)) = day(payload, "start_date").zip(day(payload, "end_date"))
+        && last < first
+    {
+        return Err(row.require("end_date")?.error(&format!("is before the start, {first}")));
     }
     Ok(())
 }
 
-/// Refuses a row whose last day precedes its first.
-fn check_period(row: &Row<'_>) -> Result<(), RowError> {
-    if let (Some(start), Some(end)) = (row.get("start_date"), row.get("end_date"))
-        && let (Ok((first, ..)), Ok((last, ..))) = (start.date(), end.date())
-        && last < first
-    {
-        return Err(end.error(&format!("is before the start, {first}")));
-    }
-    Ok(())
+fn day(payload: &Object, field: &str) -> Option<Date> {
+    payload.get(field)?.as_str()?.parse().ok()
 }
 
 /// The payload fields of a table's imported columns.
@@ -377,28 +431,6 @@ fn name(column: &Column, table: &Table) -> String {
         (TEXT | STATUS | REPEALED, name) => name,
         (field, _) => field.into(),
     }
-}
-
-/// A cell's value in the form that its field has in a payload.
-fn value(field: &str, cell: Cell<'_>) -> Result<Value, RowError> {
-    Ok(match field {
-        "end_date" if cell.is_placeholder() || cell.is_any(NO_END) => json!(""),
-        DUE if cell.is_placeholder() => Value::Null,
-        OFFICES if cell.is_any("all|all offices") => json!([]),
-        SUSPENDED if cell.is_any("all|all offices") => json!(true),
-        SUSPENDED if cell.flag().is_ok() => json!(cell.flag()?),
-        // A JSON list allows names with commas.
-        OFFICES | SUSPENDED if cell.text.starts_with("[\"") => serde_json::from_str(cell.text)
-            .map_err(|_| cell.error("is not a valid list of offices"))?,
-        OFFICES | SUSPENDED => cell
-            .text
-            .split([',', ';', '\n'])
-            .map(str::trim)
-            .filter(|name| !name.is_empty())
-            .collect(),
-        _ if is_day(field) => json!(cell.date()?.0.to_string()),
-        _ => json!(cell.text),
-    })
 }
 
 /// Recognizes the CSV of the web UI's overview, in each language, of `fasti report`, and of its schedule.

@@ -242,6 +242,10 @@ impl Spreadsheet<'_> {
                 (None, None) => table.infer_order(layout, None)?,
             };
 
+            if layout.keeps_others && !self.is_export && !table.columns.is_export {
+                table.note_unread_days(layout);
+            }
+
             reading.date_order = table.order;
             if !self.has_several {
                 self.mapping.date_order = table.proven_order(layout).or(self.mapping.date_order);
@@ -253,7 +257,12 @@ impl Spreadsheet<'_> {
     /// Emits the items of the imported sheets, and notes the keys in the skipped ones.
     fn read_rows(&mut self, output: &mut Output<'_>) {
         let subject = self.options.subject;
-        let zone = self.mapping.time_zone.as_deref().unwrap_or(&self.options.default_zone);
+        let zone = match subject {
+            Subject::Events => {
+                self.mapping.time_zone.as_ref().unwrap_or(&self.options.default_zone)
+            }
+            Subject::Policies => &self.options.network_zone,
+        };
         let imported =
             self.tables.iter().zip(&self.readings).filter(|(_, reading)| reading.skipped.is_none());
         let rows = imported.flat_map(|(table, _)| table).flat_map(Table::rows);
@@ -272,7 +281,7 @@ impl Spreadsheet<'_> {
             }
 
             let source = self.has_several.then(|| reading.name.clone());
-            let mut findings = table_warnings(table, self.layout, self.is_export);
+            let mut findings = table_warnings(table, self.layout);
             reader.read_table(table, reading, source.as_deref(), &mut findings, output);
             output.report(source.as_deref(), reader::limit(findings));
         }
@@ -289,14 +298,10 @@ fn missing_columns(table: &Table, layout: &Layout) -> Vec<&'static str> {
     missing
 }
 
-/// The warnings about data that a table leaves out, or may have misread.
-fn table_warnings(table: &Table, layout: &Layout, is_export: bool) -> Vec<Finding> {
+/// The warnings about data that a table leaves out, or that is unlikely.
+fn table_warnings(table: &Table, layout: &Layout) -> Vec<Finding> {
     let mut findings = table.omissions();
-    findings.extend(table.doubts(layout));
-    findings.extend(table.unread_ends());
-    if !is_export {
-        findings.extend(table.doubtful_statuses());
-    }
+    findings.extend(table.unlikely_dates(layout));
     findings.extend(table.lost_currencies());
     findings
 }

@@ -1,23 +1,28 @@
-//! The words with which a policy spreadsheet says whether a policy is current.
+//! The words with which a policy spreadsheet says whether a policy is current, and a list of events whether one takes place.
 //!
 //! A status can be a cell's text, such as "Repealed by Act 12", or a Yes or No under a header such as "Archived". A text that could
-//! mean two things has no status, and the import warns the user about it.
+//! mean two things has no status, and its row is refused until the user chooses one.
 
 use std::str::FromStr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The meaning of a value in a policy's status column.
+use crate::dates::Written;
+
+/// The meaning of a value in a status column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[schemars(inline)]
 pub enum Status {
-    /// The policy's dates decide whether it is in force.
+    /// The policy's dates decide whether it is in force. An event is `confirmed`.
+    #[serde(alias = "confirmed")]
     Current,
-    /// It has not been adopted.
+    /// It has not been adopted. An event is `tentative`.
+    #[serde(alias = "tentative")]
     Draft,
-    /// It was repealed, or has expired.
+    /// It was repealed, or has expired. An event is `canceled`.
+    #[serde(alias = "canceled", alias = "cancelled")]
     Ended,
     /// The row is not imported.
     Skip,
@@ -40,19 +45,29 @@ const CURRENT: Wording = Wording {
 };
 const DRAFT: Wording = Wording {
     status: Status::Draft,
-    words: "draft proposed proposal introduced unapproved entwurf brouillon projet borrador",
+    words: "draft drafts proposed proposal introduced unapproved entwurf brouillon projet borrador",
     phrases: "pending|pending approval|awaiting approval|in development|under development|in progress|not adopted|not approved|tabled|\
               change pending|rejected proposal|revoked proposal|revoked with edits",
 };
 const ENDED: Wording = Wording {
     status: Status::Ended,
-    words: "repealed rescinded revoked superseded superceded replaced expired retired withdrawn obsolete archived inactive ended \
-            terminated canceled cancelled void lapsed discontinued deleted abolished vetoed rejected failed aufgehoben abgelaufen \
+    words: "repealed rescinded revoked superseded superceded replaced expired retired withdrawn obsolete archive archived inactive ended \
+            terminated canceled cancelled void lapsed discontinued deleted abolished vetoed rejected denied failed aufgehoben abgelaufen \
             abrogé abrogée expiré expirée derogado derogada",
     phrases: "not in force|not in effect|no longer in force|no longer in effect|no longer active|not active|außer kraft",
 };
 const WORDINGS: [Wording; 3] = [CURRENT, DRAFT, ENDED];
 
+/// Those of the words for an end that say that the policy was never in force.
+const NEVER_ADOPTED: &str = "vetoed rejected denied failed";
+
+const CONFIRMED_EVENT: &str =
+    "confirmed scheduled active held completed bestätigt confirmé confirmado";
+const TENTATIVE_EVENT: &str = "tentative provisional vorläufig provisoire";
+const CANCELED_EVENT: &str = "canceled cancelled abgesagt annulé annulée cancelado cancelada";
+
+/// Words that only introduce a day or a version, as in "Adopted on 3 May 2026".
+const CONNECTIVES: &str = "and as of on from since v version";
 /// Words that can turn the others around, as in "repealed in part".
 const QUALIFIERS: &str =
     "not no non part partly partial partially except pending be tbd nicht teilweise";
@@ -80,8 +95,7 @@ impl Question {
         const CURRENT_NAMES: &str =
             "active current enabled valid inforce ineffect inuse aktiv gültig actif vigente";
         const ENDED_NAMES: &str = "repealed rescinded revoked retired superseded superceded replaced withdrawn expired inactive archived \
-                                   obsolete aufgehoben abrogé derogado";
-        let has = |words: &str, word: &str| words.split(' ').any(|known| known == word);
+                                   obsolete canceled cancelled terminated deleted discontinued abolished aufgehoben abrogé derogado";
         // "Is Active" and "Date Repealed" ask the same as "Active" and "Repealed".
         let stem = ["is", "date"].iter().find_map(|word| key.strip_prefix(word)).unwrap_or(key);
         let ends_with =
@@ -113,33 +127,51 @@ impl Question {
 }
 
 impl Status {
-    /// `None` if the value is unknown, or could mean two things.
+    /// A policy's status. `None` if the value is unknown, or could mean two things.
     pub(crate) fn of(value: &str) -> Option<Self> {
-        let value = value.to_lowercase();
-        let words = Vec::from_iter(
-            value.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty()),
-        );
+        let words = words(value);
         let phrase = words.join(" ");
         let is_whole = |wording: &&Wording| wording.phrases.split('|').any(|known| known == phrase);
+        let has_any = |list: &str| words.iter().any(|word| has(list, word));
+        if value.contains('?') {
+            return None;
+        }
         if let Some(wording) = WORDINGS.iter().find(is_whole) {
             return Some(wording.status);
         }
-
-        let has = |list: &str| list.split(' ').any(|word| words.contains(&word));
-        if has(QUALIFIERS) {
+        if has_any(QUALIFIERS) {
             return None;
         }
 
-        // A value is current only if it starts with such a word. The other statuses' words count anywhere.
-        let mut starts = CURRENT.terms();
-        let is_current = starts.any(|start| format!("{phrase} ").starts_with(&format!("{start} ")));
-        match (is_current, has(ENDED.words)) {
-            // "In force (replaced A-1)" and "Adopted, since replaced" have the same form.
-            (true, true) => None,
-            (false, true) => Some(Self::Ended),
-            (_, false) if has(DRAFT.words) => Some(Self::Draft),
-            (true, false) => Some(Self::Current),
-            (false, false) => None,
+        // The word must come first: "Sections 2 and 3 repealed" and "In force (replaced A-1)" end no policy.
+        if has_any(ENDED.words) {
+            return ENDED.rest_of(&phrase).map(|_| Self::Ended);
+        }
+
+        // "Revised draft" is a draft.
+        let after_current = CURRENT.rest_of(&phrase);
+        let (status, rest) = match DRAFT.rest_of(after_current.unwrap_or(&phrase)) {
+            Some(rest) => (Self::Draft, rest),
+            None => (Self::Current, after_current?),
+        };
+
+        // Anything else may change the meaning, as in "Active, on hold" and "Proposed repeal".
+        let names_author = rest.starts_with("by ")
+            && !value.contains([',', ';', '(', ':'])
+            && !value.contains(" - ");
+        (names_author || rest.split_whitespace().all(is_neutral)).then_some(status)
+    }
+
+    /// An event's status. A cancellation can have a reason, as in "Canceled - no quorum".
+    pub(crate) fn of_event(value: &str) -> Option<Self> {
+        let mut words = words(value);
+        words.retain(|word| !has("meeting event", word));
+        match &words[..] {
+            _ if value.contains('?') => None,
+            [word, ..] if has(CANCELED_EVENT, word) => Some(Self::Ended),
+            [word] if has(TENTATIVE_EVENT, word) => Some(Self::Draft),
+            [word] if has(CONFIRMED_EVENT, word) => Some(Self::Current),
+            _ => None,
         }
     }
 
@@ -148,9 +180,8 @@ impl Status {
         if value.len() > WHOLE_BYTES_MAX {
             return None;
         }
-        let lowercase = value.to_lowercase();
-        let words = lowercase.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty());
-        let before_details = words.take_while(|word| !["by", "on", "as", "since"].contains(word));
+        let before_details =
+            words(value).into_iter().take_while(|word| !has("by on as since", word));
         let phrase = Vec::from_iter(before_details).join(" ");
 
         let mut known = WORDINGS.into_iter().flat_map(Wording::terms);
@@ -163,6 +194,12 @@ impl Wording {
     fn terms(self) -> impl Iterator<Item = &'static str> {
         self.words.split(' ').chain(self.phrases.split('|'))
     }
+
+    /// The rest of a phrase that starts with one of its terms.
+    fn rest_of(self, phrase: &str) -> Option<&str> {
+        let mut rests = self.terms().filter_map(|term| phrase.strip_prefix(term));
+        rests.find(|rest| rest.is_empty() || rest.starts_with(' ')).map(str::trim_start)
+    }
 }
 
 impl FromStr for Status {
@@ -171,4 +208,25 @@ impl FromStr for Status {
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         Self::deserialize(serde::de::value::StrDeserializer::new(&text.to_lowercase()))
     }
+}
+
+/// Whether a value such as "Vetoed" says that its policy was never in force.
+pub(crate) fn denies_adoption(value: &str) -> bool {
+    words(value).first().is_some_and(|word| has(NEVER_ADOPTED, word))
+}
+
+/// In lowercase, without numbers and punctuation.
+fn words(value: &str) -> Vec<String> {
+    let words = value.split(|c: char| !c.is_alphabetic()).filter(|word| !word.is_empty());
+    words.map(str::to_lowercase).collect()
+}
+
+fn has(list: &str, word: &str) -> bool {
+    list.split(' ').any(|known| known == word)
+}
+
+/// Whether a word leaves the status before it as it is.
+fn is_neutral(word: &str) -> bool {
+    let is_month = || Written::parse(&format!("1 {word} 2000")).is_some();
+    has(CONNECTIVES, word) || has(CURRENT.words, word) || is_month()
 }

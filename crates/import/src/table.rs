@@ -22,8 +22,9 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) use self::cells::{Cell, Row, RowError};
 use self::columns::{Column, Columns, Layout};
 use self::sheet::{Cells, Markup, Sheet, letters};
+use crate::clock;
 use crate::dates::DateOrder;
-use crate::mapping::SKIP;
+use crate::mapping::{REPEALED, SKIP, STATUS};
 use crate::options::Options;
 
 pub(crate) struct Table {
@@ -49,7 +50,12 @@ impl Table {
         sheet.rows.first()?;
         let (header, is_recognized) = header::take(&mut sheet, layout, options);
         let mut columns = Columns::assign(&header, &sheet, layout, options);
-        status_columns::recognize(&mut columns, &sheet);
+        status_columns::recognize(&mut columns, &sheet, layout);
+        for column in
+            columns.list.iter_mut().filter(|column| layout.dates.contains(&column.meaning))
+        {
+            column.has_times = has_times(&sheet, column.index);
+        }
         let fields: BTreeMap<_, _> =
             columns.list.iter().map(|column| (column.meaning, column.index)).collect();
 
@@ -93,6 +99,13 @@ impl Table {
         self.remarks.iter().map(|cells| Row { table: self, cells })
     }
 
+    /// The text of the last heading above a row.
+    pub(crate) fn heading_above(&self, row: usize) -> Option<&str> {
+        let above = self.remarks.partition_point(|remark| remark.number < row);
+        let (_, text) = self.remarks[..above].last()?.texts().next()?;
+        Some(text)
+    }
+
     /// The rows that have a value outside the hidden and skipped columns.
     pub(crate) fn rows(&self) -> impl Iterator<Item = Row<'_>> + Clone {
         let rows = self.sheet.rows.iter().map(|cells| Row { table: self, cells });
@@ -104,10 +117,13 @@ impl Table {
         &self.sheet.name
     }
 
-    /// Leaves out the column at this position in the list.
+    /// Leaves out the column at this position in the list, until the user chooses its meaning.
     pub(crate) fn skip(&mut self, position: usize) {
         let column = &mut self.columns.list[position];
         self.fields.remove(column.meaning);
+        if [STATUS, REPEALED].contains(&column.meaning) {
+            column.may_be = Some(column.meaning);
+        }
         column.meaning = SKIP;
         column.is_chosen = true;
     }
@@ -145,4 +161,11 @@ fn struck_rows(sheet: &Sheet, header_row: usize, columns: &[&usize]) -> BTreeSet
         }
     }
     rows
+}
+
+fn has_times(sheet: &Sheet, column: usize) -> bool {
+    let texts = sheet.rows.iter().filter_map(|row| Some(row.get(column)?.moment()));
+    let mut times =
+        texts.filter(|text| text.contains(':')).filter_map(|text| clock::written(text)?.time);
+    times.any(|time| !clock::bounds_day(time))
 }

@@ -120,10 +120,11 @@ fn columns(policies: &[Object]) -> (Vec<(&str, String)>, usize) {
     (columns.collect(), omitted)
 }
 
-/// A day as the number that a spreadsheet stores. Spreadsheet programs disagree about days in 1900 and earlier, which stay text.
+/// A day as the number that a spreadsheet stores. Days up to 1905 stay text: programs disagree about those up to 1900, and
+/// an import cannot tell a day in 1905 from a year.
 fn serial_day(field: &str, value: &Value) -> Option<i32> {
     let day: Date = value.as_str()?.parse().ok()?;
-    (is_day(field) && day.year() > 1900).then(|| (day - date(1899, 12, 30)).get_days())
+    (is_day(field) && day.year() > 1905).then(|| (day - date(1899, 12, 30)).get_days())
 }
 
 fn text(field: &str, value: &Value) -> String {

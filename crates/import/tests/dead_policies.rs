@@ -24,17 +24,18 @@ fn the_usual_names_of_an_end_column_are_read() {
 }
 
 #[test]
-fn an_unread_column_of_later_dates_gets_a_warning() {
+fn an_unread_column_of_later_dates_refuses_its_rows_until_the_user_chooses() {
     let file = "Policy ID,Start,Signed,Next Review,Budget,Lapses\n\
                 P-1,2020-01-01,2019-12-01,2022-01-01,45000,6/7/2021\nP-2,2020-01-01,2019-12-01,2022-01-01,46000,Ongoing\n";
     let mut options = options();
-    let (_, messages) = read(file, &options).unwrap();
+    let (items, messages) = read(file, &options).unwrap();
+    assert!(matches!(&items[..], [one] if one.line == 3), "{items:?}");
     assert!(
-        matches!(&messages[..], [one] if one.reason.contains("--column \"Lapses=end_date\"")),
+        matches!(&messages[..], [one] if one.is_error && one.reason.contains("--column \"Lapses=end_date\"")),
         "{messages:?}"
     );
     let serials = "Policy ID,Start,Lapses\nP-1,43831,44377\n";
-    assert_eq!(read(serials, &options).unwrap().1.len(), 1);
+    assert_eq!(read(serials, &options).unwrap().0, []);
     options.mapping.columns.insert("Lapses".into(), "text".into());
     assert_eq!(read(file, &options).unwrap().1, []);
 }
@@ -62,31 +63,33 @@ fn a_date_in_three_columns_is_refused_with_that_cause() {
 
 #[test]
 fn without_its_baseline_a_workbooks_marks_are_statuses() {
-    for (marks, status, warnings) in [
-        (",", None, 0),
-        ("Yes,", Some(Ended), 0),
-        ("Pending,Pending approval", Some(Draft), 0),
-        (",Draft", Some(Draft), 0),
-        (",Proposed", Some(Draft), 0),
-        (",Not approved", Some(Draft), 0),
-        (",Change pending", Some(Draft), 0),
-        (",Rejected proposal", Some(Draft), 0),
-        (",Revoked proposal", Some(Draft), 0),
-        (",Revoked with edits", Some(Draft), 0),
-        (",Revoked", Some(Ended), 0),
-        (",Superseded", Some(Ended), 0),
-        (",Superseded in part or later", None, 1),
+    for (marks, status) in [
+        (",", None),
+        ("Yes,", Some(Ended)),
+        ("Pending,Pending approval", Some(Draft)),
+        (",Draft", Some(Draft)),
+        (",Proposed", Some(Draft)),
+        (",Not approved", Some(Draft)),
+        (",Change pending", Some(Draft)),
+        (",Rejected proposal", Some(Draft)),
+        (",Revoked proposal", Some(Draft)),
+        (",Revoked with edits", Some(Draft)),
+        (",Revoked", Some(Ended)),
+        (",Superseded", Some(Ended)),
     ] {
         let file = format!(
             "Policy ID,Start date,Canceled (read-only),NOT ADOPTED (READ-ONLY)\nP-1,2020-01-01,{marks}\n"
         );
         let (items, messages) = read(file, &options()).unwrap();
-        assert_eq!((items[0].status, messages.len()), (status, warnings), "{marks}");
+        assert_eq!((items[0].status, messages.len()), (status, 0), "{marks}");
         assert_eq!(Vec::from_iter(items[0].content.keys()), ["policy_id", "start_date"]);
     }
+
+    let unclear = statuses("Not adopted (read-only)", &["Superseded in part or later"], &options());
+    assert!(unclear.0.is_empty() && unclear.1[0].contains("--status"), "{unclear:?}");
 }
 
-/// Reads one row for each value, and returns their statuses and the warnings.
+/// Reads one row for each value, and returns the statuses of the imported ones, and the messages.
 fn statuses(header: &str, values: &[&str], options: &Options) -> (Vec<RowStatus>, Vec<String>) {
     let mut file = format!("Policy ID,Start,{header}\n");
     for (number, value) in values.iter().enumerate() {
@@ -109,7 +112,7 @@ fn a_status_column_is_recognized_by_its_values() {
         for values in vocabularies {
             let (found, warnings) = statuses(name, &values, &options());
             assert_eq!(found, [Current, Draft, Ended], "{name}: {values:?}");
-            assert!(warnings[0].contains("is read as the policies' status"), "{warnings:?}");
+            assert_eq!(warnings, [""; 0]);
         }
     }
 }
@@ -135,20 +138,20 @@ fn prose_with_the_word_of_a_status_is_text() {
 }
 
 #[test]
-fn a_status_that_is_ignored_gets_a_warning_until_the_user_chooses() {
+fn a_status_in_a_text_column_refuses_its_row_until_the_user_chooses() {
     for (header, values) in [
         ("Status,Other", ["Active,Approved", "Active,Approved", "Active,Repealed"]),
         ("Other", ["See the annex", "Ask Finance", "Repealed"]),
     ] {
         let mut options = options();
-        let (found, warnings) = statuses(header, &values, &options);
-        assert_eq!(found, [Current; 3]);
-        assert!(warnings[0].contains("\"Repealed\", but is only text"), "{warnings:?}");
+        let (found, errors) = statuses(header, &values, &options);
+        assert_eq!(found, [Current; 2]);
+        assert!(errors[0].contains("--column \"Other=status\" or text"), "{errors:?}");
 
         options.mapping.columns.insert("Other".into(), "text".into());
         assert_eq!(statuses(header, &values, &options), (vec![Current; 3], vec![]));
 
         options.mapping.columns.insert("Other".into(), "status".into());
-        assert_eq!(statuses(header, &values, &options).0, [Current, Current, Ended]);
+        assert_eq!(statuses(header, &values, &options).0.last(), Some(&Ended));
     }
 }

@@ -5,6 +5,7 @@ mod accounting;
 mod containers;
 mod dead_policies;
 mod encodings;
+mod guesses;
 mod number_formats;
 mod registers;
 mod spreadsheets;

@@ -58,7 +58,7 @@ const CASES: &[(&str, &str, &str, &[&str])] = &[
     ("event-times.csv", "title start duration timeZone",
         "B 2027-06-14T09:00:00 PT2H America/Denver; C 2027-06-14T22:00:00 PT2H America/Denver; D 2027-06-14T22:00:00 PT2H America/Denver; \
          E 2027-06-14T09:30:00 PT1H America/Denver; F 2027-06-14T09:00:00 PT1H America/New_York",
-        &["\"11:00-01:00\" ends before it starts", "America/New_York"]),
+        &["\"11:00-01:00\" ends before it starts"]),
     ("policy-date-words.csv", "start_date end_date", "2027-06-14 ; 2027-06-14 ; 2027-06-14 -; 2027-06-14 -", &[]),
 ];
 
@@ -197,18 +197,19 @@ fn two_days_are_never_a_day_and_a_year() {
 }
 
 #[test]
-fn only_unlikely_dates_and_times_get_a_warning() {
-    for (cells, is_unlikely) in [
+fn only_a_date_or_time_with_two_readings_is_refused() {
+    for (cells, is_refused) in [
         ("2027-06-14,7:00", true),
         ("2027-06-14,2-4", true),
         ("6/14/2027 1:30,", true),
-        ("2207-06-14,", true),
         ("Dienstag 14. Juni 2027,", true),
         ("Tue 6/14/2027,", true),
+        ("6/14/55,", true),
         ("2027-06-14,07:00", false),
         ("2027-06-14,7h00", false),
         ("2027-06-14,8:30", false),
         ("2027-06-14,1-3 pm", false),
+        ("2027-06-14,10 PM - 2 AM", false),
         ("2027-06-14T01:30:00,", false),
         ("Mon 6/14/2027,", false),
         ("lundi 14 juin 2027,", false),
@@ -218,12 +219,12 @@ fn only_unlikely_dates_and_times_get_a_warning() {
     ] {
         let (found, messages) =
             rows(format!("Title,Date,Time\nA,{cells}"), &options("event", &[]), "title");
-        assert_eq!(
-            (&*found, messages.starts_with("row 2, column")),
-            ("A", is_unlikely),
-            "{cells}: {messages}"
-        );
+        assert_eq!(found.is_empty(), is_refused, "{cells}: {messages}");
+        assert_eq!(messages.starts_with("row 2, column"), is_refused, "{cells}: {messages}");
     }
+
+    let (found, messages) = rows("Title,Date\nA,2207-06-14", &options("event", &[]), "title");
+    assert!(found == "A" && messages.contains("check the year"), "{messages}");
 }
 
 #[test]
@@ -247,12 +248,29 @@ fn a_status_is_read_only_if_it_is_clear() {
         ("Never adopted", "?"),
         ("Repealed effective July 2090", "?"),
         ("To be repealed", "?"),
+        ("Adopted as amended", "\"current\""),
+        ("Approved 3 May 2020", "\"current\""),
+        ("Amended by Ord. 12", "\"current\""),
+        ("Repealed as of 7/1/21", "\"ended\""),
+        ("Denied", "\"ended\""),
+        ("Suspended", "?"),
+        ("On hold", "?"),
+        ("Active - on hold", "?"),
+        ("Adopted by Council, stayed", "?"),
+        ("Effective upon approval", "?"),
+        ("Active?", "?"),
+        ("Sections 2 and 3 repealed", "?"),
+        ("Proposed repeal", "?"),
+        ("Repealed as of 7/1/68", "?"),
     ] {
         let (items, messages) =
             read(format!("ID,Start,Status\nA,2020-01-06,{value}"), &options("policy", &[]))
                 .unwrap();
-        let found =
-            if messages.is_empty() { json!(items[0].status).to_string() } else { "?".into() };
+        let found = match (&items[..], &messages[..]) {
+            ([item], []) => json!(item.status).to_string(),
+            ([], [error]) if error.is_error && error.reason.contains("--status") => "?".into(),
+            other => panic!("{value}: {other:?}"),
+        };
         assert_eq!(found, expected, "{value}");
     }
 }
@@ -283,10 +301,10 @@ fn a_list_without_a_header_keeps_its_first_row_however_it_writes_dates() {
 }
 
 #[test]
-fn two_status_columns_stay_text_with_a_warning() {
+fn either_of_two_status_columns_keeps_a_row_out_of_force() {
     let file = "ID,Start,Status (HR),Status (Legal)\nA,2020-01-06,Active,Draft";
-    let (found, messages) = rows(file, &options("policy", &[]), "status_hr status_legal");
-    assert!(found == "Active Draft" && messages.contains("--column"), "{found} {messages}");
+    let (items, messages) = read(file, &options("policy", &[])).unwrap();
+    assert_eq!((json!(items[0].status), messages), (json!("draft"), vec![]));
 }
 
 #[test]

@@ -84,17 +84,18 @@ fn the_date_order_comes_from_the_file_or_from_the_user_and_is_never_guessed() {
 }
 
 #[test]
-fn errors_name_the_row_and_column_and_cost_only_that_row() {
+fn errors_name_the_row_and_column_and_cost_only_that_policy() {
     let file = "Policies\n\nid,title,start,end\nA,\"Two\nlines\",2027-02-30,\n\nB,Good,2027-01-01,\n,No ID,2027-01-01,\n\
-                B,Again,2027-01-01,\nC,Parks, pools,2027-01-01,2027-02-01\nD,Backward,2027-02-01,2027-01-01\n";
+                B,Again,2027-01-01,\nC,Parks, pools,2027-01-01,2027-02-01\nD,Backward,2027-02-01,2027-01-01\nE,Good,2027-01-01,\n";
     let (items, messages) = read(file, &policies()).unwrap();
-    assert_eq!(items.iter().map(|item| item.line).collect::<Vec<_>>(), [6]);
+    assert_eq!(items.iter().map(|item| item.line).collect::<Vec<_>>(), [11]);
     let places: Vec<&str> =
         messages.iter().map(|message| message.reason.split(':').next().unwrap()).collect();
     assert_eq!(
         places,
         [
             "row 4, column C (start)",
+            "row 6, column A (id)",
             "row 7, column A (id)",
             "row 8, column A (id)",
             "row 9, column E",

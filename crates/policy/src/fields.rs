@@ -139,7 +139,7 @@ terms! {
         "",
         "All of the policy's documents, as `POST /v1/documents` returned them. Null or empty removes them. `{\"add\": [...], \"remove\": [NAME]}` keeps the others.";
     SUSPENDED: "fasti:suspended", "suspended", "Suspended for", Stay, Dated, level 3,
-        "fastisuspended suspendedfor",
+        "fastisuspended suspendedfor suspended",
         "A stay for all offices or the listed ones, from today by default. `{\"add\": [...]}` keeps the offices that are suspended. False ends it.";
     MOVES: "fasti:moved_meetings", "movedMeetings", "Moved meetings", Moves, Undated, level 3,
         "",

@@ -401,3 +401,16 @@ test('an import takes a header row and the meanings of statuses', async () => {
   await page.getByText('Import complete').waitFor();
   expect([(await core.api.get('/v1/policies/R-1')).status(), (await core.api.get('/v1/policies/R-2')).status()]).toEqual([404, 200]);
 });
+
+test('an import asks for the meaning of a column that may end its policies', async () => {
+  const { page } = core;
+  await core.logIn();
+  await core.go('import');
+  await page.getByLabel('What to import').selectOption('policies');
+  await page.locator('input[type=file]').setInputFiles({ name: 'permits.csv', mimeType: 'text/csv', buffer: Buffer.from('Policy ID,Effective,Inspected\nPERMIT-1,2020-01-01,2021-06-30\n') });
+  await expect(page.getByLabel('C: Inspected')).toHaveValue('');
+  await page.getByLabel('C: Inspected').selectOption('text');
+  await core.button('Import now').click();
+  await page.getByText('Import complete').waitFor();
+  expect((await core.api.get('/v1/policies/PERMIT-1')).status()).toBe(200);
+});

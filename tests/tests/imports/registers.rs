@@ -131,3 +131,36 @@ fn numbered_policies_are_listed_in_numeric_order() {
         assert_eq!(listed, ids, "{command}");
     }
 }
+
+#[test]
+fn unclear_statuses_are_refused_until_they_are_chosen_and_days_are_the_networks() {
+    let cluster = Cluster::found(&fasti(), "Berlin").unwrap();
+    let node = &cluster.nodes[0];
+    says(node.dir(), &["policy", "time-zone", "Europe/Berlin"]);
+    let import = |subject: &str, text: &str, unclear: &str, choice: &str| {
+        let file = cluster.root().join(format!("{subject}.csv"));
+        std::fs::write(&file, text).unwrap();
+        let command = [subject, "import", file.to_str().unwrap()];
+        refuses(node.dir(), &command, &format!("--status \"{unclear}="));
+        says(node.dir(), &[&command[..], &["--status", &format!("{unclear}={choice}")]].concat());
+    };
+
+    import(
+        "policy",
+        "ID,Start,Status\nA,2090-06-30T22:00:00Z,Under review",
+        "Under review",
+        "current",
+    );
+    assert_eq!(
+        node.api().get("/v1/events/policy-A").unwrap()["fasti:policy"]["start"],
+        "2090-07-01"
+    );
+
+    import(
+        "event",
+        "UID,Title,Date,Status\nparks,Parks,2090-06-14,Postponed",
+        "Postponed",
+        "tentative",
+    );
+    assert_eq!(node.api().get("/v1/events/parks").unwrap()["status"], "tentative");
+}

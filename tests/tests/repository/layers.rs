@@ -30,7 +30,8 @@ const LAYERS: &[(&str, &[&str])] = &[
     (
         "import",
         &[
-            "dates earlier_row item status",
+            "dates earlier_row item",
+            "status",
             "clock mapping reading twins",
             "error options",
             "report",

@@ -379,24 +379,22 @@ fn skipping_a_column_affects_no_other_list_and_says_what_stays() {
 }
 
 #[test]
-fn unlikely_dates_and_times_name_their_cell() {
+fn unclear_dates_and_times_refuse_their_rows() {
     let node = TestNode::start();
     let report = run(&node, "events", "6-times.csv", "&time_zone=America/Denver");
-    assert_eq!(report["problems"][0]["line"], 3);
+    assert_eq!(report["problems"].as_array().unwrap().len(), 4);
     for text in [
         "row 2, column C (Time): \"1:30 - 3:00\" has no AM or PM",
         "row 3, column B (Date): \"Jan 12-13\" is not a valid date",
-        "row 4, column B (Date): \"2027-01-18T00:00:00Z\" is midnight in UTC",
-        "row 5, column B (Date): \"Monday, January 26, 2027\" is read as 2027-01-26, which is a Tuesday",
+        "row 4, column B (Date): \"2027-01-18T00:00:00Z\" may be a whole day",
+        "row 5, column B (Date): \"Monday, January 26, 2027\" is a Tuesday",
     ] {
         assert_warns(&report, text);
     }
     let report = run(&node, "policies", "6-dates.xlsx", "");
-    assert_warns(
-        &report,
-        "row 2, column C (Start date): \"1905-07-11\" is read as 1905-07-11, but may be the year 2019",
-    );
+    assert_warns(&report, "row 2, column C (Start date): \"1905-07-11\" may be only a year");
     assert_warns(&report, "row 3, column D (End date): \"Jun-27\" shows no day");
+    assert_eq!(events(&node), [Value::Null; 0]);
 }
 
 #[test]
@@ -580,7 +578,7 @@ fn a_list_with_the_same_numbers_and_dates_replaces_no_title() {
 #[test]
 fn a_duplicate_row_hides_no_policy_from_the_effect() {
     let report =
-        policies(&TestNode::start(), "a", "ID,Start\nA,2020-01-06\nB,2020-01-06\nB,2021-01-04");
+        policies(&TestNode::start(), "a", "ID,Start\nA,2020-01-06\nB,2020-01-06\nB,2020-01-06");
     assert_eq!(report["standings"], json!({ "in_force": 2 }));
 }
 
@@ -618,7 +616,7 @@ fn any_column_that_retires_a_row_keeps_it_out_of_force() {
         );
         let report = upload(&node, "policies?dry_run=true", file.as_bytes()).json();
         assert_eq!(report["standings"]["in_force"], 1, "{file}: {report}");
-        assert!(!messages(&report).concat().contains("not a known status"), "{file}: {report}");
+        assert!(!messages(&report).concat().contains("not a clear status"), "{file}: {report}");
     }
     for (header, cell, query, in_force) in [
         ("Active", "No", column("Active", "status"), Value::Null),
@@ -631,5 +629,14 @@ fn any_column_that_retires_a_row_keeps_it_out_of_force() {
         assert_eq!(report["standings"]["in_force"], in_force, "{report}");
     }
     let report = policies(&node, "a", "ID,Start,Superseded By\nD,2020-01-06,P-9 (in part)");
-    assert_warns(&report, "not a known status");
+    assert_warns(&report, "not a clear status");
+}
+
+#[test]
+fn an_instant_starts_a_policy_on_the_networks_day() {
+    let node = TestNode::start();
+    let set = json(&node, "PATCH /v1/policy-settings", r#"{"time_zone":"Europe/Berlin"}"#);
+    assert_eq!(set.status, 200, "{}", set.text);
+    policies(&node, "a", "ID,Start\nA,2090-06-30T22:00:00Z");
+    assert_eq!(policy(&node, "A")["fasti:policy"]["start"], "2090-07-01");
 }

@@ -12,8 +12,7 @@ use serde_json::json;
 use crate::clock::{self, Clock};
 use crate::table::{Cell, Row, RowError, Table};
 
-const UNCLEAR_LENGTH: &str = "is not a clear duration, such as 90 min or 2 days, and is ignored";
-const DAY_SECONDS: i64 = 86_400;
+const DAY_SECONDS: u64 = 86_400;
 /// Up to this hour, a meeting is more likely to be in the afternoon or evening.
 const LAST_EARLY_HOUR: i8 = 7;
 
@@ -34,10 +33,36 @@ struct Times<'a> {
     start_time: Option<Cell<'a>>,
     end_date: Option<Cell<'a>>,
     end_time: Option<Cell<'a>>,
+    /// The value of the column for that.
+    all_day: Option<bool>,
 }
 
-/// Gets a cell whose value was guessed or ignored, and the problem.
-type Warn<'a> = &'a mut dyn FnMut(Cell<'_>, &str);
+/// The way in which a sheet writes the values that have two readings, as far as its other rows show it.
+#[derive(Clone, Copy)]
+pub(super) struct Conventions {
+    /// It has a time such as `14:00`, and none with AM or PM. So `7:00` is in the morning.
+    has_24_hour_clock: bool,
+    /// One of its all-day events starts and ends at the same midnight. So a midnight at the end is the last day, and not the next.
+    includes_last_day: bool,
+}
+
+impl Conventions {
+    pub(super) fn of(table: &Table, zone: &Zone) -> Self {
+        let mut has_afternoon = false;
+        let mut has_half = false;
+        let mut includes_last_day = false;
+        for row in table.rows() {
+            let Ok(times) = Times::read(&row, zone) else { continue };
+            let Times { start, end, .. } = times;
+            let mut cells = [Some(times.clock_cell()), times.end_cell()].into_iter().flatten();
+
+            has_afternoon |= start.time.max(end.time).is_some_and(|time| time.hour() > 12);
+            has_half |= cells.any(|cell| clock::has_half(cell.text));
+            includes_last_day |= end.is_midnight() && end.day == start.day && times.is_all_day();
+        }
+        Self { has_24_hour_clock: has_afternoon && !has_half, includes_last_day }
+    }
+}
 
 /// The zone in a header such as `Start Time (UTC)`.
 pub(super) fn header_zone(table: &Table, fields: [&str; 2]) -> Option<Zone> {
@@ -48,19 +73,18 @@ pub(super) fn header_zone(table: &Table, fields: [&str; 2]) -> Option<Zone> {
 pub(super) fn add(
     row: &Row<'_>,
     zone: Zone,
+    conventions: Conventions,
     event: &mut Object,
-    warn: Warn<'_>,
 ) -> Result<(), RowError> {
-    let times = Times::read(row, warn)?;
-    times.warn_if_half_is_unclear(warn);
-
-    let is_all_day = times.is_all_day(row)?;
-    let length = times.stated_length(row, is_all_day, warn);
-    if is_all_day {
-        times.add_days(length, event)
-    } else {
-        times.add_timed(row, zone, length, event, warn)
+    let times = Times::read(row, &zone)?;
+    let length = times.stated_length(row)?;
+    if times.is_all_day() {
+        return times.add_days(length, conventions, event);
     }
+    if !conventions.has_24_hour_clock {
+        times.check_half()?;
+    }
+    times.add_timed(row, zone, length, event)
 }
 
 /// A field's cell, unless it is empty or only says that there is no time.
@@ -81,11 +105,24 @@ fn time_or_range(cell: Cell<'_>) -> Result<(Clock, Option<Clock>), RowError> {
 }
 
 impl<'a> Times<'a> {
-    fn read(row: &Row<'a>, warn: Warn<'_>) -> Result<Self, RowError> {
+    /// `zone` applies unless the row names one.
+    fn read(row: &Row<'a>, zone: &Zone) -> Result<Self, RowError> {
         let start_date = row.require("start_date")?;
         let start_time = filled(row, "start_time");
+        let all_day = row.get("all_day").map(Cell::flag).transpose()?;
+
+        // If only the day of an instant counts, it is the day in the event's zone.
+        let date = |cell: Cell<'_>, has_time_cell: bool| {
+            let (day, time, offset) = cell.date()?;
+            let uses_time = !has_time_cell && all_day != Some(true);
+            if offset.is_none() || uses_time {
+                return Ok((day, time, offset));
+            }
+            let own_zone = filled(row, "zone").and_then(|cell| clock::zone(cell.text));
+            cell.local_date(own_zone.as_ref().unwrap_or(zone)).map(|(day, time)| (day, time, None))
+        };
         let (start_clock, range_end) = start_time.map(time_or_range).transpose()?.unzip();
-        let start = Moment::new(start_date.date()?, start_clock);
+        let start = Moment::new(date(start_date, start_clock.is_some())?, start_clock);
 
         // A column named "End" may hold only a time.
         let mut end_date = filled(row, "end_date");
@@ -93,7 +130,7 @@ impl<'a> Times<'a> {
         let end_time = filled(row, "end_time").or(time_only);
         let end_clock = end_time.map(Cell::time).transpose()?.or(range_end.flatten());
         let end_day = match end_date {
-            Some(cell) => cell.date()?,
+            Some(cell) => date(cell, end_clock.is_some())?,
             None => (start.day, None, None),
         };
         let mut end = Moment::new(end_day, end_clock);
@@ -108,17 +145,16 @@ impl<'a> Times<'a> {
             && end_time.or(end_date).is_none()
             && end.day == start.day
         {
-            warn(cell, "ends on the next day");
             end.day = end.day.saturating_add(1.day());
         }
-        Ok(Self { start, end, start_date, start_time, end_date, end_time })
+        Ok(Self { start, end, start_date, start_time, end_date, end_time, all_day })
     }
 
-    /// Warns if a start without AM or PM was probably meant as PM: `2:00`, or `8:00` with an end of `9:30 PM`.
-    fn warn_if_half_is_unclear(&self, warn: Warn<'_>) {
-        let Some(time) = self.start.time else { return };
+    /// Refuses a start without AM or PM that was probably meant as PM: `2:00`, or `8:00` with an end of `9:30 PM`.
+    fn check_half(&self) -> Result<(), RowError> {
+        let Some(time) = self.start.time else { return Ok(()) };
         if !clock::lacks_half(self.clock_cell().text) {
-            return;
+            return Ok(());
         }
 
         let is_early = (1..=LAST_EARLY_HOUR).contains(&time.hour());
@@ -127,56 +163,58 @@ impl<'a> Times<'a> {
             && self.end.time > Some(time.wrapping_add(12.hours()))
             && self.end_time.is_some_and(|cell| cell.text.contains(['p', 'P']));
         if is_early || ends_much_later {
-            warn(
-                self.clock_cell(),
-                "has no AM or PM, and is read as AM; add one, or use 24-hour times",
-            );
+            return Err(self
+                .clock_cell()
+                .error("has no AM or PM; add one, or use 24-hour times such as 07:30"));
         }
+        Ok(())
     }
 
-    fn is_all_day(&self, row: &Row<'_>) -> Result<bool, RowError> {
+    fn is_all_day(&self) -> bool {
         // Programs write plain dates as midnight.
         let is_date = |moment: Moment| !moment.is_after_midnight() && moment.offset.is_none();
         let has_time_cell = self.start_time.is_some() || self.end_time.is_some();
 
-        Ok(match row.get("all_day").map(Cell::flag).transpose()? {
+        match self.all_day {
             Some(true) => true,
             Some(false) => self.start.time.is_none() && self.end.time.is_none(),
             None => !has_time_cell && is_date(self.start) && is_date(self.end),
-        })
+        }
     }
 
     /// The value of the duration column. It counts only if the row has no end.
-    fn stated_length(
-        &self,
-        row: &Row<'_>,
-        is_all_day: bool,
-        warn: Warn<'_>,
-    ) -> Option<SignedDuration> {
-        if self.end.time.is_some() || self.end.day != self.start.day {
-            return None;
+    fn stated_length(&self, row: &Row<'_>) -> Result<Option<SignedDuration>, RowError> {
+        let has_end = self.end.time.is_some() || self.end.day != self.start.day;
+        let Some(cell) = filled(row, "duration") else { return Ok(None) };
+        if has_end {
+            return Ok(None);
         }
-        let cell = filled(row, "duration")?;
 
-        let length = clock::duration(cell.text, cell.column()?.hint());
-        let length = length.filter(|length| !is_all_day || length.as_secs() % DAY_SECONDS == 0);
-        if length.is_none() {
-            warn(cell, UNCLEAR_LENGTH);
-        }
-        length
+        let unit = cell.column().and_then(|column| column.hint());
+        let unclear =
+            || cell.error("is not a clear duration; expected one such as 90 min or 2 days");
+        clock::duration(cell.text, unit).map(Some).ok_or_else(unclear)
     }
 
     /// Makes the event an all-day event.
-    fn add_days(&self, length: Option<SignedDuration>, event: &mut Object) -> Result<(), RowError> {
+    fn add_days(
+        &self,
+        length: Option<SignedDuration>,
+        conventions: Conventions,
+        event: &mut Object,
+    ) -> Result<(), RowError> {
         let Self { start, end, .. } = self;
         // Outlook ends at the next midnight. A date alone is the last day.
-        let is_exclusive = end.is_midnight() && end.day > start.day;
+        let is_exclusive =
+            end.is_midnight() && end.day > start.day && !conventions.includes_last_day;
         let between = end.day.since(start.day).map_err(|_| self.too_early())?;
         let days = between.get_days() + i32::from(!is_exclusive);
         if days < 1 {
             return Err(self.too_early());
         }
-        let days = length.map_or(0, |length| length.as_secs() / DAY_SECONDS).max(days.into());
+        let stated_days =
+            length.map_or(0, |length| length.as_secs().unsigned_abs().div_ceil(DAY_SECONDS));
+        let days = stated_days.max(days.unsigned_abs().into());
 
         event.insert("start".into(), json!(DateTime::from(start.day).to_string()));
         event.insert("duration".into(), json!(format!("P{days}D")));
@@ -191,15 +229,19 @@ impl<'a> Times<'a> {
         default_zone: Zone,
         length: Option<SignedDuration>,
         event: &mut Object,
-        warn: Warn<'_>,
     ) -> Result<(), RowError> {
         let Self { start, end, .. } = self;
         let end_cell = self.end_cell().unwrap_or(self.start_date);
-        if start.time.is_none() {
+        let Some(time) = start.time else {
             return Err(end_cell.error("is an end time, but the row has no start time"));
-        }
+        };
 
         let zone = match filled(row, "zone") {
+            Some(cell)
+                if clock::abbreviates(cell.text, &default_zone, start.day.to_datetime(time)) =>
+            {
+                default_zone
+            }
             Some(cell) => clock::zone(cell.text).ok_or_else(|| {
                 cell.error("is not a time zone; expected one such as America/Denver")
             })?,
@@ -211,7 +253,9 @@ impl<'a> Times<'a> {
         let starts =
             start.instant(&start_zone).ok_or_else(|| self.start_date.error("is out of range"))?;
         let local = zone.to_local(starts);
-        self.warn_if_utc_date(local, &zone, warn);
+        if length.is_none() {
+            self.check_utc_date(local, &zone)?;
+        }
         event.insert("start".into(), json!(local.strftime("%Y-%m-%dT%H:%M:%S").to_string()));
         event.insert("timeZone".into(), json!(zone.name()));
 
@@ -231,17 +275,21 @@ impl<'a> Times<'a> {
         Ok(())
     }
 
-    /// Warns if a start such as `2027-06-17T00:00Z`, which may stand for a whole day, becomes another `local` time.
-    fn warn_if_utc_date(&self, local: DateTime, zone: &Zone, warn: Warn<'_>) {
+    /// Refuses a start such as `2027-06-17T00:00Z` if nothing shows whether it is a whole day, or the `local` time.
+    fn check_utc_date(&self, local: DateTime, zone: &Zone) -> Result<(), RowError> {
         let is_utc_midnight = self.start.is_midnight() && self.start.offset == Some(Offset::UTC);
-        if is_utc_midnight && !self.end.is_after_midnight() && local.time() != Time::midnight() {
-            let local = local.strftime("%Y-%m-%d %H:%M");
-            let problem = format!(
-                "is midnight in UTC, and is read as {local} in {}; for a whole day, write only the date",
-                zone.name()
-            );
-            warn(self.clock_cell(), &problem);
+        let shows_times = self.all_day == Some(false)
+            || self.start_time.is_some()
+            || self.end.is_after_midnight()
+            || self.start_date.column().is_some_and(|column| column.has_times);
+        if !is_utc_midnight || shows_times || local.time() == Time::midnight() {
+            return Ok(());
         }
+        Err(self.start_date.error(&format!(
+            "may be a whole day, or {} in {}; write only the date, or add an end time",
+            local.strftime("%Y-%m-%d %H:%M"),
+            zone.name()
+        )))
     }
 
     /// The cell with the start's time.

@@ -1,12 +1,12 @@
 //! Combines the choices of this import's flags with those that the file's source remembers, for the source to keep.
 //!
-//! In [`Options`], `mapping` has the flags and `remembered` has the earlier choices. A column's meaning is a field, [`TEXT`] or
-//! [`SKIP`]. The meaning [`AUTO`] forgets a choice.
+//! In [`Options`], `mapping` has the flags and `remembered` has the earlier choices. A column's meaning is a field, `text` or
+//! `skip`. The meaning [`AUTO`] forgets a choice.
 
 use fasti_calendar::reader::Finding;
 
 use crate::error::Error;
-use crate::mapping::{AUTO, Mapping, SKIP, TEXT, is_same_name};
+use crate::mapping::{AUTO, Mapping, is_repeatable, is_same_name};
 use crate::options::Options;
 use crate::output::Output;
 use crate::reading::{SheetReading, typed_name};
@@ -70,9 +70,8 @@ pub(super) fn choose_columns(
             return Err(Error::unknown("column", typed, all.map(|column| column.name.clone())));
         }
 
-        // A field has only one column, but many can be text or skipped.
         combined.columns.retain(|name, old_meaning| {
-            let is_replaced = old_meaning == meaning && ![SKIP, TEXT].contains(&meaning);
+            let is_replaced = old_meaning == meaning && !is_repeatable(meaning);
             !is_replaced && !names.iter().any(|new| is_same_name(new, name))
         });
         if meaning != AUTO {

@@ -18,14 +18,13 @@ use crate::{event_rows, policy_rows};
 
 pub(super) struct RowReader<'a> {
     subject: Subject,
-    /// The zone of rows that name none.
+    /// The zone of events that name none, or else that of policies' days.
     zone: &'a str,
+    mapping: &'a Mapping,
     events: event_rows::EventRowReader<'a>,
-    policies: policy_rows::PolicyRowReader,
+    policies: policy_rows::PolicyRowReader<'a>,
     /// The texts of all key cells in the sheets that are read.
     keys: BTreeSet<&'a str>,
-    /// Whether the user chose a text to put before each policy's ID.
-    has_prefix: bool,
 }
 
 impl<'a> RowReader<'a> {
@@ -33,24 +32,26 @@ impl<'a> RowReader<'a> {
     pub(super) fn new(
         subject: Subject,
         zone: &'a str,
-        mapping: &Mapping,
+        mapping: &'a Mapping,
         is_export: bool,
         rows: impl Iterator<Item = Row<'a>> + Clone,
     ) -> Self {
         Self {
             subject,
             zone,
-            events: event_rows::EventRowReader::new(zone),
-            policies: policy_rows::PolicyRowReader::new(mapping, is_export, rows.clone()),
+            mapping,
+            events: event_rows::EventRowReader::new(zone, mapping),
+            policies: policy_rows::PolicyRowReader::new(zone, mapping, is_export, rows.clone()),
             keys: rows.filter_map(|row| Some(row.get(key_field(subject))?.text)).collect(),
-            has_prefix: mapping.id_prefix.is_some(),
         }
     }
 
     /// Notes the keys of a skipped sheet. Its events get a reader of their own, so that they change no imported row's UID.
     pub(super) fn note_skipped(&mut self, table: &Table, output: &mut Output<'_>) {
-        let imported =
-            std::mem::replace(&mut self.events, event_rows::EventRowReader::new(self.zone));
+        let imported = std::mem::replace(
+            &mut self.events,
+            event_rows::EventRowReader::new(self.zone, self.mapping),
+        );
         for row in table.rows() {
             output.note_skipped(self.identify(row));
         }
@@ -124,7 +125,8 @@ impl<'a> RowReader<'a> {
     /// ignored formats, and stored the row under that one.
     fn former_id(&self, row: Row<'_>) -> Option<String> {
         let id = row.get(key_field(self.subject))?.raw()?;
-        let is_usable = !self.has_prefix && !id.is_empty() && !self.keys.contains(id);
+        let is_usable =
+            self.mapping.id_prefix.is_none() && !id.is_empty() && !self.keys.contains(id);
         is_usable.then(|| id.to_owned())
     }
 }

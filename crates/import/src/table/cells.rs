@@ -3,6 +3,7 @@
 //! A field, such as `start_date`, selects the column with that meaning. Every failure is a [`RowError`] that names the row and the
 //! column for the user. It refuses only that row.
 
+use fasti_calendar::Zone;
 use jiff::ToSpan as _;
 use jiff::civil::{Date, Time, date};
 use jiff::tz::Offset;
@@ -13,6 +14,7 @@ use super::sheet::{Cells, Content, letters};
 use crate::clock::{self, Clock};
 use crate::dates::SERIAL_DAYS;
 use crate::mapping::SKIP;
+use crate::reading::typed_name;
 
 /// The errors that spreadsheets show in place of a formula's value, in English, German, French and Spanish.
 const FORMULA_ERRORS: &str = "#N/A #REF! #VALUE! #DIV/0! #NAME? #NULL! #NUM! #SPILL! #CALC! #DATA! #ERROR! \
@@ -56,10 +58,25 @@ impl<'a> Row<'a> {
 
     /// The cell of a field whose column the layout requires.
     pub(crate) fn require(self, field: &str) -> Result<Cell<'a>, RowError> {
-        self.get(field).ok_or_else(|| RowError {
+        self.get(field).ok_or_else(|| self.empty_cell(self.table.column(field), "it needs a value"))
+    }
+
+    /// The error for an empty cell.
+    pub(crate) fn empty_cell(self, column: Option<&Column>, remedy: &str) -> RowError {
+        RowError {
             row: self.number(),
-            column: self.table.column(field).map(Column::label).unwrap_or_default(),
-            problem: "the cell is empty; it needs a value".into(),
+            column: column.map(Column::label).unwrap_or_default(),
+            problem: format!("the cell is empty; {remedy}"),
+        }
+    }
+
+    /// The cells of all columns with one of these meanings.
+    pub(crate) fn with_meanings(
+        self,
+        meanings: &'static [&'static str],
+    ) -> impl Iterator<Item = Cell<'a>> {
+        self.all_cells().filter(move |cell| {
+            cell.column().is_some_and(|column| meanings.contains(&column.meaning))
         })
     }
 
@@ -73,7 +90,7 @@ impl<'a> Row<'a> {
         self.all_cells().filter(|cell| !cell.is_read())
     }
 
-    fn all_cells(self) -> impl Iterator<Item = Cell<'a>> {
+    pub(crate) fn all_cells(self) -> impl Iterator<Item = Cell<'a>> {
         self.cells.cells.iter().map(move |(index, content)| self.cell(*index, content))
     }
 
@@ -97,6 +114,25 @@ impl<'a> Cell<'a> {
     pub(crate) fn error(self, problem: &str) -> RowError {
         let value: String = self.text.chars().take(60).collect();
         self.problem(format!("{value:?} {problem}"))
+    }
+
+    /// The error for a cell that may be meant for a `field`, although its column does not fill that.
+    pub(crate) fn unread(self, field: &str) -> RowError {
+        let field = typed_name(field);
+        let name = self.column_name();
+        let remedy = match self.column() {
+            Some(column) if column.is_hidden => {
+                format!("add --include-hidden, or --column \"{name}=skip\"")
+            }
+            Some(column) if column.meaning == SKIP => {
+                format!("choose with --column \"{name}={field}\" or skip")
+            }
+            _ if field == "end_date" => {
+                format!("choose with --column \"{name}=end_date\", repealed or text")
+            }
+            _ => format!("choose with --column \"{name}={field}\" or text"),
+        };
+        self.error(&format!("may be the row's {field}; {remedy}"))
     }
 
     pub(crate) fn column(self) -> Option<&'a Column> {
@@ -143,7 +179,43 @@ impl<'a> Cell<'a> {
         let found = clock::written(text).and_then(|written| {
             Some((written.day?.resolve(self.table.order)?, written.time, written.offset))
         });
-        found.ok_or_else(|| self.error("is not a valid date; expected one such as 2027-06-17"))
+        let (day, time, offset) = found
+            .ok_or_else(|| self.error("is not a valid date; expected one such as 2027-06-17"))?;
+        match self.second_reading(day) {
+            Some(problem) => Err(self.error(&problem)),
+            None => Ok((day, time, offset)),
+        }
+    }
+
+    /// The date and time in a `zone`. For example, `2027-06-30T22:00Z` is July 1 in Berlin.
+    ///
+    /// Programs also write a plain date as `2027-07-01T00:00Z`, which is July 1 everywhere. So a column in which all times begin
+    /// or end a day has plain dates.
+    pub(crate) fn local_date(self, zone: &Zone) -> Result<(Date, Option<Time>), RowError> {
+        let (day, time, offset) = self.date()?;
+        let Some(time) = time else { return Ok((day, None)) };
+        let instant = match offset {
+            Some(offset) => offset.to_timestamp(day.to_datetime(time)).ok(),
+            None => {
+                let header_zone = self.column().and_then(Column::hint).and_then(clock::zone);
+                header_zone.and_then(|zone| zone.to_timestamp(day.to_datetime(time)))
+            }
+        };
+        let Some(local) = instant.map(|instant| zone.to_local(instant)) else {
+            return Ok((day, Some(time)));
+        };
+
+        if !clock::bounds_day(time) {
+            return Ok((local.date(), Some(local.time())));
+        }
+        if local.date() != day && self.column().is_some_and(|column| column.has_times) {
+            return Err(self.error(&format!(
+                "may be {day}, or a time on {} in {}; write only the date",
+                local.date(),
+                zone.name()
+            )));
+        }
+        Ok((day, Some(time)))
     }
 
     pub(crate) fn time(self) -> Result<Clock, RowError> {

@@ -13,7 +13,7 @@ use fasti_policy::{CANCELED_MARK, UNADOPTED_MARK};
 use super::sheet::{Cells, Sheet, letters};
 use crate::clock;
 use crate::item::FROM;
-use crate::mapping::{AUTO, REPEALED, SKIP, STATUS, TEXT, is_same_name};
+use crate::mapping::{AUTO, SKIP, TEXT, is_repeatable, is_same_name};
 use crate::options::Options;
 use crate::reading::ColumnReading;
 use crate::status::Question;
@@ -61,9 +61,16 @@ pub(crate) struct Column {
     pub(crate) meaning: &'static str,
     /// Whether the user chose the meaning.
     pub(crate) is_chosen: bool,
-    /// Whether the meaning follows from the values, and not from the name.
-    pub(crate) is_inferred: bool,
     pub(crate) is_hidden: bool,
+    /// The question that Yes or No answers, if the column has a name such as Archived.
+    pub(crate) question: Option<Question>,
+    /// The field that the column does not fill, but may be meant for, such as `status` or `end_date`. A row in which that
+    /// makes a difference is refused.
+    pub(crate) may_be: Option<&'static str>,
+    /// Whether an empty cell may mean No, as under Active with check marks.
+    pub(crate) needs_answer: bool,
+    /// Whether one of its dates has a time that is not the beginning or end of a day.
+    pub(crate) has_times: bool,
 }
 
 /// The named columns of a sheet.
@@ -73,8 +80,6 @@ pub(crate) struct Columns {
     pub(crate) is_export: bool,
     /// Describes two columns that compete for a field.
     pub(crate) conflict: Option<String>,
-    /// The optional meanings that several columns could have. Those columns are only text.
-    pub(crate) ties: Vec<&'static str>,
 }
 
 impl Layout {
@@ -121,7 +126,7 @@ impl Layout {
     }
 
     /// The field that a column's key suggests, and the key's rank among that field's names.
-    fn field(&self, key: &str) -> Option<(&'static str, usize)> {
+    pub(super) fn field(&self, key: &str) -> Option<(&'static str, usize)> {
         self.fields.iter().find_map(|(field, names)| {
             Some((*field, names.split_whitespace().position(|name| name == key)?))
         })
@@ -182,35 +187,32 @@ impl Columns {
                 name: name.into(),
                 meaning,
                 is_chosen: chosen.is_some(),
-                is_inferred: false,
                 is_hidden,
+                question: Question::of(&keys[at]),
+                may_be: None,
+                needs_answer: false,
+                has_times: false,
             });
         }
 
-        let mut columns =
-            Self { list, is_export: export.is_some(), conflict: None, ties: Vec::new() };
-        columns.settle(claims, default == TEXT);
+        let mut columns = Self { list, is_export: export.is_some(), conflict: None };
+        columns.settle(claims);
         let repeated = columns.repeated_name();
         columns.conflict = columns.conflict.or(repeated);
         columns
     }
 
     /// Gives each field to the column with the best claim. If two are equally good, neither gets it.
-    fn settle(&mut self, mut bids: Vec<Bid>, keeps_text: bool) {
+    fn settle(&mut self, mut bids: Vec<Bid>) {
         bids.sort_unstable();
-        // Any number of columns can be text or skipped, so those are never rivals.
         let are_rivals =
-            |one: &Bid, other: &Bid| one.field == other.field && ![SKIP, TEXT].contains(&one.field);
+            |one: &Bid, other: &Bid| one.field == other.field && !is_repeatable(one.field);
 
         for rivals in bids.chunk_by(are_rivals) {
             let Bid { field, claim, position } = rivals[0];
             let equal_rival = rivals.get(1).filter(|next| next.claim == claim);
             match equal_rival {
                 None => self.list[position].meaning = field,
-                // These meanings are optional, and both columns are still imported as text.
-                Some(_) if keeps_text && [STATUS, REPEALED].contains(&field) => {
-                    self.ties.push(field);
-                }
                 Some(rival) => {
                     let one = self.list[position].label();
                     let other = self.list[rival.position].label();
@@ -246,9 +248,9 @@ impl Column {
         format!("{} ({:.LABEL_CHARS_MAX$})", letters(self.index), self.name)
     }
 
-    /// The question that Yes or No answers, if the column has a name such as Archived.
-    pub(crate) fn question(&self) -> Option<Question> {
-        Question::of(&key(&self.name))
+    /// Whether it is text only because nothing gave it another meaning.
+    pub(crate) fn is_unassigned(&self) -> bool {
+        self.meaning == TEXT && !self.is_chosen
     }
 
     /// The text in parentheses, as in `Start Time (UTC)`.

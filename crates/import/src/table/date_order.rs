@@ -88,7 +88,7 @@ impl Table {
     ) -> impl Iterator<Item = (Day, Cell<'_>)> {
         let is_hidden = rows == Rows::Hidden;
         let rows = self.rows().filter(move |row| row.is_hidden() == is_hidden);
-        let cells = rows.flat_map(move |row| fields.iter().filter_map(move |field| row.get(field)));
+        let cells = rows.flat_map(move |row| row.with_meanings(fields));
         cells.filter_map(|cell| Some((Written::parse(cell.content.moment())?.day?, cell)))
     }
 }

@@ -20,6 +20,8 @@ use crate::options::Options;
 
 /// The rows among which a header with known names is looked for.
 const SEARCHED_ROWS: usize = 1000;
+/// A longer column name is cut, because each row's item repeats it.
+const NAME_BYTES_MAX: usize = 512;
 
 /// The result of the search for a header.
 struct Location {
@@ -46,6 +48,9 @@ pub(super) fn take(sheet: &mut Sheet, layout: &Layout, options: &Options) -> (Ce
     let mut header = found.unwrap_or(Cells { number: 0, is_hidden: false, cells: Vec::new() });
     // Printed reports repeat the header on each page.
     sheet.rows.retain(|row| !row.texts().eq(header.texts()));
+    for (_, name) in &mut header.cells {
+        name.text.truncate(name.text.floor_char_boundary(NAME_BYTES_MAX));
+    }
     name_unnamed(&mut header, sheet, options);
     (header, is_identified)
 }

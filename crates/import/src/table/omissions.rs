@@ -36,9 +36,7 @@ impl Table {
 
         // Columns.
         let OmittedColumns { hidden, unknown } = self.omitted_columns();
-        let ties = self.columns.ties.iter().map(|field| (*field).into()).collect();
         warn("these columns are not imported", unknown, ASSIGN);
-        warn("several columns could have these meanings, so none does", ties, ASSIGN);
         warn("hidden columns are not imported", hidden, INCLUDE_HIDDEN);
 
         // Rows.

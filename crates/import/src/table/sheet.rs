@@ -69,6 +69,8 @@ pub(super) struct Details {
     pub(super) lacks_currency: bool,
     /// Whether it is a date whose format shows the month, but not the day.
     pub(super) hides_day: bool,
+    /// Whether it is a date whose number could be a year: 2019 is a day in 1905.
+    pub(super) may_be_year: bool,
 }
 
 /// The size of a file's sheets so far.

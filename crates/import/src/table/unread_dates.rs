@@ -1,13 +1,11 @@
 //! Finds columns that are not read as dates, although they may hold a first or last day.
 //!
-//! Without a message, a policy whose end is under an unknown header would stay in force forever. A column is *unread* if its name
+//! Without a refusal, a policy whose end is under an unknown header would stay in force forever. A column is *unread* if its name
 //! suggested no field, so that its meaning is [`TEXT`] or [`SKIP`].
 
 use std::collections::BTreeMap;
 
-use fasti_calendar::reader::Finding;
-
-use super::columns::{Column, Layout, key};
+use super::columns::{Column, Layout, field_name, key};
 use super::{Cell, Table};
 use crate::dates::{DateOrder, Day, Written};
 use crate::mapping::{SKIP, TEXT};
@@ -20,8 +18,26 @@ const PARTS: [[&str; 3]; 5] = [
     ["année", "mois", "jour"],
     ["año", "mes", "día"],
 ];
-/// A column whose name has one of these records a policy's upkeep, and not its end.
-const UPKEEP: [&str; 6] = ["review", "revis", "updat", "modif", "amend", "creat"];
+/// A column whose name has one of these records a policy's adoption or upkeep, and not its end.
+const UPKEEP: [&str; 13] = [
+    "review", "revis", "updat", "modif", "amend", "creat", "sign", "publi", "approv", "adopt",
+    "issu", "audit", "due",
+];
+/// The beginnings of the words that make a column's name suggest an end, as in "Actual end" and "Extended to".
+const END_STEMS: [&str; 12] = [
+    "end",
+    "expir",
+    "termina",
+    "repeal",
+    "rescind",
+    "resciss",
+    "revo",
+    "cancel",
+    "sunset",
+    "extend",
+    "extension",
+    "withdraw",
+];
 /// The filled cells that decide whether a column holds later dates.
 const SAMPLE_CELLS: usize = 200;
 
@@ -47,22 +63,34 @@ impl Table {
         ))
     }
 
-    /// In a list of policies without an end, a warning for each text column whose dates mostly follow the first day.
-    pub(crate) fn unread_ends(&self) -> Vec<Finding> {
-        let columns = self.unread().filter(|column| {
-            column.meaning == TEXT
-                && self.column("end_date").is_none()
-                && !UPKEEP.iter().any(|word| key(&column.name).contains(word))
-        });
-        let warning = |column: &Column| {
-            let reason = format!(
-                "column {} has dates after the first day, but is only text, so it ends no policy; choose with --column \"{}=end_date\" or text",
-                column.label(),
-                column.name
-            );
-            Finding::warning(self.header_row, reason)
+    /// In a list of policies, notes the columns that [may be](Column::may_be) the first or last day. It needs the date order.
+    pub(crate) fn note_unread_days(&mut self, layout: &Layout) {
+        for position in 0..self.columns.list.len() {
+            let column = &self.columns.list[position];
+            let is_unread = column.is_unassigned() || (column.is_hidden && !column.is_chosen);
+            if is_unread && column.may_be.is_none() {
+                self.columns.list[position].may_be = self.possible_day(column, layout);
+            }
+        }
+    }
+
+    fn possible_day(&self, column: &Column, layout: &Layout) -> Option<&'static str> {
+        let key = key(&column.name);
+        // For example, Effective Date beside Start Date. The user's choice of one settles that.
+        if let Some((field @ ("start_date" | "end_date"), _)) = layout.field(&key) {
+            let is_settled = self.column(field).is_some_and(|other| other.is_chosen);
+            return (!is_settled).then_some(field);
+        }
+
+        let is_end_word = |word: &str| {
+            END_STEMS.iter().any(|stem| word.starts_with(stem)) && !word.starts_with("endors")
         };
-        columns.filter(|column| self.has_later_dates(column)).map(warning).collect()
+        let suggests_end = field_name(&column.name).split('_').any(is_end_word);
+        let may_be_only_end = self.column("end_date").is_none()
+            && !column.is_hidden
+            && !UPKEEP.iter().any(|word| key.contains(word));
+        let is_candidate = suggests_end || may_be_only_end;
+        (is_candidate && self.has_later_dates(column)).then_some("end_date")
     }
 
     /// Whether the table lacks the date that split columns may hold. `stem` is the rest of their names, such as `start`.
@@ -104,14 +132,22 @@ impl Table {
     /// Whether a cell's day can follow the `start`, in any possible order. `None` unless both are dates.
     fn is_later(&self, cell: Cell<'_>, start: Cell<'_>) -> Option<bool> {
         let (first, ..) = start.date().ok()?;
-        let day: Day = match Written::parse(cell.content.moment()) {
-            Some(written) => written.day?,
-            // A number is a date only if the first day is one too.
-            None if Written::parse(start.content.moment()).is_none() => cell.date().ok()?.0.into(),
-            None => return None,
-        };
+        let day = cell.unread_day(Some(start))?;
         let mut readings =
             DateOrder::ALL.iter().map(|order| day.resolve(self.order.or(Some(*order))));
         Some(readings.any(|date| date > Some(first)))
+    }
+}
+
+impl Cell<'_> {
+    /// The day in a cell of an unread column. A number is a day only if the row's `start` is a number too.
+    pub(crate) fn unread_day(self, start: Option<Cell<'_>>) -> Option<Day> {
+        match Written::parse(self.content.moment()) {
+            Some(written) => written.day,
+            None if Written::parse(start?.content.moment()).is_none() => {
+                Some(self.date().ok()?.0.into())
+            }
+            None => None,
+        }
     }
 }

@@ -21,6 +21,14 @@ pub struct FileFormatArgs {
     /// Give a column, by name or letter, a meaning: a field, text, skip or auto (repeatable)
     #[arg(long, value_name = "NAME=FIELD", value_parser = column)]
     pub column: Vec<(String, String)>,
+    /// Give a value in the status column a meaning: current, draft, ended or skip; for events, confirmed, tentative, canceled or skip (repeatable)
+    #[cfg(feature = "add-ons")]
+    #[arg(long, value_name = "VALUE=MEANING", value_parser = status)]
+    pub status: Vec<(String, Status)>,
+    /// Accepted so that the command can say what this build lacks
+    #[cfg(not(feature = "add-ons"))]
+    #[arg(long, hide = true)]
+    status: Vec<String>,
     /// The number of the row with the column names, or none [default: the first row that has them]
     #[arg(long, value_name = "ROW", value_parser = header_row)]
     pub header_row: Option<usize>,
@@ -81,14 +89,6 @@ pub struct PolicyImportArgs {
     /// Put this text before each ID, to keep apart lists that use the same numbers
     #[arg(long, value_name = "TEXT")]
     pub id_prefix: Option<String>,
-    /// Give a value in the status column a meaning: current, draft, ended or skip (repeatable)
-    #[cfg(feature = "add-ons")]
-    #[arg(long, value_name = "VALUE=MEANING", value_parser = status)]
-    pub status: Vec<(String, Status)>,
-    /// Accepted so that the command can say what this build lacks
-    #[cfg(not(feature = "add-ons"))]
-    #[arg(long, hide = true)]
-    status: Vec<String>,
     /// The source.
     #[command(flatten)]
     pub source: SourceArgs,
@@ -128,5 +128,5 @@ fn status(text: &str) -> Result<(String, Status), &'static str> {
     let pair = text
         .rsplit_once('=')
         .and_then(|(value, meaning)| Some((value.into(), meaning.parse().ok()?)));
-    pair.ok_or("expected VALUE=MEANING, where MEANING is current, draft, ended or skip")
+    pair.ok_or("expected VALUE=MEANING, where MEANING is current, draft, ended, confirmed, tentative, canceled or skip")
 }

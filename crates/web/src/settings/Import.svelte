@@ -38,7 +38,15 @@
   /** A rare choice is offered once a message names its flag. */
   const isOffered = (flag: string) => !!preview && [...preview.problems, ...preview.warnings].some(({ reason }) => reason.includes(flag));
 
-  const statuses = $derived([...new Set([...Object.keys(choices.statuses), ...(preview?.warnings ?? []).flatMap(({ reason }) => /--status "(.*)=current"/.exec(reason)?.[1] ?? [])])]);
+  /** The values or columns whose meanings the refused rows ask for. */
+  const askedFor = (flag: RegExp) => (preview?.problems ?? []).flatMap(({ reason }) => flag.exec(reason)?.[1] ?? []);
+  const statuses = $derived([...new Set([...Object.keys(choices.statuses), ...askedFor(/--status "(.*)=(?:current|confirmed)"/s)])]);
+  const undecidedColumns = $derived(askedFor(/--column "(.*)=\w+"/s));
+  const statusNames = $derived(
+    options.subject === 'events'
+      ? { current: t.policies.statuses.confirmed, draft: t.policies.statuses.tentative, ended: t.policies.statuses.cancelled }
+      : { current: t.timeline.standings.in_force, draft: t.timeline.standings.draft, ended: t.timeline.standings.ended },
+  );
 
   /** The policies by standing, and the counts of changes that are not zero. */
   function counts({ standings = {}, into_force, out_of_force, pending, canceled, pending_cancellations }: ImportResult): [string, number][] {
@@ -197,8 +205,9 @@
     <input id="{id}-header" type="number" min="0" placeholder={t.importing.automatic} value={choices.headerRow} onchange={({ currentTarget: { value } }) => (choices.headerRow = /^\d+$/.test(value) ? Number(value) : null)} />
     {#each statuses as status, index (status)}
       <label for="{id}-status-{index}">{t.importing.meanings.status}: {status}</label>
-      <select id="{id}-status-{index}" value={choices.statuses[status] ?? 'current'} onchange={({ currentTarget }) => (choices.statuses[status] = currentTarget.value)}>
-        {#each Object.entries({ current: t.importing.automatic, draft: t.timeline.standings.draft, ended: t.timeline.standings.ended, skip: t.importing.meanings.skip }) as [value, name] (value)}<option {value}>{name}</option>{/each}
+      <select id="{id}-status-{index}" value={choices.statuses[status] ?? ''} onchange={({ currentTarget }) => (choices.statuses[status] = currentTarget.value)}>
+        <option value="" disabled>{t.importing.noOwner}</option>
+        {#each Object.entries({ ...statusNames, skip: t.importing.meanings.skip }) as [value, name] (value)}<option {value}>{name}</option>{/each}
       </select>
     {/each}
     <label for="{id}-order">{t.importing.dateOrder}</label>
@@ -210,7 +219,7 @@
   {/if}
 </fieldset>
 {#each sheets as sheet (sheet.name)}
-  <ImportSheet {sheet} disabled={isImporting || !file} oncolumn={(column, meaning) => (choices.columns[column] = meaning)} onsheet={(isRead) => selectSheet(sheet.name, isRead)} />
+  <ImportSheet {sheet} {undecidedColumns} disabled={isImporting || !file} oncolumn={(column, meaning) => (choices.columns[column] = meaning)} onsheet={(isRead) => selectSheet(sheet.name, isRead)} />
 {/each}
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
 <div role="status">

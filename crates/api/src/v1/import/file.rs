@@ -7,7 +7,7 @@
 use axum::body::Bytes;
 use axum::http::StatusCode;
 use fasti_import::{Item, Options, Report, Subject, Summary};
-use fasti_model::command::Resources;
+use fasti_model::command::{PolicySettings, Resources};
 use serde_json::Value;
 use tokio::sync::{mpsc, oneshot};
 
@@ -56,6 +56,7 @@ pub(super) async fn import_file(
 
     load_source(app, &query, &mut options).await?;
     options.default_zone = app.zone.name().to_owned();
+    options.network_zone = app.handle.ask(PolicySettings).await?.time_zone;
     options.encoding = options.encoding.or(file.charset);
     let upload = Upload { bytes: file.bytes, options, is_preview };
 

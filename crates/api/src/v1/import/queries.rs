@@ -124,10 +124,9 @@ impl FileQuery {
 
         let mut mapping = serde_json::from_str::<Mapping>(self.mapping.as_deref().unwrap_or("{}"))
             .map_err(|error| Problem::malformed(format!("invalid mapping: {error}")))?;
-        let has_policy_options =
-            self.amend || mapping.id_prefix.is_some() || !mapping.statuses.is_empty();
+        let has_policy_options = self.amend || mapping.id_prefix.is_some();
         if subject == Subject::Events && has_policy_options {
-            return Err(Problem::malformed("amend, id_prefix and statuses apply only to policies"));
+            return Err(Problem::malformed("amend and id_prefix apply only to policies"));
         }
 
         let zone = self.time_zone.or(mapping.time_zone.take());

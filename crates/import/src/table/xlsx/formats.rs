@@ -143,6 +143,7 @@ impl Formats {
                 raw: Some(raw.clone()),
                 lacks_currency,
                 hides_day,
+                may_be_year: is_date && (1900.0..=2100.0).contains(&number),
                 ..Details::default()
             },
         )

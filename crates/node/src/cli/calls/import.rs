@@ -14,7 +14,7 @@ use std::thread;
 use anyhow::{Context as _, anyhow, bail};
 use fasti_api::path_segment;
 use fasti_import::{Item, Mapping, Message, Options, Report, Subject, Summary};
-use fasti_model::command::ReasonOutcome;
+use fasti_model::command::{PolicySettingsView, ReasonOutcome};
 use serde::Deserialize;
 use serde_json::json;
 
@@ -119,7 +119,6 @@ pub(crate) fn policies(
     let mut options = options(Subject::Policies, &args.format);
     options.overwrites = args.overwrite;
     options.mapping.id_prefix.clone_from(&args.id_prefix);
-    options.mapping.statuses.extend(args.status.iter().cloned());
     let parameters = format!("&overwrite={}&amend={}", args.overwrite, args.amend);
     Job {
         file: &args.file,
@@ -165,6 +164,7 @@ fn options(subject: Subject, format: &FileFormatArgs) -> Options {
     options.include_hidden = format.include_hidden;
     options.mapping.header_row = format.header_row;
     options.mapping.columns.extend(format.column.iter().cloned());
+    options.mapping.statuses.extend(format.status.iter().cloned());
     for (names, is_read) in [(&format.sheet, true), (&format.skip_sheet, false)] {
         options.mapping.sheets.extend(names.iter().map(|name| (name.clone(), is_read)));
     }
@@ -202,6 +202,8 @@ impl Job<'_> {
         self.options.is_same_list = self.source.same_list;
         self.options.cancels_missing = self.source.cancel_missing;
         if let Some(client) = &mut node {
+            let settings: PolicySettingsView = client.fetch("/v1/policy-settings")?;
+            self.options.network_zone = settings.time_zone;
             self.load_source(client)?;
             self.ask_if_needed(&bytes, client)?;
         }
