@@ -640,3 +640,22 @@ fn an_instant_starts_a_policy_on_the_networks_day() {
     policies(&node, "a", "ID,Start\nA,2090-06-30T22:00:00Z");
     assert_eq!(policy(&node, "A")["fasti:policy"]["start"], "2090-07-01");
 }
+
+#[test]
+fn a_cell_that_shows_a_published_number_or_flag_is_no_edit() {
+    let node = TestNode::start();
+    let payload = json!({ "policy_id": "A", "start_date": "2090-01-06", "limit": 5000, "rate": 7.5, "open": true });
+    let publication = json!({ "type": "policy_start", "payload": payload });
+    assert_eq!(json(&node, "POST /v1/publish", &publication.to_string()).status, 201);
+    let list = |cells: &str| {
+        policies(&node, "a", &format!("ID;Start;Limit;Rate;Open\nA;2090-01-06;{cells}"))
+    };
+
+    for cells in ["5000;7.5;true", "5,000;7.50;TRUE", "5.000;7.500;Yes", "5 000;7.5;yes"] {
+        let report = list(cells);
+        assert!(report["changed"] == 0 && messages(&report).is_empty(), "{cells}: {report}");
+    }
+    assert_eq!(messages(&list("6,000;1.125;No")), [""; 0]);
+    let values = ["limit", "rate", "open"].map(|name| field(&node, "A", name));
+    assert_eq!(json!(values), json!([6000, 1.125, false]));
+}

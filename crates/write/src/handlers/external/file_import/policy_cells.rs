@@ -6,6 +6,7 @@
 
 use std::cell::LazyCell;
 use std::collections::BTreeMap;
+use std::mem::discriminant;
 
 use fasti_base::error::Object;
 use fasti_base::person::Tag;
@@ -132,23 +133,44 @@ fn tag_of_field(fields: &Object, name: &str) -> Tag {
     tag(name, fields.get(name).unwrap_or(&Value::Null))
 }
 
-/// Cells are text. A field that was published as a number, flag or structure stays one, also in a new amendment.
-pub(super) fn restore_types(cells: &mut Object, current: &Object, event: &Object) {
-    let periods = LazyCell::new(|| period::all(event));
+/// Cells are text. A field that was published as a number, flag or structure stays one, also in a new amendment. So `5,000` and
+/// `TRUE` are no edits of 5000 and true.
+pub(super) fn restore_types(cells: &mut Object, period: Period, event: &Object) {
+    let periods: Vec<Object> = period.fields(event).into_iter().chain(period::all(event)).collect();
     for (name, cell) in cells {
-        let Some(text) = cell.as_str() else { continue };
-        let Ok(typed) = serde_json::from_str::<Value>(text) else { continue };
-        let mut values =
-            [current].into_iter().chain(&*periods).filter_map(|fields| fields.get(name));
-        let Some(known) = values.find(|value| !value.is_null() && *value != REMOVED) else {
-            continue;
-        };
-
-        let has_same_type = std::mem::discriminant(&typed) == std::mem::discriminant(known);
-        if has_same_type && !known.is_string() {
+        let mut values = periods.iter().filter_map(|fields| fields.get(name));
+        if let Some(known) = values.find(|value| !value.is_null() && *value != REMOVED)
+            && let Some(typed) = cell.as_str().and_then(|text| in_type_of(known, text))
+        {
             *cell = typed;
         }
     }
+}
+
+/// A cell's value in the type of a `known` value, if it can have that.
+fn in_type_of(known: &Value, text: &str) -> Option<Value> {
+    let json = match known {
+        Value::String(_) => return None,
+        Value::Bool(_) => text.to_lowercase().replace("yes", "true").replace("no", "false"),
+        // `1.125` is a fraction beside a rate, but `6.000` is 6000 beside 5000.
+        Value::Number(number) if number.as_f64()?.abs() >= 1000.0 => {
+            without_thousands_separators(text).unwrap_or_else(|| text.to_owned())
+        }
+        _ => text.to_owned(),
+    };
+    let typed: Value = serde_json::from_str(&json).ok()?;
+    (discriminant(&typed) == discriminant(known)).then_some(typed)
+}
+
+/// `None` unless all groups of digits after the first have three.
+fn without_thousands_separators(text: &str) -> Option<String> {
+    let separator = text.chars().find(|c| ",.'".contains(*c) || c.is_whitespace())?;
+    let groups: Vec<&str> = text.split(separator).collect();
+    let has_three_digits =
+        |group: &&str| group.split('.').next().is_some_and(|whole| whole.len() == 3);
+    let is_grouped =
+        groups[0].trim_start_matches('-').len() <= 3 && groups[1..].iter().all(has_three_digits);
+    is_grouped.then(|| groups.concat())
 }
 
 /// Drops the cells that have the value of any period, because a status export does not say which one it shows.

@@ -38,10 +38,13 @@ pub(super) fn import(
     let Some(mut row) = PolicyRow::load(tx, source, cells, notes)? else {
         return Ok(SourceOutcome::Skipped);
     };
+    let uid = row.recorded.uid.clone();
+    if let Some(stored) = tx.working_copy(&uid) {
+        policy_cells::restore_types(&mut row.cells, row.period, stored.object());
+    }
     row.load_baseline(tx);
     let next_baseline = policy_cells::baseline(&row.cells, &row.empty);
     row.keep_required_fields(&next_baseline, &mut notes.warnings);
-    let uid = row.recorded.uid.clone();
 
     // Turn the cells into a payload.
     let (kind, update) = match tx.working_copy(&uid).zip(original_terms(tx, &uid)) {

@@ -98,7 +98,6 @@ pub(super) fn prepare(
     notes.warnings.extend(former_fields::warnings(context, &row.cells, original));
 
     // Complete the payload.
-    policy_cells::restore_types(&mut row.cells, &current, event);
     let cleared = row.period.make_payload(&mut row.cells, original)?;
     if let Some(start) = version_start {
         apply_from(start, &mut row.cells, event, &mut notes.warnings);
