@@ -161,7 +161,7 @@ impl<'a> PolicyRowReader<'a> {
         let visible = rows.filter(|row| !row.is_hidden());
         let rows: Vec<_> = visible.filter_map(|row| Some((reader.id(&row).ok()?, row))).collect();
 
-        for (id, row) in &rows {
+        for (id, _) in &rows {
             reader.ids.entry(id.clone()).or_default().count += 1;
         }
         // Only the rows that share an ID depend on each other.

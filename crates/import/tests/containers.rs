@@ -130,9 +130,11 @@ fn messages_do_not_repeat_long_names() {
 
 #[test]
 fn a_dry_run_holds_back_a_bounded_number_of_bytes() {
-    let header = format!("Policy ID,Start date,Amended from,{}\n", "x".repeat(1_000_000));
-    let amendments: String = (2030..2130).map(|year| format!("P-1,,{year}-01-01,y\n")).collect();
-    let register = format!("{header}P-1,2027-06-17,,y\n{amendments}");
+    // Each row's item repeats the names of its empty columns.
+    let names: String = (0..250).map(|number| format!(",{number:x>500}")).collect();
+    let amendments: String = (2030..2630).map(|year| format!("P-1,,{year}-01-01\n")).collect();
+    let register =
+        format!("Policy ID,Start date,Amended from{names}\nP-1,2027-06-17\n{amendments}");
 
     let options = Options::new(Subject::Policies);
     let error = fasti_import::read_groups(register.as_bytes(), &options, |_| true).unwrap_err();

@@ -256,7 +256,7 @@ fn a_status_is_read_only_if_it_is_clear() {
         ("Suspended", "?"),
         ("On hold", "?"),
         ("Active - on hold", "?"),
-        ("Adopted by Council, stayed", "?"),
+        ("Adopted by Council (stayed)", "?"),
         ("Effective upon approval", "?"),
         ("Active?", "?"),
         ("Sections 2 and 3 repealed", "?"),
