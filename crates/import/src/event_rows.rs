@@ -16,6 +16,7 @@ use self::times::Conventions;
 use crate::error::listed;
 use crate::item::Item;
 use crate::mapping::{Mapping, STATUS};
+use crate::reading::Choice;
 use crate::status::{Question, Status};
 use crate::table::columns::Layout;
 use crate::table::{Cell, Row, RowError, Table};
@@ -199,10 +200,11 @@ impl<'a> EventRowReader<'a> {
                 _ if !is_read => return Err(cell.unread(STATUS)),
                 Some(status) => statuses.push(status),
                 None => {
-                    return Err(cell.error(&format!(
+                    let error = cell.error(&format!(
                         "is not a clear status; choose with --status \"{}=confirmed\", tentative, canceled or skip",
                         cell.text
-                    )));
+                    ));
+                    return Err(error.asking_for(Choice::Status(cell.text.into())));
                 }
             }
         }

@@ -18,6 +18,15 @@ pub struct SheetReading {
     pub name: String,
     /// The reason that the sheet is not imported.
     pub skipped: Option<String>,
+    /// Whether the user's choice of sheets leaves it out, in this import or an earlier one.
+    #[serde(default)]
+    pub deselected: bool,
+    /// Up to 100 statuses for which rows are refused until the mapping says what they mean.
+    #[serde(default)]
+    pub undecided_statuses: Vec<String>,
+    /// The names of such columns.
+    #[serde(default)]
+    pub undecided_columns: Vec<String>,
     /// The named columns.
     pub columns: Vec<ColumnReading>,
     /// The meanings that a column can be given.
@@ -44,7 +53,28 @@ pub struct ColumnReading {
     pub hidden: bool,
 }
 
+/// A text in the file whose meaning only the user knows.
+#[derive(Debug)]
+pub(crate) enum Choice {
+    Status(String),
+    /// A column, by its name.
+    Column(String),
+}
+
 impl SheetReading {
+    /// Lists a choice that a refused row needs.
+    pub(crate) fn ask_for(&mut self, choice: Choice) {
+        const LISTED_MAX: usize = 100;
+
+        let (list, text) = match choice {
+            Choice::Status(text) => (&mut self.undecided_statuses, text),
+            Choice::Column(name) => (&mut self.undecided_columns, name),
+        };
+        if list.len() < LISTED_MAX && !list.contains(&text) {
+            list.push(text);
+        }
+    }
+
     /// Adds an item's content to the preview, unless that is full.
     pub(crate) fn add_preview(&mut self, content: &Object) {
         if self.preview.len() == PREVIEW_ROWS {

@@ -98,6 +98,9 @@ pub struct Message {
     /// For a warning: its code, as in `warning_codes`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub code: Option<WarningKind>,
+    /// For a problem: the invalid field, if the node names one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub path: Option<String>,
     /// Whether it belongs among the problems.
     #[serde(skip)]
     pub is_error: bool,
@@ -110,7 +113,7 @@ impl Message {
     }
 
     pub(crate) fn about_file(reason: String) -> Self {
-        Self { source: None, line: 0, item: None, reason, code: None, is_error: false }
+        Self { source: None, line: 0, item: None, reason, code: None, path: None, is_error: false }
     }
 
     pub(crate) fn new(source: Option<&str>, finding: Finding) -> Self {
@@ -121,6 +124,7 @@ impl Message {
             item: title,
             reason: message,
             code: None,
+            path: None,
             is_error,
         }
     }
@@ -212,7 +216,8 @@ impl Report {
             let is_here = |sheet: &SheetReading| {
                 problem.source.as_ref().is_none_or(|name| *name == sheet.name)
             };
-            let is_explained = problem.reason.contains("start_date") && sheets.iter().any(is_here);
+            let lacks_start = problem.path.as_deref() == Some("start_date");
+            let is_explained = lacks_start && sheets.iter().any(is_here);
             !is_explained
         });
 

@@ -131,13 +131,14 @@ impl Spreadsheet<'_> {
         let mut table = Table::new(sheet, self.layout, self.options);
         let missing =
             table.as_ref().map(|table| missing_columns(table, self.layout)).unwrap_or_default();
+        let is_withheld = table.is_some() && !is_hidden && revision.withholds(&name);
 
         // The reason to skip the sheet. Only a hidden sheet can be empty here, and so have no table.
         let skipped = match &table {
             _ if !is_selected => Some("not selected".to_owned()),
             None => Some("hidden".into()),
             Some(_) if is_hidden => Some("hidden".into()),
-            Some(_) if revision.withholds(&name) => Some(NEW_SHEET.into()),
+            Some(_) if is_withheld => Some(NEW_SHEET.into()),
             Some(table) => self.check_columns(table, &missing),
         };
         match (&skipped, &mut table) {
@@ -164,6 +165,7 @@ impl Spreadsheet<'_> {
         self.readings.push(SheetReading {
             name,
             skipped,
+            deselected: !is_selected || is_withheld,
             columns,
             meanings,
             ..SheetReading::default()

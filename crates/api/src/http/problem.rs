@@ -94,6 +94,15 @@ impl Problem {
         &self.detail
     }
 
+    /// The invalid field, if the problem is about one.
+    #[cfg(feature = "add-ons")]
+    pub(crate) fn path(&self) -> Option<&str> {
+        match &self.more {
+            Some(Extra::Path(path)) => Some(path),
+            _ => None,
+        }
+    }
+
     pub(crate) fn with_detail(self, detail: String) -> Self {
         Self { detail, ..self }
     }

@@ -157,3 +157,12 @@ fn a_renumbered_row_does_not_bring_its_erased_record_back() {
         assert_asks(&node, &overwriting, &file("P-7"), "restores_erased", "it was erased");
     }
 }
+
+#[test]
+fn a_preview_lists_the_choices_that_its_refused_rows_need() {
+    let node = TestNode::start();
+    let file = b"ID,Title,Start,Status\nA,Dogs,2020-01-01,Parked\nB,Cats,2020-01-01,Parked\nC,Owls,2020-01-01,Active";
+    let preview = upload(&node, "policies?preview=true", file).json();
+    assert_eq!(preview["sheets"][0]["undecided_statuses"], json!(["Parked"]));
+    assert_eq!(preview["sheets"][0]["undecided_columns"], json!([]));
+}

@@ -10,6 +10,7 @@ use super::{NO_END, PolicyRowReader, day, is_amendment};
 use crate::dates::{DateOrder, Written};
 use crate::item::Item;
 use crate::mapping::{REPEALED, STATUS};
+use crate::reading::Choice;
 use crate::status::{Question, Status, denies_adoption};
 use crate::table::columns::{Column, is_status_column};
 use crate::table::{Cell, Row, RowError};
@@ -44,7 +45,8 @@ impl PolicyRowReader<'_> {
             return Ok(status);
         }
         if let Some(cell) = unknown {
-            return Err(cell.error(&format!("is not a clear status; {}", remedy(cell.text))));
+            let error = cell.error(&format!("is not a clear status; {}", remedy(cell.text)));
+            return Err(error.asking_for(Choice::Status(cell.text.into())));
         }
         if row.table.columns.is_export || is_amendment(row) || self.is_over(row) {
             return Ok(Status::Current);
@@ -150,7 +152,8 @@ impl PolicyRowReader<'_> {
                         "is listed under {title:?}, which may be its status; {}",
                         remedy(title)
                     );
-                    return Err(row.require("policy_id")?.error(&problem));
+                    let error = row.require("policy_id")?.error(&problem);
+                    return Err(error.asking_for(Choice::Status(title.into())));
                 }
                 (None, _) => {}
             }
@@ -220,7 +223,8 @@ fn check_answers(row: &Row<'_>) -> Result<(), RowError> {
                 "enter Yes or No, or ignore the column with --column \"{}=text\"",
                 column.name
             );
-            return Err(row.empty_cell(Some(column), &remedy));
+            let error = row.empty_cell(Some(column), &remedy);
+            return Err(error.asking_for(Choice::Column(column.name.clone())));
         }
     }
     Ok(())

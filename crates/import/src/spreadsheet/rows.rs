@@ -102,6 +102,9 @@ impl<'a> RowReader<'a> {
                 Err(error) => {
                     output.summary.note_row(None);
                     findings.push(Finding::error(row.number(), error.to_string()));
+                    if let Some(choice) = error.choice {
+                        reading.ask_for(choice);
+                    }
                 }
             }
         }

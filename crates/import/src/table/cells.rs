@@ -14,7 +14,7 @@ use super::sheet::{Cells, Content, letters};
 use crate::clock::{self, Clock};
 use crate::dates::SERIAL_DAYS;
 use crate::mapping::SKIP;
-use crate::reading::typed_name;
+use crate::reading::{Choice, typed_name};
 
 /// The errors that spreadsheets show in place of a formula's value, in English, German, French and Spanish.
 const FORMULA_ERRORS: &str = "#N/A #REF! #VALUE! #DIV/0! #NAME? #NULL! #NUM! #SPILL! #CALC! #DATA! #ERROR! \
@@ -27,6 +27,15 @@ pub(crate) struct RowError {
     row: usize,
     column: String,
     problem: String,
+    /// What the user can choose, so that the row is read.
+    pub(crate) choice: Option<Choice>,
+}
+
+impl RowError {
+    /// The same error, which a choice would end.
+    pub(crate) fn asking_for(self, choice: Choice) -> Self {
+        Self { choice: Some(choice), ..self }
+    }
 }
 
 /// One row below the header.
@@ -67,6 +76,7 @@ impl<'a> Row<'a> {
             row: self.number(),
             column: column.map(Column::label).unwrap_or_default(),
             problem: format!("the cell is empty; {remedy}"),
+            choice: None,
         }
     }
 
@@ -132,7 +142,7 @@ impl<'a> Cell<'a> {
             }
             _ => format!("choose with --column \"{name}={field}\" or text"),
         };
-        self.error(&format!("may be the row's {field}; {remedy}"))
+        self.error(&format!("may be the row's {field}; {remedy}")).asking_for(Choice::Column(name))
     }
 
     pub(crate) fn column(self) -> Option<&'a Column> {
@@ -260,6 +270,6 @@ impl<'a> Cell<'a> {
     }
 
     fn problem(self, problem: String) -> RowError {
-        RowError { row: self.row, column: self.table.label(self.index), problem }
+        RowError { row: self.row, column: self.table.label(self.index), problem, choice: None }
     }
 }

@@ -35,13 +35,11 @@
   let isImporting = $state(false);
   let isDragging = $state(false);
   const result = $derived(imported ?? preview);
-  /** A rare choice is offered once a message names its flag. */
-  const isOffered = (flag: string) => !!preview && [...preview.problems, ...preview.warnings].some(({ reason }) => reason.includes(flag));
+  /** The rare choices are offered once the preview has something that one of them may settle. */
+  const hasDoubts = $derived(!!preview && [...preview.problems, ...preview.warnings, ...(preview.unconfirmed ?? [])].length > 0);
+  const hasPolicyDoubts = $derived(hasDoubts && options.subject === 'policies');
 
-  /** The values or columns whose meanings the refused rows ask for. */
-  const askedFor = (flag: RegExp) => (preview?.problems ?? []).flatMap(({ reason }) => flag.exec(reason)?.[1] ?? []);
-  const statuses = $derived([...new Set([...Object.keys(choices.statuses), ...askedFor(/--status "(.*)=(?:current|confirmed)"/s)])]);
-  const undecidedColumns = $derived(askedFor(/--column "(.*)=\w+"/s));
+  const statuses = $derived([...new Set([...Object.keys(choices.statuses), ...(preview?.sheets ?? []).flatMap((sheet) => sheet.undecided_statuses)])]);
   const statusNames = $derived(
     options.subject === 'events'
       ? { current: t.policies.statuses.confirmed, draft: t.policies.statuses.tentative, ended: t.policies.statuses.cancelled }
@@ -98,7 +96,7 @@
 
   /** Selecting one sheet deselects those that are not listed, so all are. */
   function selectSheet(name: string, isRead: boolean) {
-    choices.sheets = { ...Object.fromEntries(sheets.map((sheet) => [sheet.name, !/^(not selected|it is new)/.test(sheet.skipped ?? '')])), ...choices.sheets, [name]: isRead };
+    choices.sheets = { ...Object.fromEntries(sheets.map((sheet) => [sheet.name, !sheet.deselected])), ...choices.sheets, [name]: isRead };
   }
 
   async function confirm() {
@@ -182,17 +180,17 @@
   {#if file && /\.xlsx$/i.test(file.name)}
     <label><input type="checkbox" bind:checked={choices.includesHidden} /> {t.importing.includeHidden}</label>
   {/if}
-  {#if choices.isSameList || isOffered('--same-list')}
+  {#if choices.isSameList || hasDoubts}
     <label><input type="checkbox" bind:checked={choices.isSameList} /> {t.importing.sameList}</label>
   {/if}
-  {#if choices.amends || isOffered('--amend')}
+  {#if choices.amends || hasPolicyDoubts}
     <label><input type="checkbox" bind:checked={choices.amends} /> {t.importing.amend}</label>
   {/if}
-  {#if choices.idPrefix || isOffered('--id-prefix')}
+  {#if choices.idPrefix || hasPolicyDoubts}
     <label for="{id}-prefix">{t.importing.idPrefix}</label>
     <input id="{id}-prefix" value={choices.idPrefix} onchange={({ currentTarget }) => (choices.idPrefix = currentTarget.value)} />
   {/if}
-  {#if choices.changedIds || isOffered('--changed-ids')}
+  {#if choices.changedIds || hasDoubts}
     <label for="{id}-ids">{t.importing.changedIds}</label>
     <select id="{id}-ids" bind:value={choices.changedIds}>
       <option value="">{t.importing.meanings.skip}</option>
@@ -219,7 +217,7 @@
   {/if}
 </fieldset>
 {#each sheets as sheet (sheet.name)}
-  <ImportSheet {sheet} {undecidedColumns} disabled={isImporting || !file} oncolumn={(column, meaning) => (choices.columns[column] = meaning)} onsheet={(isRead) => selectSheet(sheet.name, isRead)} />
+  <ImportSheet {sheet} disabled={isImporting || !file} oncolumn={(column, meaning) => (choices.columns[column] = meaning)} onsheet={(isRead) => selectSheet(sheet.name, isRead)} />
 {/each}
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
 <div role="status">

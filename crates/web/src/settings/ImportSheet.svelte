@@ -5,13 +5,11 @@
 
   interface Props {
     sheet: ImportSheet;
-    /** The names of the columns that need the user's choice, even if it is their present meaning. */
-    undecidedColumns: string[];
     disabled: boolean;
     oncolumn: (column: string, meaning: string) => void;
     onsheet: (isRead: boolean) => void;
   }
-  let { sheet, undecidedColumns, disabled, oncolumn, onsheet }: Props = $props();
+  let { sheet, disabled, oncolumn, onsheet }: Props = $props();
   const id = $props.id();
   const fields = $derived([...new Set(sheet.preview.flatMap((row) => Object.keys(row)))]);
   const orders = { mdy: t.importing.monthFirst, dmy: t.importing.dayFirst, ymd: t.importing.yearFirst };
@@ -27,8 +25,8 @@
   {/if}
   {#each sheet.columns as column (column.letter)}
     <label for="{id}-{column.letter}">{column.letter}: {column.name} {column.hidden ? t.importing.hidden : ''}</label>
-    <select id="{id}-{column.letter}" value={undecidedColumns.includes(column.name) ? '' : column.meaning} disabled={column.hidden} onchange={({ currentTarget }) => oncolumn(key(column), currentTarget.value)}>
-      {#if undecidedColumns.includes(column.name)}<option value="" disabled>{t.importing.noOwner}</option>{/if}
+    <select id="{id}-{column.letter}" value={sheet.undecided_columns.includes(column.name) ? '' : column.meaning} disabled={column.hidden} onchange={({ currentTarget }) => oncolumn(key(column), currentTarget.value)}>
+      {#if sheet.undecided_columns.includes(column.name)}<option value="" disabled>{t.importing.noOwner}</option>{/if}
       {#each sheet.meanings as meaning (meaning)}<option value={meaning}>{label(meaning)}</option>{/each}
     </select>
   {/each}

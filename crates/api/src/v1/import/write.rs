@@ -88,7 +88,9 @@ async fn write_batch(
                 count(&mut report, &place, imported);
             }
             Err(problem) if concerns_one_item(&problem) => {
-                report.problems.push(Message { reason: problem.detail().to_owned(), ..place });
+                let reason = problem.detail().to_owned();
+                let path = problem.path().map(str::to_owned);
+                report.problems.push(Message { reason, path, ..place });
             }
             Err(problem) => {
                 first_failure.get_or_insert((place.line, problem));
@@ -168,8 +170,15 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, ItemImport) {
         }
     };
 
-    let place =
-        Message { source, line, item: name, reason: String::new(), code: None, is_error: false };
+    let place = Message {
+        source,
+        line,
+        item: name,
+        reason: String::new(),
+        code: None,
+        path: None,
+        is_error: false,
+    };
     let predictions = Predictions::default();
     (place, ItemImport { item: Box::new(item), dry_run: false, predictions, context })
 }

@@ -427,6 +427,7 @@ impl Job<'_> {
                     item: None,
                     reason: error.to_string(),
                     code: None,
+                    path: None,
                     is_error: true,
                 });
                 return Ok(());
