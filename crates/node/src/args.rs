@@ -12,6 +12,7 @@ mod help;
 mod import;
 mod member_address;
 mod members;
+pub(crate) mod node_clock;
 mod period;
 mod policy_terms;
 mod proxy;

@@ -61,19 +61,18 @@ fn run(args: Vec<OsString>) -> ExitCode {
     }
 }
 
-/// Parses the arguments. Only the node knows which day `today` is, and the first pass finds that node.
+/// Parses the arguments, and again with the node's clock if one of them depends on it.
 fn parse(arguments: Vec<OsString>) -> anyhow::Result<Cli> {
     let cli = config::parse(arguments.clone())?;
-    if !arguments.iter().skip(1).any(|argument| args::has_relative_day(&argument.to_string_lossy()))
-    {
+    if !args::node_clock::is_wanted() {
         return Ok(cli);
     }
 
     let dir = cli.dir.clone().or_else(|| default_dir().ok());
-    let Some(today) = dir.and_then(|dir| calls::office_zone::network_day(&dir)) else {
+    let Some(clock) = dir.and_then(|dir| calls::office_zone::node_clock(&dir)) else {
         return Ok(cli);
     };
-    args::set_network_day(today);
+    args::node_clock::set(clock);
     Ok(config::parse(arguments)?)
 }
 

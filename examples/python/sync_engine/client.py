@@ -476,7 +476,7 @@ class SyncEngine:
     ) -> tuple[PolicyReport, ...]:
         """Returns the evidence for one policy or for all, by version and office.
 
-        `as_of` is a datetime with a time zone, or a date, which ends in UTC.
+        `as_of` is a datetime with a time zone, or a date in the network's time zone.
         """
         query = _query(policy=policy_id, as_of=as_of)
         report = self._transport.request("GET", f"/v1/report?{query}")

@@ -332,6 +332,23 @@ fn the_command_line_reads_times_in_the_offices_zone() {
 }
 
 #[test]
+fn a_point_in_history_is_the_offices() {
+    let cluster = honolulu();
+    let node = &cluster.nodes[0];
+    write(node, "PUT", "e", json!({ "title": "Review", "start": at_nine() }));
+    let exists = |point: String| {
+        let args = ["event", "show", "e", "--as-of", &point];
+        on_utc().says(node.dir(), &args).unwrap().status == 0
+    };
+
+    // Read in UTC, Honolulu's current time would be ten hours ago.
+    let now = jiff::Timestamp::now().in_tz(HONOLULU).unwrap().datetime();
+    assert!(exists(now.strftime("%FT%R").to_string()));
+    assert!(!exists(now.strftime("%FT%RZ").to_string()));
+    assert!(exists(now.date().to_string()));
+}
+
+#[test]
 fn the_command_line_uses_its_shells_zone_if_the_office_has_none() {
     let cluster = Cluster::found(&on_utc(), "Core").unwrap();
     let said =

@@ -36,7 +36,7 @@ fn wrong_usage_has_status_2_and_says_what_is_right() {
         ("event add --title A --start soon", "2024-04-01"),
         ("event edit a title", "PATH=VALUE"),
         ("conflicts resolve a", "--keep"),
-        ("report --as-of lately", "a date or a UTC date and time"),
+        ("report --as-of lately", "a date, or a date and time"),
         ("status --loud", "--loud"),
     ] {
         let args: Vec<&str> = line.split_whitespace().collect();

@@ -403,7 +403,7 @@ responses! {
 pub(crate) struct ReadQuery {
     /// The version of policies. The default is the working copy.
     version: Option<Version>,
-    /// The working copy at an earlier point: the entry hash of an edit in the event's history, a day, or an RFC 3339 time.
+    /// The working copy at an earlier point: the entry hash of an edit in the event's history, the end of the office's day, or an RFC 3339 time.
     #[schemars(example = &"2024-04-01T09:00:00Z")]
     as_of: Option<String>,
 }
@@ -422,7 +422,7 @@ pub(crate) async fn read(
         (None, version) => event(&app, uid, version).await?,
         (Some(as_of), Version::Working) => {
             let scope = ReadScope::One(uid);
-            let as_of = report::as_of(&as_of)?;
+            let as_of = report::as_of_in(&app.zone, &as_of)?;
             app.handle
                 .read_planned(scope, move |plan, disk| earlier::event_as_of(plan, disk, &as_of))
                 .await?
@@ -483,7 +483,7 @@ pub(crate) async fn history(
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct RestoreEventBody {
-    /// The entry hash of an edit in the event's history, a day, or an RFC 3339 time.
+    /// The entry hash of an edit in the event's history, the end of the office's day, or an RFC 3339 time.
     #[schemars(example = &"2024-04-01T09:00:00Z")]
     as_of: String,
     /// The fields to restore, as JSON Pointers without the leading slash, such as
@@ -505,7 +505,7 @@ pub(crate) async fn restore(
     Precondition(condition): Precondition,
     JsonBody(RestoreEventBody { as_of, fields, reason }): JsonBody<RestoreEventBody>,
 ) -> Result<WriteResult, Problem> {
-    let restore = Restore { uid, as_of: report::as_of(&as_of)?, fields, condition };
+    let restore = Restore { uid, as_of: report::as_of_in(&app.zone, &as_of)?, fields, condition };
     let reason = effects::reason(reason.as_deref())?;
     mode.result(mode.write(&app, restore, reason.into()).await?)
 }

@@ -3,13 +3,13 @@
 use axum::{Extension, Json};
 use fasti_base::error::CommandError;
 use fasti_base::warning::{Warning, WarningLists};
+use fasti_calendar::Zone;
 use fasti_model::command::{Members, RecordView};
 use fasti_model::lists::Page;
 use fasti_query::RECORDS_MAX;
 use fasti_replication::statement::Role;
 use jiff::ToSpan as _;
 use jiff::civil::Date;
-use jiff::tz::TimeZone;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -27,10 +27,10 @@ pub(crate) struct RecordsQuery {
     /// A name, an email address or a user's ID.
     #[schemars(length(min = 2))]
     person: String,
-    /// Only records written on or after this day (UTC).
+    /// Only records written on or after this day at the office.
     #[schemars(extend("format" = "date"))]
     from: Option<String>,
-    /// Only records written on or before this day (UTC).
+    /// Only records written on or before this day at the office.
     #[schemars(extend("format" = "date"))]
     to: Option<String>,
     /// The maximum number of records.
@@ -62,9 +62,9 @@ fn day(text: Option<String>) -> Result<Option<Date>, Problem> {
     day.map_err(|_| Problem::malformed("from and to must be dates such as 2024-04-01"))
 }
 
-/// The start of a day in UTC, in Unix milliseconds.
-fn begin(day: Date) -> i64 {
-    TimeZone::UTC.to_timestamp(day.at(0, 0, 0, 0)).map_or(i64::MAX, |at| at.as_millisecond())
+/// The start of a day, in Unix milliseconds.
+fn begin(zone: &Zone, day: Date) -> i64 {
+    zone.to_timestamp(day.at(0, 0, 0, 0)).map_or(i64::MAX, |at| at.as_millisecond())
 }
 
 pub(super) fn check_person(person: &str) -> Result<(), CommandError> {
@@ -96,8 +96,8 @@ pub(crate) async fn read(
     Query(RecordsQuery { person, from, to, limit, after }): Query<RecordsQuery>,
 ) -> Result<(Extension<Did>, Json<PersonRecords>), Problem> {
     check_person(&person)?;
-    let from = day(from)?.map_or(i64::MIN, begin);
-    let to = day(to)?.map_or(i64::MAX, |day| begin(day.saturating_add(1.day())) - 1);
+    let from = day(from)?.map_or(i64::MIN, |day| begin(&app.zone, day));
+    let to = day(to)?.map_or(i64::MAX, |day| begin(&app.zone, day.saturating_add(1.day())) - 1);
     let paging = Paging::new(limit, after);
     let limit = paging.limit(RECORDS_MAX)?.unwrap_or(RECORDS_MAX);
     let skip: usize = paging.position()?.unwrap_or_default();

@@ -290,7 +290,7 @@ pub(crate) async fn policies_as_of(app: &AppState, text: Option<&str>) -> Result
 }
 
 /// Like [`as_of`], with a day that ends in this zone.
-fn as_of_in(zone: &Zone, text: &str) -> Result<AsOf, Problem> {
+pub(crate) fn as_of_in(zone: &Zone, text: &str) -> Result<AsOf, Problem> {
     let last_day = day("as_of", Some(text.to_owned())).ok().flatten();
     let next_day = last_day.and_then(|day| day.tomorrow().ok());
     match next_day.and_then(|day| zone.to_timestamp(day.into())) {
@@ -300,7 +300,7 @@ fn as_of_in(zone: &Zone, text: &str) -> Result<AsOf, Problem> {
 }
 
 /// Parses entry hashes, a day in UTC, or a time. A day, a minute and a second each mean their end.
-pub(crate) fn as_of(text: &str) -> Result<AsOf, Problem> {
+fn as_of(text: &str) -> Result<AsOf, Problem> {
     if let Ok(at) = text.parse::<Timestamp>() {
         return Ok(AsOf::Time(at.as_millisecond() + unstated_milliseconds(text)));
     }

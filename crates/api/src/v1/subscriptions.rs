@@ -25,6 +25,7 @@ use axum::{Extension, Json};
 use fasti_base::error::CommandError;
 use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_base::warning::{Warning, WarningListsIfAny};
+use fasti_calendar::Zone;
 use fasti_model::command::{self, EditSubscription, SubscriptionView, Subscriptions, Unsubscribe};
 use fasti_model::systems::{
     Direction, Format, NewSubscription, Secret, Start, SubscriptionEdit, Target,
@@ -34,7 +35,6 @@ use fasti_replication::notice::systems::{Filter, SystemState};
 use fasti_webhook::Secret as Key;
 use jiff::Timestamp;
 use jiff::civil::{Date, Time};
-use jiff::tz::TimeZone;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
@@ -261,7 +261,7 @@ async fn parse(app: &AppState, body: SubscribeBody) -> Result<NewSubscription, P
         name: body.name,
         target,
         filter: names.resolve(filter, &Filter::default())?,
-        start: parse_start(body.start.as_deref())?,
+        start: parse_start(&app.zone, body.start.as_deref())?,
         secret: Secret(secret.into_bytes()),
     })
 }
@@ -289,25 +289,25 @@ fn new_secret() -> Result<Key, Problem> {
     Ok(Key::new(bytes))
 }
 
-/// Parses `now`, `beginning`, a day in UTC or a timestamp.
-fn parse_start(text: Option<&str>) -> Result<Start, Problem> {
+/// Parses `now`, `beginning`, a day in `zone` or a timestamp.
+fn parse_start(zone: &Zone, text: Option<&str>) -> Result<Start, Problem> {
     match text {
         None => Ok(Start::default()),
         Some("now") => Ok(Start::Now),
         Some("beginning") => Ok(Start::Beginning),
-        Some(text) => moment("start", text).map(Start::Time),
+        Some(text) => moment(zone, "start", text).map(Start::Time),
     }
 }
 
-/// Parses the field `name` as a timestamp or as the start of a day in UTC. Returns Unix milliseconds.
-fn moment(name: &str, text: &str) -> Result<i64, Problem> {
+/// Parses the field `name` as a timestamp or as the start of a day in `zone`. Returns Unix milliseconds.
+fn moment(zone: &Zone, name: &str, text: &str) -> Result<i64, Problem> {
     if let Ok(at) = text.parse::<Timestamp>() {
         return Ok(at.as_millisecond());
     }
 
     if text.len() == "2024-04-01".len()
         && let Ok(day) = text.parse::<Date>()
-        && let Ok(at) = TimeZone::UTC.to_timestamp(day.to_datetime(Time::midnight()))
+        && let Some(at) = zone.to_timestamp(day.to_datetime(Time::midnight()))
     {
         return Ok(at.as_millisecond());
     }

@@ -261,7 +261,7 @@ pub enum EventCall {
     Show {
         /// The event UID
         uid: String,
-        /// Show an earlier version: a date (end of day, UTC), a UTC date-time, or an entry from `fasti event history`
+        /// Show an earlier version: a date (end of the office's day), a date-time at the office, or an entry from `fasti event history`
         #[arg(long, value_name = "WHEN")]
         as_of: Option<AsOf>,
     },
@@ -605,7 +605,7 @@ pub enum ReportCall {
 pub struct RestoreEventArgs {
     /// The event UID
     pub uid: String,
-    /// The version to restore: a date (end of day, UTC), a UTC date-time, or an entry from `fasti event history`
+    /// The version to restore: a date (end of the office's day), a date-time at the office, or an entry from `fasti event history`
     #[arg(long, value_name = "WHEN")]
     pub as_of: AsOf,
     /// Restore only this field and its subfields (repeatable) [default: all fields]
@@ -629,7 +629,7 @@ pub struct ReportArgs {
     /// Report on one policy [default: all policies]
     #[arg(long)]
     pub policy: Option<String>,
-    /// As known then: ignore everything entered after a date (end of day in the network's time zone), a UTC date-time, or comma-separated entry hashes [default: now]
+    /// As known then: ignore everything entered after a date (end of day in the network's time zone), a date-time at the office, or comma-separated entry hashes [default: now]
     #[arg(long, value_name = "WHEN")]
     pub as_of: Option<AsOf>,
     /// The output format
@@ -703,7 +703,7 @@ pub struct VerifyArgs {
     /// With --schedule: only this policy
     #[arg(long, requires = "schedule")]
     pub policy: Option<String>,
-    /// With --schedule: as known then, which ignores everything entered after a date (end of day in the network's time zone), a UTC date-time, or comma-separated entry hashes
+    /// With --schedule: as known then, which ignores everything entered after a date (end of day in the network's time zone), a date-time at the office, or comma-separated entry hashes
     #[arg(long, value_name = "WHEN", requires = "schedule")]
     pub as_of: Option<AsOf>,
     /// With --schedule: only the policies that are in force or suspended on this day

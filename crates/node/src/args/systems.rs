@@ -65,7 +65,7 @@ pub struct SystemArgs {
     /// Treat the target as this room's calendar: it receives the room's bookings, and events created there book the room
     #[arg(long, value_name = "NAME", conflicts_with = "approved")]
     pub room: Option<String>,
-    /// The existing events to deliver: now (none), beginning (all), or those changed since a UTC date or date-time. The default is
+    /// The existing events to deliver: now (none), beginning (all), or those changed since a date or date-time at the office. The default is
     /// all that have not ended, and now for mail
     #[arg(long, value_name = "WHEN")]
     pub from: Option<Moment>,
@@ -244,7 +244,7 @@ pub struct ReplayArgs {
     /// Send a cancellation of an event that this node does not have, such as one lost in a restore
     #[arg(long, requires = "event", conflicts_with_all = ["since", "from", "to"])]
     pub cancel_unknown: bool,
-    /// Replay all events that changed or were delivered since a UTC date or date-time, or since the beginning, even if they were confirmed
+    /// Replay all events that changed or were delivered since a date or date-time at the office, or since the beginning, even if they were confirmed
     #[arg(long, value_name = "WHEN", conflicts_with_all = ["from", "to"])]
     pub since: Option<Moment>,
     /// Replay only failed and dead deliveries queued at or after this time

@@ -95,7 +95,7 @@ pub struct TermsQueryArgs {
     /// An office's name or key [default: this office]
     #[arg(long)]
     pub(crate) office: Option<String>,
-    /// As known then: ignore everything entered after this day in the network's time zone, or this time in UTC
+    /// As known then: ignore everything entered after this day in the network's time zone, or this time at the office
     #[arg(long, value_name = "WHEN")]
     pub(crate) as_of: Option<AsOf>,
 }

@@ -2,7 +2,6 @@
 
 use std::fmt;
 use std::str::FromStr;
-use std::sync::OnceLock;
 
 use fasti_dates::Written;
 use jiff::civil::{Date, DateTime, Time};
@@ -10,11 +9,7 @@ use jiff::fmt::friendly::{Spacing, SpanPrinter};
 use jiff::tz::{Offset, TimeZone, TimeZoneDatabase};
 use jiff::{Span, SpanRelativeTo, Timestamp, ToSpan as _};
 
-/// The words for days, each with its distance from today.
-const RELATIVE_DAYS: [(&str, i8); 3] = [("yesterday", -1), ("today", 0), ("tomorrow", 1)];
-
-/// Today in the network's time zone, for [`day`]. Clap's parsers take no context.
-static NETWORK_DAY: OnceLock<Date> = OnceLock::new();
+use super::node_clock;
 
 /// A duration, such as `30m`, `1h30m` or `7d`; `PT1H30M` (ISO 8601) means the same as `1h30m`.
 #[derive(Clone, Copy, Debug)]
@@ -302,7 +297,8 @@ impl FromStr for Local {
 
         // A relative day is replaced with its date, so that the rest parses as usual.
         let (word, rest) = text.trim().split_once(' ').unwrap_or((text.trim(), ""));
-        let relative = RELATIVE_DAYS.into_iter().find(|(name, _)| word.eq_ignore_ascii_case(name));
+        let relative = [("yesterday", -1), ("today", 0), ("tomorrow", 1)];
+        let relative = relative.into_iter().find(|(name, _)| word.eq_ignore_ascii_case(name));
         let (text, anchor) = match relative {
             Some((_, days)) => (
                 format!("{} {rest}", today.saturating_add(days.days())),
@@ -353,25 +349,12 @@ fn fraction(text: &str) -> Option<i32> {
 pub fn day(text: &str) -> Result<Date, String> {
     let local = text.parse().ok().filter(Local::is_day);
     let local = local.ok_or("expected a day such as 2024-04-01")?;
-    Ok(match (local.anchor, NETWORK_DAY.get()) {
-        (Anchor::DaysFromToday(days), Some(today)) => today.saturating_add(days.days()),
-        _ => local.day(),
-    })
+    let Anchor::DaysFromToday(days) = local.anchor else { return Ok(local.day()) };
+    Ok(node_clock::policy_day().map_or(local.day(), |today| today.saturating_add(days.days())))
 }
 
-/// Whether an argument may have a day such as `today`.
-pub(crate) fn has_relative_day(argument: &str) -> bool {
-    let argument = argument.to_ascii_lowercase();
-    RELATIVE_DAYS.iter().any(|(word, _)| argument.contains(word))
-}
-
-/// Makes [`day`] count from this day.
-pub(crate) fn set_network_day(today: Date) {
-    NETWORK_DAY.get_or_init(|| today);
-}
-
-/// A point in the network's history: `now`, `beginning`, a day, or a time such as `2024-04-01T09:00`. It is in UTC
-/// unless it has an offset.
+/// A point in the network's history: `now`, `beginning`, a day, or a time such as `2024-04-01T09:00`. Without an offset,
+/// it is in the office's time zone, or else in UTC.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Moment(String);
 
@@ -392,16 +375,15 @@ impl FromStr for Moment {
         if let Ok(at) = text.parse::<Timestamp>() {
             return Ok(Self(at.to_string()));
         }
-        match text.parse::<Local>().map(|local| local.in_zone(&TimeZone::UTC)) {
-            Ok(day) if day.is_day() => Ok(Self(day.text)),
-            Ok(at) => {
-                Ok(Self(at.start(&TimeZone::UTC).map_err(|error| error.to_string())?.to_string()))
-            }
-            Err(_) => Err(
-                "expected a date or a UTC date and time, such as 2024-04-01 or 2024-04-01T09:00"
-                    .into(),
-            ),
+        let expected =
+            "expected a date, or a date and time, such as 2024-04-01 or 2024-04-01T09:00";
+        let local: Local = text.parse().map_err(|_| expected)?;
+
+        let zone = node_clock::office_zone();
+        if local.is_day() {
+            return Ok(Self(local.in_zone(&zone).text));
         }
+        Ok(Self(local.start(&zone).map_err(|error| error.to_string())?.to_string()))
     }
 }
 
@@ -427,7 +409,11 @@ impl FromStr for AsOf {
         }
         let Moment(moment) = text.parse()?;
         // The node takes 09:00 for the end of that minute, so the time keeps the precision that was typed.
-        let as_typed = [text.to_owned(), format!("{text}Z")];
+        let offset = match moment.parse().map(|at| node_clock::office_zone().to_offset(at)) {
+            Ok(offset) if !offset.is_zero() => offset.to_string(),
+            _ => "Z".to_owned(),
+        };
+        let as_typed = [text.to_owned(), format!("{text}{offset}")];
         let timestamp = as_typed.into_iter().find(|text| text.parse::<Timestamp>().is_ok());
         Ok(Self(timestamp.unwrap_or(moment)))
     }
@@ -518,7 +504,7 @@ mod tests {
     }
 
     #[test]
-    fn moments_are_in_utc_unless_they_say_where() {
+    fn moments_are_in_utc_without_a_node_or_an_offset() {
         let read = |text: &str| text.parse::<AsOf>().map(|it| it.0);
         assert_eq!(read("2024-05-06").unwrap(), "2024-05-06");
         assert_eq!(read("2024-05-06T09:00").unwrap(), "2024-05-06T09:00Z");

@@ -92,7 +92,7 @@ pub(crate) async fn edit(
         target: new_target,
         filter: Some(filter),
         paused: body.paused,
-        start: parse_start(body.start.as_deref())?,
+        start: parse_start(&app.zone, body.start.as_deref())?,
         secret: None,
     };
     let done = audit::did(describe_edit(&before, &edit));

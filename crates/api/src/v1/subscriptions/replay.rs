@@ -80,7 +80,7 @@ pub(crate) async fn replay(
     let system = ownership::managed(&app, system).await?;
 
     let time = |name: &str, text: Option<String>, default: i64| {
-        text.map_or(Ok(default), |text| moment(name, &text))
+        text.map_or(Ok(default), |text| moment(&app.zone, name, &text))
     };
     let what = match (uid, since) {
         (Some(uid), None) if cancel_unknown => {
@@ -91,7 +91,7 @@ pub(crate) async fn replay(
         (Some(uid), None) => Replayed::Event(uid),
         (None, Some(since)) => Replayed::Since(match since.as_str() {
             "beginning" => i64::MIN,
-            since => moment("since", since)?,
+            since => moment(&app.zone, "since", since)?,
         }),
         (None, None) => {
             Replayed::Dead { from: time("from", from, i64::MIN)?, to: time("to", to, i64::MAX)? }

@@ -48,7 +48,7 @@ const MAIN_PAGE_SECTIONS: [(&str, &[(&str, &str)]); 5] = [
             ("2024-04-01", "A date."),
             (
                 "2024-04-01T09:00",
-                "A date and time in the zone of --time-zone, or else the office's, or else the shell's. Times that select a point in history are in UTC.",
+                "A date and time in the zone of --time-zone, or else the office's, or else the shell's. A point in history is in the office's zone, or else in UTC.",
             ),
             ("America/Denver", "A time zone, by its IANA name."),
         ],

@@ -7,9 +7,11 @@ use std::path::Path;
 use fasti_model::command::PolicySettingsView;
 use jiff::Timestamp;
 use jiff::civil::Date;
+use jiff::tz::TimeZone;
 use serde::Deserialize;
 
 use crate::args::Zone;
+use crate::args::node_clock::NodeClock;
 use crate::cli::client::Client;
 use crate::cli::print::DIM;
 
@@ -77,9 +79,12 @@ pub(super) fn policy_days(client: &Client, zone: &Zone) -> String {
     settings(client).and_then(describe).unwrap_or_default()
 }
 
-/// The current day of policies, if the node in this directory runs.
-pub(crate) fn network_day(dir: &Path) -> Option<Date> {
-    settings(&Client::open(dir).ok()?)?.today.parse().ok()
+/// The clock of the node in this directory, if it runs.
+pub(crate) fn node_clock(dir: &Path) -> Option<NodeClock> {
+    let client = Client::open(dir).ok()?;
+    let policy_day = settings(&client)?.today.parse().ok()?;
+    let office_zone = find(&client).map_or(TimeZone::UTC, |zone| zone.rules());
+    Some(NodeClock { office_zone, policy_day })
 }
 
 fn settings(client: &Client) -> Option<PolicySettingsView> {
