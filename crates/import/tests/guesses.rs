@@ -138,6 +138,18 @@ fn no_sign_that_a_policy_may_be_out_of_force_is_ignored() {
     }
 }
 
+#[test]
+fn a_harmless_column_or_heading_refuses_nothing() {
+    for file in [
+        "ID,Start,Status checked\nA,2020-01-06,2026-11-03",
+        "ID,Start,Status,Training status\nA,2020-01-06,Active,Complete",
+        "ID,Start,End\nRepealed policies,,\nA,2020-01-06,2021-01-31",
+    ] {
+        let (items, messages) = read(file, &policies("UTC")).unwrap();
+        assert_eq!(items.len(), 1, "{messages:?}");
+    }
+}
+
 /// A workbook with one policy, and a third column.
 fn workbook(sheet_name: &str, [name, value]: [&str; 2], is_hidden: bool) -> Vec<u8> {
     let mut workbook = Workbook::new();

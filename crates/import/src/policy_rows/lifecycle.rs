@@ -48,12 +48,14 @@ impl PolicyRowReader<'_> {
             let error = cell.error(&format!("is not a clear status; {}", remedy(cell.text)));
             return Err(error.asking_for(Choice::Status(cell.text.into())));
         }
-        if row.table.columns.is_export || is_amendment(row) || self.is_over(row) {
+        if row.table.columns.is_export || is_amendment(row) {
             return Ok(Status::Current);
         }
 
-        self.check_unread_statuses(row)?;
-        check_answers(row)?;
+        if !self.is_over(row) {
+            self.check_unread_statuses(row)?;
+            check_answers(row)?;
+        }
         let has_own_status = row.with_meanings(&[STATUS]).any(|cell| !cell.is_placeholder());
         if has_own_status { Ok(Status::Current) } else { self.section_status(row) }
     }
@@ -147,6 +149,7 @@ impl PolicyRowReader<'_> {
         for title in row.table.heading_above(row.number()).into_iter().chain([row.table.name()]) {
             match (self.mapping.status(title), Status::of(title)) {
                 (Some(chosen), _) => return Ok(chosen),
+                (None, Some(Status::Ended)) if self.is_over(row) => {}
                 (None, Some(Status::Draft | Status::Ended)) => {
                     let problem = format!(
                         "is listed under {title:?}, which may be its status; {}",

@@ -3,7 +3,7 @@
 //! An unrecognized column has the meaning `text`, and has no effect. It gets [`STATUS`] instead if its name asks a
 //! [`Question`], as Archived does, or if its values are words such as "Repealed".
 
-use super::columns::{Column, Columns, Layout, field_name, key};
+use super::columns::{Column, Columns, Layout, field_name, has_day, key};
 use super::sheet::{Content, Sheet};
 use crate::mapping::{REPEALED, STATUS};
 use crate::status::{Question, Status};
@@ -69,9 +69,9 @@ fn is_status(column: &Column, sheet: &Sheet, has_named_status: bool) -> bool {
         // Beside Status, a column such as Previous Status or Training is probably about something else.
         _ if has_named_status => false,
         Some(Question::IsAdopted | Question::IsDraft) => mostly_has(is_answer),
-        None => {
-            column.suggests_statuses() || mostly_has(|cell| Status::of_whole(&cell.text).is_some())
-        }
+        // Status Date has no statuses.
+        None if column.suggests_statuses() => !mostly_has(|cell| has_day(cell.moment())),
+        None => mostly_has(|cell| Status::of_whole(&cell.text).is_some()),
     }
 }
 

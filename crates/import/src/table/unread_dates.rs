@@ -19,9 +19,9 @@ const PARTS: [[&str; 3]; 5] = [
     ["año", "mes", "día"],
 ];
 /// A column whose name has one of these records a policy's adoption or upkeep, and not its end.
-const UPKEEP: [&str; 13] = [
+const UPKEEP: [&str; 15] = [
     "review", "revis", "updat", "modif", "amend", "creat", "sign", "publi", "approv", "adopt",
-    "issu", "audit", "due",
+    "issu", "audit", "check", "verif", "due",
 ];
 /// The beginnings of the words that make a column's name suggest an end, as in "Actual end" and "Extended to".
 const END_STEMS: [&str; 12] = [
