@@ -208,7 +208,12 @@ fn only_a_confirmation_of_its_kind_excuses_a_rewritten_past() {
     let after = Snapshot::take(&mut world, Core);
 
     let act = Act { policy: "A", yesterday: Some(&yesterday), before: &before, after: &after };
-    let write = Write { act, fields: payload.as_object().unwrap(), old_terms: &Fields::new() };
+    let write = Write {
+        act,
+        fields: payload.as_object().unwrap(),
+        old_terms: &Fields::new(),
+        says_canceled: false,
+    };
     assert_finds(surprises::PAST_STANDING, ["past_changed", "duty_cleared"], |code, findings| {
         let warned =
             json!({ "warnings": ["this changes the past"], "warning_codes": ["past_changed"] });
@@ -231,7 +236,7 @@ fn new_days_for_a_policy_that_stays_canceled_are_found() {
 
         let act = Act { policy: "A", yesterday: None, before: &before, after: &after };
         let fields = payload.as_object().unwrap();
-        Write { act, fields, old_terms: &Fields::new() }.check(findings);
+        Write { act, fields, old_terms: &Fields::new(), says_canceled: false }.check(findings);
     });
 }
 
@@ -286,7 +291,7 @@ fn a_moved_day_excuses_no_effect_of_another_term() {
             let act =
                 Act { policy: "A", yesterday: Some(&yesterday), before: &before, after: &after };
             let fields = payload.as_object().unwrap();
-            Write { act, fields, old_terms: &Fields::new() }.check(findings);
+            Write { act, fields, old_terms: &Fields::new(), says_canceled: false }.check(findings);
         });
     }
 }

@@ -95,6 +95,8 @@ pub(crate) struct Write<'a> {
     pub(crate) fields: &'a Fields,
     /// The terms before the write, today or on the day of `fasti:from`.
     pub(crate) old_terms: &'a Fields,
+    /// Whether the request itself has the policy as canceled, so that its writer expects no reinstatement.
+    pub(crate) says_canceled: bool,
 }
 
 impl Act<'_> {
@@ -320,7 +322,8 @@ impl Write<'_> {
         }
 
         let has_coming_day = DAYS.into_iter().any(|name| self.new_day(name) >= Some(before.today));
-        if has_coming_day && self.act.moves_days() && is_canceled && was_canceled {
+        let stays_canceled = was_canceled && is_canceled && !self.says_canceled;
+        if has_coming_day && self.act.moves_days() && stays_canceled {
             findings.add(STAYS_CANCELED, format!("{:?}", self.fields));
         }
     }

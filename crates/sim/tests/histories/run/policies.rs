@@ -37,6 +37,8 @@ pub(super) struct Change<'a> {
     pub(super) base: Option<Base<'a>>,
     /// Whether it starts or cancels the policy.
     pub(super) sets_status: bool,
+    /// Whether the request itself has the policy as canceled.
+    pub(super) says_canceled: bool,
 }
 
 /// The terms that a system or a client edited.
@@ -67,7 +69,16 @@ impl Run {
         self.note_sent(policy, fields);
         body["time"] = json!(self.time.map(|time| time.to_string()));
         let sets_status = ["policy_start", "policy_cancel"].contains(&kind);
-        let change = Change { by, policy, input: "a publication", fields, base: None, sets_status };
+        let says_canceled = kind == "policy_cancel";
+        let change = Change {
+            by,
+            policy,
+            input: "a publication",
+            fields,
+            base: None,
+            sets_status,
+            says_canceled,
+        };
         let held = filters::newest_terms(&self.world, &uid);
         let send = |run: &mut Self| run.send_publication(by, policy, kind, fields, &body);
         let removed =
@@ -177,6 +188,7 @@ impl Run {
             fields: &changed,
             base,
             sets_status: false,
+            says_canceled: delivery["type"] == "policy_cancel",
         };
         self.change(&change, |run| {
             let response = run.write_policy(by, policy, "POST /v1/publish", &body);
@@ -262,7 +274,15 @@ impl Run {
         // The generator changes one row at a time, but shrinking can merge editions.
         match &changed[..] {
             [(policy, fields)] => drop(self.change(
-                &Change { by, policy, input: IMPORT, fields, base: None, sets_status: false },
+                &Change {
+                    by,
+                    policy,
+                    input: IMPORT,
+                    fields,
+                    base: None,
+                    sets_status: false,
+                    says_canceled: false,
+                },
                 send,
             )),
             _ => drop(send(self)),
@@ -329,6 +349,7 @@ impl Run {
             fields: &fields,
             base: None,
             sets_status: false,
+            says_canceled: body["status"] == "cancelled",
         };
         let mut applied = Fields::new();
         self.change(&change, |run| {
@@ -647,7 +668,13 @@ impl Run {
         let act =
             Act { policy, yesterday: self.yesterday.get(&office), before: &before, after: &after };
         surprises::unless_confirmed(&response, &mut self.findings, |found| {
-            surprises::Write { act, fields: &named, old_terms }.check(found);
+            surprises::Write {
+                act,
+                fields: &named,
+                old_terms,
+                says_canceled: change.says_canceled,
+            }
+            .check(found);
             if is_dated && before.is_adopted(policy) {
                 surprises::amendment([&old, &new], found);
             }
