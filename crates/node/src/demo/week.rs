@@ -122,7 +122,6 @@ pub(crate) fn fill(cluster: &Cluster) -> anyhow::Result<()> {
     let core = &cluster.nodes[0];
     let office = &cluster.nodes[1];
     let (zone, today) = local_day();
-    core.api().send("PATCH", "/v1/policy-settings", &json!({ "time_zone": zone }))?;
     let monday = today - today.weekday().to_monday_zero_offset().days();
     let week = Week { zone, monday };
 
