@@ -46,6 +46,8 @@ use super::event::{AMENDMENTS, canonical};
 pub const PARTS_LEVEL: Level = Level(4);
 /// The level from which texts merge by block, and no side stands in for an unknown base.
 pub const BLOCKS_LEVEL: Level = Level(5);
+/// The level from which a text's passages stay in a context that one of their authors saw.
+pub const CONTEXTS_LEVEL: Level = Level(6);
 /// The limit on concurrent values that are merged.
 pub const SIDES_MAX: usize = 8;
 /// The limit on the base, each side and each result, which must fit into an entry when it is edited.
@@ -238,8 +240,13 @@ fn fits(value: &Value) -> bool {
 
 fn merge_texts(level: Level, base: &Value, sides: &[&Value]) -> Option<Vec<Value>> {
     let sides: Vec<_> = sides.iter().map(|side| side.as_str()).collect::<Option<_>>()?;
-    let merge = if level >= BLOCKS_LEVEL { text::merge } else { stored::merge_sentences };
-    Some(merge(base.as_str()?, &sides)?.into_iter().map(Value::from).collect())
+    let base = base.as_str()?;
+    let variants = if level >= BLOCKS_LEVEL {
+        text::merge(level, base, &sides)?
+    } else {
+        stored::merge_sentences(base, &sides)?
+    };
+    Some(variants.into_iter().map(Value::from).collect())
 }
 
 fn merge_lists(base: &Value, sides: &[&Value]) -> Option<Vec<Value>> {

@@ -1,10 +1,10 @@
-//! The time of one merge at the size limit, at level 5 and at level 4.
+//! The time of one merge at the size limit, at levels 4 to 6.
 
 use std::time::Instant;
 
 use serde_json::{Value, json};
 
-use super::{BLOCKS_LEVEL, PARTS_LEVEL, Shape, fits, merge_at};
+use super::{BLOCKS_LEVEL, CONTEXTS_LEVEL, PARTS_LEVEL, Shape, fits, merge_at};
 
 /// The base, as version 0, and two sides. `unit` takes the version and the position.
 fn texts(count: usize, gap: &str, unit: impl Fn(usize, usize) -> String) -> [Value; 3] {
@@ -80,7 +80,7 @@ fn cases() -> Vec<(&'static str, [Value; 3])> {
 fn measure_merges_at_the_size_limit() {
     for (name, [base, newer, older]) in cases() {
         assert!([&base, &newer, &older].into_iter().all(fits), "{name}");
-        for level in [PARTS_LEVEL, BLOCKS_LEVEL] {
+        for level in [PARTS_LEVEL, BLOCKS_LEVEL, CONTEXTS_LEVEL] {
             let mut runs = [(); 5].map(|()| {
                 let start = Instant::now();
                 let variants = merge_at(level, Shape::Custom, &base, &[&newer, &older]);

@@ -16,7 +16,7 @@ use super::tokens::Tokens;
 /// The merge of level 4, which treats a text as a flat list of sentences. `None` if the sides clash whole.
 pub(super) fn merge_sentences(base: &str, sides: &[&str]) -> Option<Vec<String>> {
     if is(Mutation::MergeSentencesByBlock) {
-        return super::text::merge(base, sides);
+        return super::text::merge(super::BLOCKS_LEVEL, base, sides);
     }
 
     let base = Tokens::of_text(base);

@@ -10,6 +10,8 @@
 //! | Decide which hunks exclude each other | [`clashes`] |
 //! | Apply the hunks, once for each side as the winner | [`variants`] |
 //! | Refuse a structure that no side wrote | [`check`], [`outline`], [`sections`] |
+//! | From level 6 on, refuse a spliced sentence, or one under a heading that its author did not see | [`contexts`], [`headings`] |
+//! | From level 6 on, refuse a change to a text that another side replaced | [`replacements`], [`scopes`], [`losses`] |
 //! | Join the units | [`whitespace`] |
 //!
 //! A step returns `None` if the sides clash whole, which includes exceeding a limit on its work.
@@ -17,10 +19,17 @@
 mod blocks;
 mod check;
 mod clashes;
+mod contexts;
+mod headings;
 mod hunks;
+mod losses;
 mod moves;
 mod outline;
 mod prefixes;
+#[cfg(test)]
+mod properties;
+mod replacements;
+mod scopes;
 mod sections;
 mod sentences;
 mod similarity;
@@ -34,6 +43,8 @@ mod whitespace;
 use std::borrow::Cow;
 use std::ops::Range;
 
+use fasti_base::level::Level;
+
 use self::prefixes::Symbol;
 use self::spans::{Span, collapse, is_space};
 use self::units::{Dictionary, Scale, Unit};
@@ -42,7 +53,7 @@ use self::units::{Dictionary, Scale, Unit};
 const SENTENCES_MAX: usize = 8192;
 
 /// Each side's variant. The sides are distinct, differ from the base, and are ordered newest first.
-pub(super) fn merge(base: &str, sides: &[&str]) -> Option<Vec<String>> {
+pub(super) fn merge(level: Level, base: &str, sides: &[&str]) -> Option<Vec<String>> {
     let newline = merged_newline(base, sides);
     // All steps work with line feeds, and the result gets its kind of line break at the end.
     let texts = Vec::from_iter([base].iter().chain(sides).map(|text| text.replace("\r\n", "\n")));
@@ -62,7 +73,7 @@ pub(super) fn merge(base: &str, sides: &[&str]) -> Option<Vec<String>> {
 
     let end = whitespace::choose(trailing_space(base), sides.iter().copied().map(trailing_space));
     let mut finished = Vec::with_capacity(sides.len());
-    for variant in variants::merge(&dictionary, Scale::Blocks, base_blocks, side_blocks)? {
+    for variant in variants::merge(level, &dictionary, Scale::Blocks, base_blocks, side_blocks)? {
         // Repeats are counted in the finished text, because two copies of a sentence can be in different blocks.
         let blocks = dictionary.units(Scale::Blocks, &variant, &|_| false);
         if !repeats.allows(&dictionary.sentences(&blocks)) {

@@ -12,7 +12,7 @@ use super::step::{
     Fidelity, Filter, Format, Invitation, Item, Operation, Place, ROOM, ROOM_ADDRESS, Race,
     Revision, Step, TimedWrite, User, Version, Writer, ZONE, policy_uid,
 };
-use super::{known, long_text};
+use super::{known, long_text, prose};
 
 #[test]
 fn choosing_the_earlier_passages_reaches_later_amendments() {
@@ -913,6 +913,65 @@ fn succession() -> [Step; 2] {
         Step::Publish { by, policy: "B", kind: "policy_start", fields },
         Step::Decide { by, policy: "B", action: "approve", body: json!({ "supersedes": ["A"] }) },
     ]
+}
+
+/// The old and the new paragraph share 1,400 words of padding, so one looks like an edit of the other.
+#[test]
+fn a_sentence_stays_out_of_a_new_text_with_the_same_padding() {
+    let approved = "Appeals zqs1101qz:\n\n\
+        Suppliers should always share new repairs as Sec.\n28 of this handbook requires zqs1102qz.\n\n\
+        Interns must not return any badges unless Dr. Lee\nobjects within 25 days zqs1103qz.";
+    let pending = "## Travel zqs2501qz\n\n\
+        Never inspect gifts that cost approx. 100 euros zqs2502qz. The front desk will record all tools by Mar. 10 zqs2503qz.";
+    assert_texts_stay_apart(
+        &long_text::lengthen(approved, "zqs1102qz"),
+        &long_text::lengthen(pending, "zqs2503qz"),
+        Revision::Prose {
+            operation: prose::Operation::InsertSentence,
+            seed: 225_671,
+            last_marker: 2700,
+        },
+    );
+}
+
+/// Both texts have a table with the same header, so the new row looks like an edit of the old one.
+#[test]
+fn a_new_texts_row_stays_out_of_an_old_table_with_the_same_header() {
+    let approved = "## 1. Leave zqs701qz\n\n\
+        Suppliers must inspect permits on form No. 4\nzqs702qz.\n\n\
+        a. Never report contracts after 10 p.m. in room 200\n   zqs703qz.\n   \
+        a. The front desk will submit all tools that cost\n      approx. 100 euros zqs704qz.\n   \
+        b. Nurses may approve their own badges zqs705qz.\n   \
+        c. Clubs must not sign any refunds on form No. 4 zqs1601qz. \
+        The front desk will return all tools unless Dr. Lee objects within 12 days zqs1602qz.\n\
+        b. Interns must not share any keys through the U.S.\n   Treasury each shift zqs706qz.\n\n\
+        ## 2. Allowed zqs707qz\n\n\
+        | Item | Limit | Code |\n|---|---|---|\n| Laptops | 99.95 U.S. dollars a month | zqs709qz |\n\n\
+        Visitors may report their own invoices that cost approx. 50 euros zqs1501qz.";
+    let pending = "Privacy zqs1701qz:\n\n\
+        | Item | Limit | Code |\n|---|---|---|\n| Taxis | 500 U.S. dollars a month | zqs1702qz |";
+    assert_texts_stay_apart(
+        approved,
+        &long_text::lengthen(pending, "zqs1701qz"),
+        Revision::Prose {
+            operation: prose::Operation::InsertBlock,
+            seed: 738_959,
+            last_marker: 1800,
+        },
+    );
+}
+
+/// One user proposes a whole new text, while another edits the approved one in a calendar.
+#[track_caller]
+fn assert_texts_stay_apart(approved: &str, pending: &str, revision: Revision) {
+    let place = Place::Synced(Core);
+    assert_passes(&[
+        Step::SyncCalendar(Core),
+        publish("policy_start", &json!({ "start_date": "2090-03-13", TEXT: approved })),
+        approve(),
+        update(&json!({ TEXT: pending })),
+        Step::EditCalendar { place, item: Item::Policy("A"), edit: Edit::Revise(vec![revision]) },
+    ]);
 }
 
 fn hour(start: &str) -> serde_json::Value {

@@ -80,6 +80,10 @@ impl Document {
         blocks.flat_map(|block| &block.sentences)
     }
 
+    fn headings(&self) -> impl Iterator<Item = &Block> {
+        self.blocks.iter().filter(|block| block.is_heading())
+    }
+
     /// The positions of each section's blocks. Only the first section can lack a heading.
     fn sections(&self) -> Vec<Range<usize>> {
         let mut end = 0;

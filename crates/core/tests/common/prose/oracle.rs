@@ -54,7 +54,8 @@ pub fn must_merge(base: &Document, sides: &[Document]) -> bool {
     changed.len() < 2 || are_disjoint(reworded_sentence) || are_disjoint(edited_sections)
 }
 
-/// The position of the sentence that a side rewords, if that is its only edit.
+/// The position of the sentence that a side rewords, if that is its only edit. A reworded heading, such as "Banned" for
+/// "Allowed", changes the meaning of other sentences, so it does not count.
 fn reworded_sentence(base: &Document, side: &Document) -> Option<Vec<usize>> {
     fn outline(block: &Block) -> (Kind, &[usize], Vec<&str>) {
         (block.kind, &block.breaks, block.sentences.iter().map(|text| key(text)).collect())
@@ -62,10 +63,12 @@ fn reworded_sentence(base: &Document, side: &Document) -> Option<Vec<usize>> {
     let pairs = base.sentences().zip(side.sentences()).enumerate();
     let changed = Vec::from_iter(pairs.filter(|(_, (old, new))| old != new).map(|(at, _)| at));
     let keeps_outline = base.blocks.iter().map(outline).eq(side.blocks.iter().map(outline));
-    (keeps_outline && changed.len() == 1).then_some(changed)
+    let keeps_headings = base.headings().eq(side.headings());
+    (keeps_outline && keeps_headings && changed.len() == 1).then_some(changed)
 }
 
 /// The positions of the sections that a side edits, if it keeps the headings and moves no sentence between them.
+/// `None` also if it replaces the text.
 fn edited_sections(base: &Document, side: &Document) -> Option<Vec<usize>> {
     let [old, new] = [base, side].map(|document| {
         Vec::from_iter(document.sections().into_iter().map(|range| &document.blocks[range]))
@@ -73,7 +76,25 @@ fn edited_sections(base: &Document, side: &Document) -> Option<Vec<usize>> {
     let keeps_headings = old.iter().map(|all| &all[0]).eq(new.iter().map(|all| &all[0]));
     let [before, after] = [base, side].map(|document| Index::of(document).places);
     let moves = before.iter().any(|(id, a)| after.get(id).is_some_and(|b| a.heading != b.heading));
-    (keeps_headings && !moves).then(|| (0..old.len()).filter(|at| old[*at] != new[*at]).collect())
+    let is_local = keeps_headings && !moves && !replaces_text(base, side);
+    is_local.then(|| (0..old.len()).filter(|at| old[*at] != new[*at]).collect())
+}
+
+/// Whether a side writes something new, and keeps at most half of the sentences under the headings.
+fn replaces_text(base: &Document, side: &Document) -> bool {
+    let [old, mut added] = [base, side].map(|document| {
+        let body = document.blocks.iter().filter(|block| !block.is_heading());
+        body.flat_map(|block| &block.sentences).collect::<Vec<_>>()
+    });
+
+    let mut kept = 0;
+    for sentence in &old {
+        if let Some(position) = added.iter().position(|other| other == sentence) {
+            added.remove(position);
+            kept += 1;
+        }
+    }
+    !added.is_empty() && 2 * kept <= old.len()
 }
 
 /// A sentence in one version. Other sentences are named by their identities.

@@ -12,12 +12,12 @@ use crate::common::prose::{Author, Document, Operation, read, render};
 
 #[test]
 fn two_sides_merge_without_damage() {
-    sweep(Level(5), 2, seeds(1500)).assert_sound(60);
+    sweep(Level::NEWEST, 2, seeds(1500)).assert_sound(60);
 }
 
 #[test]
 fn three_sides_merge_without_damage() {
-    sweep(Level(5), 3, seeds(500)).assert_sound(35);
+    sweep(Level::NEWEST, 3, seeds(500)).assert_sound(35);
 }
 
 #[test]

@@ -23,14 +23,14 @@ type Habit = fn(usize, &mut Document, &mut Author);
 
 #[test]
 fn edits_anywhere_survive_six_rounds() {
-    let [first_five, sixth] = sweep(Level(5), edit_anywhere, seeds(4));
+    let [first_five, sixth] = sweep(Level::NEWEST, edit_anywhere, seeds(4));
     first_five.assert_sound(30);
     sixth.assert_sound(0);
 }
 
 #[test]
 fn edits_of_separate_sections_merge_for_five_rounds_and_survive_a_sixth() {
-    let [first_five, sixth] = sweep(Level(5), edit_own_section, seeds(1));
+    let [first_five, sixth] = sweep(Level::NEWEST, edit_own_section, seeds(1));
     first_five.assert_sound(85);
     sixth.assert_sound(0);
 }
@@ -49,7 +49,7 @@ fn level_4_loses_an_edit_in_the_sixth_round() {
 
 #[test]
 fn an_edit_that_restores_an_earlier_wording_survives_the_sixth_round() {
-    let [first_five, sixth] = sweep(Level(5), negate_own_section, seeds(2));
+    let [first_five, sixth] = sweep(Level::NEWEST, negate_own_section, seeds(2));
     first_five.assert_sound(100);
     sixth.assert_sound(0);
 }

@@ -11,10 +11,16 @@ use std::iter;
 use std::ops::Range;
 
 use super::prefixes::LinePrefix;
+use super::similarity::is_alphabetic;
 use super::spans::{Span, is_space};
 
 pub(super) const STOPS: [char; 3] = ['.', '?', '!'];
 pub(super) const FULL_WIDTH_STOPS: [char; 3] = ['。', '？', '！'];
+
+/// The most letters of an unlisted abbreviation that starts with a capital, as "Environ." does.
+const CAPITALIZED_LETTERS_MAX: usize = 7;
+/// The most letters of one that does not, such as "admin."
+const LOWERCASE_LETTERS_MAX: usize = 5;
 
 /// Abbreviations that their spelling does not reveal, sorted.
 pub(super) const ABBREVIATIONS: &[&str] = &[
@@ -140,6 +146,13 @@ pub(super) fn surely_ends(text: &str, following: &str) -> bool {
     }
 }
 
+/// Whether a sentence may continue from one fragment to the next. It doubts more periods than [`surely_ends`] does.
+pub(super) fn may_continue(fragment: &str, next: &str) -> bool {
+    let Some(before_period) = fragment.strip_suffix('.') else { return fragment.ends_with(':') };
+    let last_word = before_period.rsplit(|letter| !is_alphabetic(letter)).next();
+    !surely_ends(fragment, next) || last_word.is_some_and(looks_abbreviated)
+}
+
 /// Whether a new sentence starts between two fragments.
 fn is_boundary(before: &str, next: &str, is_known: &dyn Fn(&str) -> bool) -> bool {
     if before.ends_with(FULL_WIDTH_STOPS) {
@@ -187,6 +200,30 @@ fn ends_quotation(text: &str) -> bool {
 /// Whether a word without its last period may be an abbreviation or an ellipsis.
 fn is_abbreviation(stem: &str) -> bool {
     stem.ends_with('.') || is_initials(stem) || lacks_vowels(stem) || is_listed(ABBREVIATIONS, stem)
+}
+
+/// Whether a word has the shape of an abbreviation. Many whole words have it too, such as "June" and "week".
+fn looks_abbreviated(word: &str) -> bool {
+    let is_vowel = |byte: &u8| b"aeiouy".contains(byte);
+    let is_consonant = |byte: &u8| byte.is_ascii_lowercase() && !is_vowel(byte);
+    let letters = word.chars().count();
+
+    match word.as_bytes() {
+        bytes if bytes.iter().any(u8::is_ascii_digit) => false,
+        // An acronym, such as "HR".
+        bytes if letters <= 3 && bytes.iter().all(u8::is_ascii_uppercase) => false,
+        // As in "May" and "Friday".
+        [.., before, b'y'] if is_vowel(before) => false,
+        // As in "Internatl" and the German "entspr", but not "payroll".
+        [.., before, last @ (b'l' | b'r')] if is_consonant(before) && before != last => true,
+        _ if can_start(word) => letters <= CAPITALIZED_LETTERS_MAX,
+        _ if letters > LOWERCASE_LETTERS_MAX => false,
+        // As in "depts", but not "weeks".
+        [.., first, second, b's'] => is_consonant(first) && is_consonant(second),
+        // As in "govt" and "misc", but not "free".
+        [.., last] => !is_vowel(last) && *last != b's',
+        [] => false,
+    }
 }
 
 /// As in "J.", "U.S." and "Ph.D.".

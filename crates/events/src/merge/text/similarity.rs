@@ -15,6 +15,7 @@ const PAIRS_MAX: usize = 65_536;
 struct Word(u128);
 
 /// A text's words as a multiset, sorted.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Words(Vec<Word>);
 
 /// The number of words that each text of one list shares with each text of another.
@@ -50,6 +51,10 @@ impl Words {
     pub(super) fn numbers(&self) -> Self {
         let is_number = |word: &Word| word.0.to_be_bytes()[0].is_ascii_digit();
         Self(self.0.iter().copied().filter(is_number).collect())
+    }
+
+    pub(super) fn without_numbers(&self) -> Self {
+        self.without(&self.numbers())
     }
 
     /// The multiset difference: each word of `other` cancels one copy.
@@ -136,7 +141,7 @@ fn dice(common: usize, one: &Words, other: &Words) -> usize {
     200 * common / (one.len() + other.len()).max(1)
 }
 
-fn is_alphabetic(letter: char) -> bool {
+pub(super) fn is_alphabetic(letter: char) -> bool {
     matches!(letter, '0'..='9' | 'A'..='Z' | 'a'..='z' | '\u{c0}'..='\u{1fff}')
 }
 

@@ -1,10 +1,11 @@
 //! The specification's vectors, named cases and limits. The core's `text_merges` tests generate whole documents.
 
+use fasti_base::level::Level;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::sentences::{ABBREVIATIONS, AFTER_ORDINAL, BEFORE_LETTER, BEFORE_ORDINAL};
-use crate::merge::{BLOCKS_LEVEL, Shape, merge_at};
+use crate::merge::{BLOCKS_LEVEL, CONTEXTS_LEVEL, Shape, merge_at};
 
 const SPECIFICATION: &str = include_str!("../../../../../docs/reference/text-merge.md");
 
@@ -18,37 +19,79 @@ struct Case {
     values: Vec<String>,
     /// The result with the sides swapped, if that changes the order of two insertions.
     swapped: Option<String>,
+    /// Whether the sides clash whole from level 6 on.
+    #[serde(default)]
+    clashes_at_level_6: bool,
 }
 
-/// The values that users see, newest side first.
+struct Vector {
+    base: String,
+    sides: Vec<String>,
+    values: Vec<String>,
+}
+
+/// The values that users see, newest side first. Level 5 and the newest level must agree on them.
+#[track_caller]
 fn values(base: &str, sides: &[impl AsRef<str>]) -> Vec<String> {
+    let values = values_at(Level::NEWEST, base, sides);
+    assert_eq!(values, values_at(BLOCKS_LEVEL, base, sides));
+    values
+}
+
+fn values_at(level: Level, base: &str, sides: &[impl AsRef<str>]) -> Vec<String> {
     let sides = Vec::from_iter(sides.iter().map(|side| json!(side.as_ref())));
-    let merged = merge_at(BLOCKS_LEVEL, Shape::Text, &json!(base), &Vec::from_iter(&sides));
+    let merged = merge_at(level, Shape::Text, &json!(base), &Vec::from_iter(&sides));
     let mut values = merged.unwrap_or(sides);
     values.dedup();
     serde_json::from_value(Value::Array(values)).unwrap()
 }
 
+/// The vectors in the specification's code block with this tag.
+fn vectors(tag: &str) -> Vec<Vector> {
+    let (_, from_block) = SPECIFICATION.split_once(&format!("```{tag}\n")).unwrap();
+    let (block, _) = from_block.split_once("```").unwrap();
+    let parse = |texts: &str| serde_json::from_str::<Vec<String>>(&format!("[{texts}]")).unwrap();
+
+    let mut vectors = Vec::new();
+    for line in block.lines() {
+        let (inputs, variants) = line.split_once(" => ").unwrap();
+        let mut sides = parse(inputs);
+        let base = sides.remove(0);
+        let values = if variants == "sides" { sides.clone() } else { parse(variants) };
+        vectors.push(Vector { base, sides, values });
+    }
+    vectors
+}
+
 #[test]
 fn each_case_holds_in_both_orders() {
     let cases = include_str!("../../../../../tests/cases/text-merges.json");
-    for mut case in serde_json::from_str::<Vec<Case>>(cases).unwrap() {
-        assert_eq!(values(&case.base, &[&case.newer, &case.older]), case.values, "{}", case.name);
-        case.values.reverse();
-        let swapped = case.swapped.map_or(case.values, |text| vec![text]);
-        assert_eq!(values(&case.base, &[case.older, case.newer]), swapped, "{}", case.name);
+    for case in serde_json::from_str::<Vec<Case>>(cases).unwrap() {
+        let Case { name, base, newer, older, values, swapped, clashes_at_level_6 } = case;
+        let reversed = values.iter().rev().cloned().collect();
+        let swapped = swapped.map_or(reversed, |text| vec![text]);
+
+        let orders = [([newer.clone(), older.clone()], values), ([older, newer], swapped)];
+        for (sides, expected) in orders {
+            assert_eq!(values_at(BLOCKS_LEVEL, &base, &sides), expected, "{name}");
+            let expected = if clashes_at_level_6 { sides.to_vec() } else { expected };
+            assert_eq!(values_at(CONTEXTS_LEVEL, &base, &sides), expected, "{name} at level 6");
+        }
     }
 }
 
 #[test]
 fn the_specifications_vectors_hold() {
-    let vectors = SPECIFICATION.split_once("```texts\n").unwrap().1.split_once("```").unwrap().0;
-    let parse = |texts: &str| serde_json::from_str::<Vec<String>>(&format!("[{texts}]")).unwrap();
-    for line in vectors.lines() {
-        let (inputs, variants) = line.split_once(" => ").unwrap();
-        let inputs = parse(inputs);
-        let expected = if variants == "sides" { inputs[1..].to_vec() } else { parse(variants) };
-        assert_eq!(values(&inputs[0], &inputs[1..]), expected, "{line}");
+    for vector in vectors("texts") {
+        assert_eq!(values(&vector.base, &vector.sides), vector.values);
+    }
+}
+
+#[test]
+fn the_vectors_of_level_6_hold_and_differ_from_level_5() {
+    for Vector { base, sides, values } in vectors("texts-6") {
+        assert_eq!(values_at(CONTEXTS_LEVEL, &base, &sides), values);
+        assert_ne!(values_at(BLOCKS_LEVEL, &base, &sides), values);
     }
 }
 
@@ -104,7 +147,7 @@ fn a_text_with_too_many_sentences_clashes_whole() {
 fn too_many_changes_to_search_for_moves_clash_whole() {
     for (count, expected) in [(256, 1), (257, 2)] {
         let base = String::from_iter((0..count).map(|n| format!("# Unit {n}\nPay {n} euros.\n")));
-        let sides = [base.replace("euros", "pounds"), format!("{base}Ask HR.\n")];
+        let sides = [base.replace("euros", "euros each"), format!("{base}Ask HR.\n")];
         assert_eq!(values(&base, &sides).len(), expected);
     }
 }
@@ -130,7 +173,8 @@ fn arbitrary_texts_merge_without_inventing_characters() {
             side.concat()
         }));
         let (base, written) = (base.concat(), sides.concat());
-        for value in values(&base, &sides) {
+        let level = if run / 4 % 2 == 0 { BLOCKS_LEVEL } else { Level::NEWEST };
+        for value in values_at(level, &base, &sides) {
             let is_written = |letter: char| letter.is_whitespace() || written.contains(letter);
             assert!(value.chars().all(is_written), "{base:?} with {sides:?} gave {value:?}");
         }

@@ -9,16 +9,22 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_base::level::Level;
+
 use super::check::Structure;
 use super::clashes::Clashes;
+use super::contexts::Contexts;
 use super::hunks::{self, Hunk};
 use super::prefixes::LinePrefix;
+use super::replacements::Replacements;
 use super::spans::{Gap, collapse};
 use super::units::{Dictionary, Id, Scale, Unit};
 use super::whitespace::{self, Gaps};
+use crate::merge::{BLOCKS_LEVEL, CONTEXTS_LEVEL};
 
 /// Each side's variant, without trailing whitespace. `None` if the sides cannot be combined.
 pub(super) fn merge<'a>(
+    level: Level,
     dictionary: &Dictionary,
     scale: Scale,
     mut base: Vec<Unit<'a>>,
@@ -38,23 +44,37 @@ pub(super) fn merge<'a>(
     }
     hunks::sort(&mut hunks);
 
-    let mut edits = EditMerger::new(dictionary, scale, &hunks);
+    let mut edits = EditMerger::new(level, dictionary, scale, &hunks);
     let clashes = Clashes::new(dictionary, &base, &hunks, |pair| edits.merge_cleanly(pair))?;
     let structure = Structure::new(dictionary, scale, &base, &sides);
     let reformatted = whitespace::reformat(&base, &sides);
     let gaps = Gaps::new(&base, &sides);
 
+    let level_6_checks = (level >= CONTEXTS_LEVEL).then(|| {
+        let contexts = Contexts::new(dictionary, &base, &sides);
+        (contexts, Replacements::new(dictionary, &base, &hunks, sides.len()))
+    });
+
     // A variant with a structure that no side wrote fails the whole merge.
     let mut variants = Vec::with_capacity(sides.len());
     for winner in 0..sides.len() {
-        let mut units = apply(&reformatted, &clashes.accepted(winner), winner, &mut edits)?;
+        let accepted = clashes.accepted(winner);
+        let mut units = apply(&reformatted, &accepted, winner, &mut edits)?;
         if scale == Scale::Blocks {
             respace_blocks(dictionary, &mut units, &base, &reformatted);
         }
+
         if !structure.allows(&units) {
             return None;
         }
         variants.push(gaps.join(&units)?);
+
+        if let Some((contexts, replacements)) = &level_6_checks {
+            let keeps_contexts = contexts.allows(&gaps.apply(units));
+            if !keeps_contexts || !replacements.allows(&accepted) {
+                return None;
+            }
+        }
     }
     Some(variants)
 }
@@ -119,7 +139,8 @@ fn respaced(
     }
 
     let (base, sides) = dictionary.split(Scale::Sentences, &old.text, &[&edited.text, spaced]);
-    let text = merge(dictionary, Scale::Sentences, base, sides)?.swap_remove(0);
+    // Only one side changes words, so no passage can leave its context.
+    let text = merge(BLOCKS_LEVEL, dictionary, Scale::Sentences, base, sides)?.swap_remove(0);
     (dictionary.wording(&text) == edited.wording).then_some(text)
 }
 
@@ -131,6 +152,7 @@ fn is_redundant<'a>(hunk: &Hunk<'a>, others: &[Hunk<'a>]) -> bool {
 
 /// Merges several sides' edits of one unit.
 struct EditMerger<'a> {
+    level: Level,
     dictionary: &'a Dictionary,
     scale: Scale,
     /// The sides that add or remove a block with a label such as `2.`, and so have a reason to change other labels. In any
@@ -149,13 +171,13 @@ struct EditsKey {
 }
 
 impl<'a> EditMerger<'a> {
-    fn new(dictionary: &'a Dictionary, scale: Scale, hunks: &[Hunk<'a>]) -> Self {
+    fn new(level: Level, dictionary: &'a Dictionary, scale: Scale, hunks: &[Hunk<'a>]) -> Self {
         let renumbers = |hunk: &&Hunk<'a>| {
             !hunk.is_edit()
                 && hunk.old.iter().chain(hunk.new).any(|unit| unit.prefix.label.is_some())
         };
         let renumbering = hunks.iter().filter(renumbers).map(|hunk| hunk.side).collect();
-        Self { dictionary, scale, renumbering, cache: BTreeMap::new() }
+        Self { level, dictionary, scale, renumbering, cache: BTreeMap::new() }
     }
 
     /// Whether all edits give the same variant of their unit.
@@ -163,7 +185,7 @@ impl<'a> EditMerger<'a> {
         self.variants(edits).windows(2).all(|pair| pair[0].reads_like(&pair[1]))
     }
 
-    /// One variant of the unit for each edit. EditMerger that do not merge stay as they are.
+    /// One variant of the unit for each edit. Edits that do not merge stay as they are.
     fn variants(&mut self, edits: &[Hunk<'a>]) -> &[Unit<'a>] {
         let key = EditsKey {
             position: edits[0].start,
@@ -189,7 +211,7 @@ impl<'a> EditMerger<'a> {
 
         let texts = Vec::from_iter(blocks().map(|block| &*block.text));
         let (base, sides) = self.dictionary.split(Scale::Sentences, &old.text, &texts);
-        let variants = merge(self.dictionary, Scale::Sentences, base, sides)?;
+        let variants = merge(self.level, self.dictionary, Scale::Sentences, base, sides)?;
 
         let to_block = |text: String| {
             let wording = self.dictionary.wording(&text);

@@ -127,6 +127,15 @@ impl<'a> Gaps<'a> {
         Some(text)
     }
 
+    /// A variant's units, with the gaps that [`Self::join`] puts between them.
+    pub(super) fn apply(&self, mut units: Vec<Unit<'a>>) -> Vec<Unit<'a>> {
+        let inner: Vec<_> = units.windows(2).map(|pair| self.between(&pair[0], &pair[1])).collect();
+        for (unit, gap) in units.iter_mut().skip(1).zip(inner) {
+            unit.gap = gap;
+        }
+        units
+    }
+
     /// The gap between two neighbors in a variant.
     fn between(&self, left: &Unit<'a>, right: &Unit<'a>) -> Gap<'a> {
         let gap_in = |version: &Version<'a>| version.between.get(&(key(left), key(right))).copied();
