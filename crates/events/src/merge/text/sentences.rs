@@ -149,8 +149,12 @@ pub(super) fn surely_ends(text: &str, following: &str) -> bool {
 /// Whether a sentence may continue from one fragment to the next. It doubts more periods than [`surely_ends`] does.
 pub(super) fn may_continue(fragment: &str, next: &str) -> bool {
     let Some(before_period) = fragment.strip_suffix('.') else { return fragment.ends_with(':') };
-    let last_word = before_period.rsplit(|letter| !is_alphabetic(letter)).next();
-    !surely_ends(fragment, next) || last_word.is_some_and(looks_abbreviated)
+    let mut words = before_period.rsplit(|letter| !is_alphabetic(letter));
+    let last = words.next().unwrap_or_default();
+    let before = words.find(|word| !word.is_empty()).unwrap_or_default();
+
+    let follows_article = before.eq_ignore_ascii_case("the") || is_listed(BEFORE_ORDINAL, before);
+    !surely_ends(fragment, next) || looks_abbreviated(last, follows_article)
 }
 
 /// Whether a new sentence starts between two fragments.
@@ -202,8 +206,8 @@ fn is_abbreviation(stem: &str) -> bool {
     stem.ends_with('.') || is_initials(stem) || lacks_vowels(stem) || is_listed(ABBREVIATIONS, stem)
 }
 
-/// Whether a word has the shape of an abbreviation. Many whole words have it too, such as "June" and "week".
-fn looks_abbreviated(word: &str) -> bool {
+/// Whether a word could be an unlisted abbreviation. Many whole words could too, as in "by June" and "at the desk".
+fn looks_abbreviated(word: &str, follows_article: bool) -> bool {
     let is_vowel = |byte: &u8| b"aeiouy".contains(byte);
     let is_consonant = |byte: &u8| byte.is_ascii_lowercase() && !is_vowel(byte);
     let letters = word.chars().count();
@@ -214,15 +218,17 @@ fn looks_abbreviated(word: &str) -> bool {
         bytes if letters <= 3 && bytes.iter().all(u8::is_ascii_uppercase) => false,
         // As in "May" and "Friday".
         [.., before, b'y'] if is_vowel(before) => false,
-        // As in "Internatl" and the German "entspr", but not "payroll".
-        [.., before, last @ (b'l' | b'r')] if is_consonant(before) && before != last => true,
+        // Few whole words end like "misc", "intl" or the German "entspr". Many end like "payroll".
+        [.., before, last @ (b'c' | b'l' | b'r')] if is_consonant(before) && before != last => true,
+        // As in "govt".
+        [.., b'v', last] if is_consonant(last) => true,
         _ if can_start(word) => letters <= CAPITALIZED_LETTERS_MAX,
-        _ if letters > LOWERCASE_LETTERS_MAX => false,
-        // As in "depts", but not "weeks".
-        [.., first, second, b's'] => is_consonant(first) && is_consonant(second),
-        // As in "govt" and "misc", but not "free".
-        [.., last] => !is_vowel(last) && *last != b's',
-        [] => false,
+        // Most sentences end with a lowercase word, so that needs more evidence: "the admin. Office", but not "each year."
+        // The endings above say nothing about other alphabets.
+        _ => {
+            let has_other_ending = !word.ends_with(|last: char| last.is_ascii());
+            letters <= LOWERCASE_LETTERS_MAX && (follows_article || has_other_ending)
+        }
     }
 }
 

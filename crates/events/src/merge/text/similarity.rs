@@ -49,12 +49,12 @@ impl Words {
 
     /// The words that start with a digit.
     pub(super) fn numbers(&self) -> Self {
-        let is_number = |word: &Word| word.0.to_be_bytes()[0].is_ascii_digit();
-        Self(self.0.iter().copied().filter(is_number).collect())
+        Self(self.0.iter().copied().filter(Word::is_number).collect())
     }
 
-    pub(super) fn without_numbers(&self) -> Self {
-        self.without(&self.numbers())
+    pub(super) fn without_numbers(mut self) -> Self {
+        self.0.retain(|word| !word.is_number());
+        self
     }
 
     /// The multiset difference: each word of `other` cancels one copy.
@@ -133,6 +133,10 @@ impl Word {
             *slot = byte.to_ascii_lowercase();
         }
         Self(u128::from_be_bytes(bytes))
+    }
+
+    fn is_number(&self) -> bool {
+        self.0.to_be_bytes()[0].is_ascii_digit()
     }
 }
 
