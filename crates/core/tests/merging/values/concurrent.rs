@@ -120,36 +120,36 @@ fn a_text_of_120_kib_merges() {
 
 #[test]
 fn a_second_round_merges_from_the_result_of_the_first() {
-    let mut network = Network::new(text("Meals are free. Ask Legal. Book early. Keep receipts."));
+    let mut network = Network::new(text("Meals are free. Ask HR. Book early. Keep receipts."));
     network.diverge(
-        text("Meals are paid. Ask Legal. Book early. Keep receipts."),
-        text("Meals are free. Ask Payroll. Book early. Keep receipts."),
+        text("Meals are paid. Ask HR. Book early. Keep receipts."),
+        text("Meals are free. Ask IT. Book early. Keep receipts."),
     );
     assert_eq!(
         network.terms()["description"],
-        "Meals are paid. Ask Payroll. Book early. Keep receipts."
+        "Meals are paid. Ask IT. Book early. Keep receipts."
     );
     network.diverge(
-        text("Meals are paid. Ask Legal. Book online. Keep receipts."),
-        text("Meals are capped. Ask Payroll. Book early. Keep tickets."),
+        text("Meals are paid. Ask HR. Book online. Keep receipts."),
+        text("Meals are capped. Ask IT. Book early. Keep tickets."),
     );
     assert_eq!(
         network.terms()["description"],
-        "Meals are capped. Ask Legal. Book online. Keep tickets."
+        "Meals are capped. Ask HR. Book online. Keep tickets."
     );
     assert_eq!(network.disputed(), json!([]));
 }
 
 #[test]
 fn a_long_absent_office_revives_nothing_that_the_others_added_and_deleted() {
-    let mut network = Network::new(text("Meals are free. Ask Legal. Book early."));
+    let mut network = Network::new(text("Meals are free. Ask HR. Book early."));
     network.partition();
-    network.update(network.erie, text("Meals are free. Tips count. Ask Legal. Book early."));
+    network.update(network.erie, text("Meals are free. Tips count. Ask HR. Book early."));
     network.exchange(network.erie, network.waco);
-    network.update(network.erie, text("Meals are free. Ask Legal. Book early."));
-    network.update(network.waco, text("Meals are free. Tips count. Ask Payroll. Book early."));
-    network.update(network.reno, text("Meals are free. Ask Legal. Book late."));
-    assert_eq!(network.terms()["description"], "Meals are free. Ask Payroll. Book late.");
+    network.update(network.erie, text("Meals are free. Ask HR. Book early."));
+    network.update(network.waco, text("Meals are free. Tips count. Ask IT. Book early."));
+    network.update(network.reno, text("Meals are free. Ask HR. Book late."));
+    assert_eq!(network.terms()["description"], "Meals are free. Ask IT. Book late.");
     assert_eq!(network.disputed(), json!([]));
 }
 

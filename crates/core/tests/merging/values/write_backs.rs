@@ -10,7 +10,7 @@ const JULY: &str = "2024-07-01";
 
 /// Erie's system holds a delivery, and Core has changed the policy since.
 fn stale(fields: Value, change: Value) -> (Network, Delivery) {
-    stale_at(5, fields, change)
+    stale_at(Level::NEWEST.0, fields, change)
 }
 
 fn stale_at(level: u16, fields: Value, change: Value) -> (Network, Delivery) {
@@ -75,11 +75,11 @@ fn both_edits_of_a_value_survive_and_the_system_gets_the_result() {
 
 #[test]
 fn a_clash_lists_values_that_differ_only_there() {
-    let (mut network, delivery) = stale(text(BASE), text("Pay 6. Ask Legal. Apply by May."));
+    let (mut network, delivery) = stale(text(BASE), text("Pay 6. Ask IT. Apply by May."));
     let result =
         network.write_back(network.erie, (&delivery, None), text("Pay 7. Ask HR. Apply by June."));
     assert_eq!(outcomes(&result), json!({"description": "conflict"}));
-    let [ours, theirs] = ["Pay 7. Ask Legal. Apply by June.", "Pay 6. Ask Legal. Apply by June."];
+    let [ours, theirs] = ["Pay 7. Ask IT. Apply by June.", "Pay 6. Ask IT. Apply by June."];
     assert_eq!(network.disputed(), json!([[ours, theirs]]));
     assert_eq!(network.conflicts_at(network.reno)[0].values[1].office, network.core);
     network.resolve(network.waco, theirs);
