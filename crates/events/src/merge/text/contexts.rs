@@ -16,10 +16,7 @@ use super::units::{Dictionary, Unit, Wording, count};
 /// The passages of all sides, with their headings.
 pub(super) struct Contexts<'a> {
     dictionary: &'a Dictionary,
-    /// The fragments that start a paragraph in some version, and so start a sentence.
-    starts: BTreeSet<Wording>,
-    /// The fragments that end a sentence, because they end a paragraph in some version, or end with a whole word.
-    ends: BTreeSet<Wording>,
+    boundaries: Boundaries,
     written: BTreeMap<Headings, BTreeSet<Passage>>,
 }
 
@@ -27,6 +24,14 @@ pub(super) struct Contexts<'a> {
 type Headings = Vec<Wording>;
 /// The wordings of a passage's fragments.
 type Passage = Vec<Wording>;
+
+/// The fragments that are known to start or end a sentence.
+struct Boundaries {
+    /// Those that start a paragraph in some version.
+    starts: BTreeSet<Wording>,
+    /// Those that end a paragraph in some version, or end with a whole word.
+    ends: BTreeSet<Wording>,
+}
 
 /// The text between two possible ends of sentences.
 struct Fragment<'a> {
@@ -45,27 +50,9 @@ impl<'a> Contexts<'a> {
     ) -> Self {
         let of_base = split(dictionary, base);
         let of_sides: Vec<_> = sides.iter().map(|side| split(dictionary, side)).collect();
+        let boundaries = Boundaries::new(base, of_sides.iter().chain([&of_base]));
 
-        let whole_words = whole_words(base);
-        let ends_with_whole_word = |fragment: &&Fragment<'_>| {
-            let stem =
-                fragment.text.strip_suffix('.').and_then(|text| text.rsplit(is_space).next());
-            stem.is_some_and(|stem| whole_words.contains(stem))
-        };
-
-        let mut starts = BTreeSet::new();
-        let mut ends = BTreeSet::new();
-        for version in of_sides.iter().chain([&of_base]) {
-            ends.extend(
-                version.iter().filter(ends_with_whole_word).map(|fragment| fragment.wording),
-            );
-            for paragraph in version.chunk_by(|_, next| !next.starts_paragraph) {
-                starts.extend(paragraph.first().map(|fragment| fragment.wording));
-                ends.extend(paragraph.last().map(|fragment| fragment.wording));
-            }
-        }
-
-        let mut contexts = Self { dictionary, starts, ends, written: BTreeMap::new() };
+        let mut contexts = Self { dictionary, boundaries, written: BTreeMap::new() };
         for (units, fragments) in sides.iter().zip(&of_sides) {
             for (headings, passages) in contexts.passages(units, fragments) {
                 contexts.written.entry(headings).or_default().extend(passages);
@@ -89,7 +76,7 @@ impl<'a> Contexts<'a> {
         fragments: &[Fragment<'_>],
     ) -> BTreeMap<Headings, BTreeSet<Passage>> {
         let mut by_unit: BTreeMap<usize, Vec<Passage>> = BTreeMap::new();
-        for tied in fragments.chunk_by(|fragment, next| self.are_tied(fragment, next)) {
+        for tied in fragments.chunk_by(|fragment, next| self.boundaries.are_tied(fragment, next)) {
             let passage = tied.iter().map(|fragment| fragment.wording).collect();
             by_unit.entry(tied[0].unit).or_default().push(passage);
         }
@@ -105,6 +92,27 @@ impl<'a> Contexts<'a> {
             by_headings.entry(headings).or_default().extend(passages);
         }
         by_headings
+    }
+}
+
+impl Boundaries {
+    fn new<'a>(base: &[Unit<'_>], versions: impl Iterator<Item = &'a Vec<Fragment<'a>>>) -> Self {
+        let whole_words = whole_words(base);
+        let mut starts = BTreeSet::new();
+        let mut ends = BTreeSet::new();
+        for version in versions {
+            for paragraph in version.chunk_by(|_, next| !next.starts_paragraph) {
+                starts.extend(paragraph.first().map(|fragment| fragment.wording));
+                ends.extend(paragraph.last().map(|fragment| fragment.wording));
+            }
+            for fragment in version {
+                let last_word = fragment.text.rsplit(is_space).next().unwrap_or_default();
+                if last_word.strip_suffix('.').is_some_and(|stem| whole_words.contains(stem)) {
+                    ends.insert(fragment.wording);
+                }
+            }
+        }
+        Self { starts, ends }
     }
 
     /// Whether two neighbors may belong to one sentence.
