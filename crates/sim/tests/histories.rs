@@ -3,7 +3,7 @@
 //! | Variable | Effect |
 //! |---|---|
 //! | `FASTI_SEEDS=120..130` | Runs these seeds instead |
-//! | `FASTI_SHOW=text` | Shrinks and reports only the faults whose name has this text, even known ones |
+//! | `FASTI_SHOW=text` | Shrinks and reports only the faults whose name has this text |
 //! | `FASTI_WHOLE=1` | Reports a history without shrinking it, which is slow for a long one |
 #![allow(clippy::unwrap_used)]
 
@@ -18,7 +18,6 @@ mod falsified;
 mod generator;
 mod holders;
 mod icalendar;
-mod known;
 mod listener;
 mod long_text;
 mod mutations;
@@ -59,7 +58,6 @@ use self::generator::{
     APP_SEEDS, CURRENT_SEEDS, DRAFT_SEEDS, NAIVE_SEEDS, OCCUPANCY_SEEDS, RESEND_SEEDS,
     REVISION_SEEDS, SEND_BACK_SEEDS,
 };
-use self::known::KNOWN;
 use self::oracles::{Fault, Finding};
 use self::run::run;
 use self::step::{FIRST_DAY, Step};
@@ -72,9 +70,9 @@ const SHRUNK_MAX: usize = 3;
 
 #[test]
 #[ignore = "slow: .ci/test --slow runs it"]
-fn every_rule_holds_except_for_the_known_failures() {
+fn every_rule_holds() {
     let sweep = Sweep::run(REVISION_SEEDS..REVISION_SEEDS + 24, 1);
-    sweep.assert_nothing_new();
+    sweep.assert_no_faults();
     if setting("FASTI_SEEDS").is_none() {
         // A request that the product always refuses would leave its oracle idle.
         let idle = Vec::from_iter(sweep.requested.difference(&sweep.accepted));
@@ -85,39 +83,39 @@ fn every_rule_holds_except_for_the_known_failures() {
 /// The fast suite's share of the seeds above.
 #[test]
 fn the_rules_hold_with_revisions_and_races() {
-    Sweep::run(REVISION_SEEDS..REVISION_SEEDS + 2, 1).assert_nothing_new();
+    Sweep::run(REVISION_SEEDS..REVISION_SEEDS + 2, 1).assert_no_faults();
 }
 
 #[test]
 fn the_rules_hold_with_documents_rooms_invitations_and_crashes() {
-    Sweep::run(CURRENT_SEEDS..CURRENT_SEEDS + 3, 1).assert_nothing_new();
+    Sweep::run(CURRENT_SEEDS..CURRENT_SEEDS + 3, 1).assert_no_faults();
 }
 
 #[test]
 #[ignore = "slow: .ci/test --slow runs it"]
 fn the_rules_hold_with_many_seeds() {
-    Sweep::run(CURRENT_SEEDS + 3..CURRENT_SEEDS + 12, 1).assert_nothing_new();
+    Sweep::run(CURRENT_SEEDS + 3..CURRENT_SEEDS + 12, 1).assert_no_faults();
 }
 
 #[test]
 fn the_rules_hold_when_approvers_correct_each_other() {
-    Sweep::run(SEND_BACK_SEEDS.start..SEND_BACK_SEEDS.start + 2, 1).assert_nothing_new();
+    Sweep::run(SEND_BACK_SEEDS.start..SEND_BACK_SEEDS.start + 2, 1).assert_no_faults();
 }
 
 #[test]
 fn a_naive_system_follows_the_schedule() {
-    Sweep::run(NAIVE_SEEDS.start..NAIVE_SEEDS.start + 3, 1).assert_nothing_new();
+    Sweep::run(NAIVE_SEEDS.start..NAIVE_SEEDS.start + 3, 1).assert_no_faults();
 }
 
 #[test]
 fn the_rules_hold_with_nightly_resends() {
-    Sweep::run(RESEND_SEEDS.start..RESEND_SEEDS.start + 4, 1).assert_nothing_new();
+    Sweep::run(RESEND_SEEDS.start..RESEND_SEEDS.start + 4, 1).assert_no_faults();
 }
 
 #[test]
 fn the_rules_hold_with_drafts() {
     let sweep = Sweep::run(DRAFT_SEEDS..DRAFT_SEEDS + 4, 1);
-    sweep.assert_nothing_new();
+    sweep.assert_no_faults();
     if setting("FASTI_SEEDS").is_none() {
         let outcomes = Vec::from_iter(sweep.edit_outcomes.keys());
         assert_eq!(outcomes, ["already_written", "applied", "conflict", "not_applied", "pending"]);
@@ -127,37 +125,26 @@ fn the_rules_hold_with_drafts() {
 #[test]
 fn calendars_show_which_rooms_and_people_are_occupied() {
     let first = OCCUPANCY_SEEDS.start;
-    Sweep::run(first..first + 4, 1).assert_nothing_new();
+    Sweep::run(first..first + 4, 1).assert_no_faults();
 }
 
 #[test]
 #[ignore = "needs Node.js and @automerge/automerge-repo"]
 fn open_apps_show_the_truth() {
-    Sweep::run(APP_SEEDS + 2..APP_SEEDS + 6, 1).assert_nothing_new();
+    Sweep::run(APP_SEEDS + 2..APP_SEEDS + 6, 1).assert_no_faults();
 }
 
-/// Each of these found a fault that fewer than one history in a hundred shows. Those in `known.rs` must still show it.
+/// Each of these found a fault that fewer than one history in a hundred shows.
 #[test]
 #[ignore = "slow: .ci/test --slow runs it"]
 fn the_seeds_of_rare_faults_pass() {
-    let needs_node = |seed: &u64| (APP_SEEDS..DRAFT_SEEDS).contains(seed);
     let plain = [1200, 1487, 1774, 1885, 2640];
     for seed in plain
         .into_iter()
         .chain([10_158, 10_318, 20_021, 20_169, 20_695, 21_170, 22_866, 23_601, 24_149])
-        .chain(known::rare().map(|(_, seed)| seed).filter(|seed| !needs_node(seed)))
     {
-        Sweep::run(seed..seed + 1, 1).assert_nothing_new();
+        Sweep::run(seed..seed + 1, 1).assert_no_faults();
     }
-}
-
-#[test]
-fn every_known_failure_still_occurs() {
-    let is_fixed = |(fault, seed): &&(Fault, u64)| {
-        run(&history(*seed), Some(*fault)).findings.get(*fault).is_none()
-    };
-    let fixed = Vec::from_iter(KNOWN.iter().filter(is_fixed));
-    assert!(fixed.is_empty(), "remove these from known.rs, or give them another seed: {fixed:#?}");
 }
 
 #[test]
@@ -171,25 +158,24 @@ fn a_seed_always_gives_the_same_result() {
 #[test]
 #[ignore = "needs an optimized build; run .ci/full histories"]
 fn sweep_thousands_of_seeds() {
-    Sweep::run(new_seeds(CURRENT_SEEDS, 3000), 2).assert_nothing_new();
+    Sweep::run(new_seeds(CURRENT_SEEDS, 3000), 2).assert_no_faults();
 }
 
 #[test]
 #[ignore = "needs an optimized build; run .ci/full histories"]
 fn sweep_ten_times_as_long() {
-    Sweep::run(new_seeds(LONG_SEEDS, 10), 2).assert_nothing_new();
+    Sweep::run(new_seeds(LONG_SEEDS, 10), 2).assert_no_faults();
 }
 
 #[test]
 #[ignore = "needs Node.js and an optimized build; run .ci/full histories"]
 fn sweep_with_open_apps() {
-    Sweep::run(APP_SEEDS..APP_SEEDS + 300, 2).assert_nothing_new();
+    Sweep::run(APP_SEEDS..APP_SEEDS + 300, 2).assert_no_faults();
 }
 
 /// The results of many histories.
 #[derive(Default)]
 struct Sweep {
-    seeds: Range<u64>,
     /// Each fault's seeds and findings.
     found: BTreeMap<Fault, BTreeMap<u64, Finding>>,
     /// The kinds of step that sent a request, and those whose request succeeded.
@@ -208,7 +194,7 @@ impl Sweep {
         };
         let seeds = setting("FASTI_SEEDS").map_or(seeds, range);
         println!("Seeds {seeds:?}");
-        let sweep = Mutex::new(Self { seeds: seeds.clone(), ..Self::default() });
+        let sweep = Mutex::new(Self::default());
         let seeds = Mutex::new(seeds);
         let next = || seeds.lock().unwrap().next();
         let work = || {
@@ -237,18 +223,16 @@ impl Sweep {
         }
     }
 
-    fn assert_nothing_new(&self) {
+    fn assert_no_faults(&self) {
         let (shown, mut failures) = (setting("FASTI_SHOW"), 0);
         println!("Outcomes of drafts: {:?}", self.edit_outcomes);
         for (fault, findings) in &self.found {
-            let is_new = |seed: &u64| !known::is_known(*fault, *seed);
-            let new = BTreeSet::from_iter(findings.keys().copied().filter(is_new));
-            println!("{fault} ({} histories; unexpected seeds: {new:?})", findings.len());
-            let is_shown = |seed: &u64| {
-                shown.as_ref().map_or(is_new(seed), |text| fault.to_string().contains(text))
-            };
-            let reported = findings.iter().filter(|(seed, _)| is_shown(seed));
-            if let Some((seed, finding)) = reported.min_by_key(|(_, finding)| finding.steps) {
+            println!("{fault} (seeds {:?})", findings.keys());
+            if shown.as_ref().is_some_and(|text| !fault.to_string().contains(text)) {
+                continue;
+            }
+            if let Some((seed, finding)) = findings.iter().min_by_key(|(_, finding)| finding.steps)
+            {
                 failures += 1;
                 let mut history = history(*seed);
                 history.truncate(finding.steps);
@@ -265,12 +249,6 @@ impl Sweep {
             }
         }
         assert_eq!(failures, 0, "the histories above break a rule");
-        let passes = |(fault, seed): &(Fault, u64)| {
-            self.seeds.contains(seed)
-                && self.found.get(fault).is_none_or(|seeds| !seeds.contains_key(seed))
-        };
-        let fixed = Vec::from_iter(known::rare().filter(passes));
-        assert!(fixed.is_empty(), "these pass now, so remove them from known.rs: {fixed:#?}");
     }
 }
 

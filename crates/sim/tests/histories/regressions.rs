@@ -2,7 +2,6 @@
 
 use serde_json::json;
 
-use super::oracles::{Fault, copies, meetings};
 use super::passages::{LIST, TEXT};
 use super::run::{ANSWERED, run};
 use super::sample::{approve, bob, confirmed, decide, publish, replace, start, update, webhook};
@@ -12,7 +11,7 @@ use super::step::{
     Fidelity, Filter, Format, Invitation, Item, Operation, Place, ROOM, ROOM_ADDRESS, Race,
     Revision, Step, TimedWrite, User, Version, Writer, ZONE, policy_uid,
 };
-use super::{known, long_text, prose};
+use super::{long_text, prose};
 
 #[test]
 fn choosing_the_earlier_passages_reaches_later_amendments() {
@@ -250,16 +249,13 @@ fn a_move_reaches_the_calendar_that_invited_only_a_room() {
         item: Item::Event("workshop"),
         edit,
     };
-    assert_keeps(
-        copies::HOME,
-        &[
-            Step::SyncCalendar(Core),
-            Step::SyncCalendar(Boston),
-            Step::AddRoom(Core),
-            edit(Core, Edit::Invite(invitation)),
-            edit(Boston, Edit::Postpone(7)),
-        ],
-    );
+    assert_passes(&[
+        Step::SyncCalendar(Core),
+        Step::SyncCalendar(Boston),
+        Step::AddRoom(Core),
+        edit(Core, Edit::Invite(invitation)),
+        edit(Boston, Edit::Postpone(7)),
+    ]);
 }
 
 #[test]
@@ -268,53 +264,41 @@ fn cut_and_paste_creates_no_required_meeting() {
     for pause_seconds in [0, 5] {
         let edit = Edit::CutAndPaste { nth: 1, uid: "pasted".into(), pause_seconds };
         let paste = Step::EditCalendar { place, item: item.clone(), edit };
-        assert_keeps(meetings::IMPOSTOR, &[Step::SyncCalendar(Boston), start(), approve(), paste]);
+        assert_passes(&[Step::SyncCalendar(Boston), start(), approve(), paste]);
     }
 }
 
 #[test]
 fn a_postponed_meeting_ends_with_its_policy() {
     let by = Actor(Denver, User::Ann);
-    assert_keeps(
-        meetings::UNBOUND,
-        &[
-            start(),
-            update(&json!({ "fasti:moved_meetings": { "2090-03-14": "2090-03-22T15:00" } })),
-            approve(),
-            Step::Decide { by, policy: "A", action: "revoke", body: json!({}) },
-        ],
-    );
+    assert_passes(&[
+        start(),
+        update(&json!({ "fasti:moved_meetings": { "2090-03-14": "2090-03-22T15:00" } })),
+        approve(),
+        Step::Decide { by, policy: "A", action: "revoke", body: json!({}) },
+    ]);
 }
 
 #[test]
 fn an_edit_of_a_shortened_copy_leaves_the_text_whole() {
     let edit = Edit::Revise(vec![Revision::Replace(0, "Mine.".into())]);
-    assert_keeps(
-        copies::SHORTENED,
-        &[
-            Step::Connect(Connection {
-                fidelity: Fidelity::ShortensText,
-                ..Connection::new(Boston)
-            }),
-            start(),
-            update(&json!({ TEXT: long_text::sentence("One. Two") })),
-            Step::EditCalendar { place: Place::Synced(Boston), item: Item::Policy("A"), edit },
-        ],
-    );
+    assert_passes(&[
+        Step::Connect(Connection { fidelity: Fidelity::ShortensText, ..Connection::new(Boston) }),
+        start(),
+        update(&json!({ TEXT: long_text::sentence("One. Two") })),
+        Step::EditCalendar { place: Place::Synced(Boston), item: Item::Policy("A"), edit },
+    ]);
 }
 
 #[test]
 fn two_offices_that_share_a_shortened_copy_leave_the_text_whole() {
     let own = Connection { fidelity: Fidelity::ShortensText, ..Connection::new(Boston) };
-    assert_keeps(
-        copies::SHORTENED,
-        &[
-            Step::Connect(own),
-            Step::Connect(Connection { office: Denver, ..own }),
-            start(),
-            update(&json!({ TEXT: long_text::sentence("One. Two") })),
-        ],
-    );
+    assert_passes(&[
+        Step::Connect(own),
+        Step::Connect(Connection { office: Denver, ..own }),
+        start(),
+        update(&json!({ TEXT: long_text::sentence("One. Two") })),
+    ]);
 }
 
 #[test]
@@ -1002,14 +986,4 @@ fn edit_by(by: Actor, fields: serde_json::Value) -> Step {
 #[track_caller]
 fn assert_passes(steps: &[Step]) {
     assert_eq!(run(steps, None).findings.found, []);
-}
-
-/// Like [`assert_passes`]. While `known.rs` lists the fault, the history must show it instead.
-#[track_caller]
-fn assert_keeps(fault: Fault, steps: &[Step]) {
-    if !known::is_frequent(fault) {
-        return assert_passes(steps);
-    }
-    let findings = run(steps, Some(fault)).findings;
-    assert!(findings.get(fault).is_some(), "remove \"{fault}\" from known.rs");
 }

@@ -19,7 +19,7 @@ use super::node::mutation;
 use super::run::run;
 use super::step::{Actor, Office, POLICIES, Step, User, policy_uid};
 use super::world::{CACHED_OUTPUTS, Response, World};
-use super::{history, known, sample, setting};
+use super::{history, sample, setting};
 
 const BROKEN_RULE: &str = "A broken rule";
 /// Headers that come from the real clock or the system's random numbers. A short response has `vary` only if it was slow
@@ -122,11 +122,8 @@ fn assert_same_without_caches(seed: u64) {
     assert_eq!(difference, None, "seed {seed}");
     assert_eq!(plain.len(), cached.len(), "seed {seed}");
     // A panic would end both transcripts early, and leave them equal.
-    let is_known = |output: &str| {
-        known::rare().any(|(fault, listed)| listed == seed && output.contains(&fault.to_string()))
-    };
-    let mut broken = plain.split("\n## ").filter(|output| output.starts_with(BROKEN_RULE));
-    assert_eq!(broken.find(|output| !is_known(output)), None, "seed {seed}");
+    let broken = plain.split("\n## ").find(|output| output.starts_with(BROKEN_RULE));
+    assert_eq!(broken, None, "seed {seed}");
 }
 
 pub(crate) fn add_response(by: Actor, line: &str, response: &Response) {
