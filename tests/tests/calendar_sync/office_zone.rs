@@ -161,7 +161,11 @@ fn mail_gives_the_offices_time_and_names_its_zone() {
         let event =
             json!({ "title": title, "start": at_nine(), "timeZone": HONOLULU, "duration": "PT1H" });
         node.api()
-            .send("POST", "/v1/bookings", &json!({ "resource": "Hall", "event": event }))
+            .send(
+                "POST",
+                "/v1/bookings?confirm=true",
+                &json!({ "resource": "Hall", "event": event }),
+            )
             .unwrap();
     }
 
@@ -367,7 +371,7 @@ fn a_policys_day_is_the_networks_and_the_command_line_says_when_it_begins() {
     assert!(!run(node, shell, "policy terms A").out.contains("midnight"));
 
     run(node, shell, "policy time-zone Pacific/Pago_Pago");
-    run(node, shell, "policy publish policy_start --policy B --start today");
+    run(node, shell, "policy publish policy_start --policy B --start today --end 2090-01-01");
     assert_eq!(node.api().get("/v1/policies/B/terms").unwrap()["standing"], "in_force");
     for command in ["policy terms B", "policy show B", "policy list", "agenda"] {
         let Said { out, .. } = run(node, shell, command);

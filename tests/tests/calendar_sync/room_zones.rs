@@ -94,8 +94,8 @@ fn a_series_that_is_split_in_a_synced_calendar_keeps_its_days() {
 #[test]
 fn a_rooms_calendar_names_the_day_that_it_cannot_book() {
     // This system zone has no IANA name.
-    let cluster = Cluster::found(&fasti().with_env("TZ", "AEST-10"), "Brisbane").unwrap();
-    let node = &cluster.nodes[0];
+    let mut cluster = Cluster::found(&fasti().with_env("TZ", "AEST-10"), "Brisbane").unwrap();
+    let node = &mut cluster.nodes[0];
     node.call(&["resource", "add", "Hall"]).unwrap();
     let calendar = CalendarServer::start().unwrap();
     calendar.add("e.ics", all_day_text("e", 0, ""));
@@ -104,6 +104,9 @@ fn a_rooms_calendar_names_the_day_that_it_cannot_book() {
     let status = || node.api().text("/v1/subscriptions/Hall").unwrap();
     becomes(node, || status().contains("Hall's office has no time zone"), true);
     assert!(claims(node).is_empty());
+
+    restart_in(node, BRISBANE);
+    becomes(node, || claims(node), [local_day(0)]);
 }
 
 #[test]

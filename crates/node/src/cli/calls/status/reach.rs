@@ -167,6 +167,8 @@ fn confirmation(system: &System, office: OfficeId, reach: &Reach, status: &Statu
     match (system.status.known(), counts) {
         (Some(SystemStatus::Confirmed), _) => styled("yes", GREEN),
         _ if is_dead => styled("dead, retried hourly", RED),
+        // For example, its office lacks the time zone of the policy's meeting, and so has queued nothing.
+        (Some(SystemStatus::Pending), _) if system.since.is_none() => styled("pending", YELLOW),
         (Some(SystemStatus::Pending), Some(counts)) => {
             styled(format!("pending or dead, queued {queued} ({counts})"), RED)
         }
