@@ -86,6 +86,12 @@ impl Overtaken {
             }
         }
 
+        // A policy shows one side's whole schedule, so the draft's other day shares the conflict.
+        let days = [START.name, END.name];
+        if days.iter().any(|day| lost.contains(*day)) {
+            clashing.extend(days.map(String::from));
+        }
+
         let Some(&first_winner) = winners.first() else { return Ok(None) };
         // These parents have the network's feature level and settings.
         known.extend(graph.node(first_winner).parents.iter().copied());
