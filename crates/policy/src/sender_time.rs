@@ -250,6 +250,6 @@ pub fn drop_late(
 }
 
 /// For `a/b/c`, these are `a` and `a/b`.
-fn parents(path: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn parents(path: &str) -> impl Iterator<Item = &str> {
     path.match_indices('/').map(|(end, _)| &path[..end])
 }

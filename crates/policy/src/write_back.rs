@@ -157,6 +157,7 @@ pub fn merge(
     }
     merger.merge_collisions(&mut plan, sender);
     plan.settle_collisions();
+    merger.find_replaced_parents(&mut plan);
     merger.merge_into_new_amendment(&mut plan);
     merger.drop_outdated(&mut plan, sender);
     plan.drop_lone_unedited_day();

@@ -165,6 +165,40 @@ fn an_older_last_day_before_a_newer_first_day_stays_on_offer() {
 }
 
 #[test]
+fn a_last_day_shares_the_conflict_of_its_older_first_day() {
+    let node = TestNode::start_yesterday();
+    let office = office(&node);
+    let mut draft = offline_draft(&node, &office);
+    let days = json!({ "A/terms/start_date": "2020-05-01", "A/terms/end_date": "2095-05-01" });
+    draft.at(hours_ago(2)).set(days);
+    publish_at(&office, hours_ago(1), json!({ "start_date": "2020-06-01" }));
+
+    let expected = json!({ "terms/start_date": "conflict", "terms/end_date": "conflict" });
+    assert_eq!(draft.submit(), expected);
+
+    assert_eq!(terms(&office, "")["start_date"], "2020-06-01");
+    assert!(on_offer(&office).contains("2095-05-01"), "{}", on_offer(&office));
+}
+
+#[test]
+fn an_object_clashes_with_a_colleagues_plain_value() {
+    let object = json!({ "amount": "Ninety" });
+    for (drafted, shown) in [(hours_ago(3), json!(987_654)), (hours_ago(1), object.clone())] {
+        let node = TestNode::start_yesterday();
+        let office = office(&node);
+        let mut draft = offline_draft(&node, &office);
+        draft.at(drafted).set(json!({ "A/terms/limit": object }));
+        publish_at(&office, hours_ago(2), json!({ "limit": 987_654 }));
+
+        assert_eq!(draft.submit(), json!({ "terms/limit/amount": "conflict" }));
+
+        assert_eq!(terms(&office, "")["limit"], shown);
+        let offered = on_offer(&office);
+        assert!(offered.contains("987654") && offered.contains("Ninety"), "{offered}");
+    }
+}
+
+#[test]
 fn a_draft_that_loses_a_value_still_awaits_approval() {
     for asks_for_review in [false, true] {
         let node = TestNode::start_yesterday();

@@ -142,6 +142,25 @@ impl Merger<'_> {
         }
     }
 
+    /// Notes the members that replace a plain value which the record lacks, as `budget/amount` replaces a user's new `budget`.
+    pub(super) fn find_replaced_parents(&self, plan: &mut PlannedWrite) {
+        let is_unseen_plain_value = |parent: &str| {
+            let Some(current) = self.current(parent) else { return false };
+            let is_plain = !current.is_object() && !current.is_null();
+            is_plain
+                && !self.held.knows(self.salt, parent, Some(current))
+                && !self.held.has_seen(parent, Some(current))
+        };
+
+        for (path, leaf) in &plan.changes {
+            let target = self.target(path);
+            let sets_member = *leaf != amendments::null();
+            if sets_member && sender_time::parents(&target).any(is_unseen_plain_value) {
+                plan.collisions.insert(path.clone(), leaf.clone());
+            }
+        }
+    }
+
     /// Whether a sent value equals the current one once it is stored. A payload can name offices and rooms, which are
     /// stored with their IDs.
     fn is_stored_as(&self, path: &str, leaf: &Leaf, target: &str, current: Option<&Value>) -> bool {
