@@ -129,6 +129,11 @@ fn no_sign_that_a_policy_may_be_out_of_force_is_ignored() {
     for (file, row, remedy) in [
         ("ID,Start,Approval Status\nA,2020-01-06,On hold", 2, "--status \"On hold=current\""),
         ("ID,Start,Active\nA,2020-01-06,x\nB,2020-01-06,", 3, "enter Yes or No"),
+        (
+            "ID,Start,Legal status,Rollout status\nA,2020-01-06,Enacted,In progress",
+            2,
+            "contradicts",
+        ),
         ("ID,Start,Suspended\nA,2020-01-06,Yes", 2, "Amended from"),
         ("ID,Start,Withdrawn Date\nA,2020-01-06,2090-01-31", 2, "--status"),
         ("ID,Start,End,Status\nA,2020-01-06,2021-01-31,Vetoed", 2, "--status"),
@@ -142,11 +147,13 @@ fn no_sign_that_a_policy_may_be_out_of_force_is_ignored() {
 fn a_harmless_column_or_heading_refuses_nothing() {
     for file in [
         "ID,Start,Status checked\nA,2020-01-06,2026-11-03",
+        "ID,Start,Legal status,Implementation status\nA,2020-01-06,Enacted,In progress",
         "ID,Start,Status,Training status\nA,2020-01-06,Active,Complete",
         "ID,Start,End\nRepealed policies,,\nA,2020-01-06,2021-01-31",
     ] {
         let (items, messages) = read(file, &policies("UTC")).unwrap();
         assert_eq!(items.len(), 1, "{messages:?}");
+        assert_ne!(json!(items[0].status), "draft", "{file}");
     }
 }
 

@@ -302,9 +302,9 @@ fn a_list_without_a_header_keeps_its_first_row_however_it_writes_dates() {
 
 #[test]
 fn either_of_two_status_columns_keeps_a_row_out_of_force() {
-    let file = "ID,Start,Status (HR),Status (Legal)\nA,2020-01-06,Active,Draft";
+    let file = "ID,Start,Status (HR),Status (Legal)\nA,2020-01-06,Active,Repealed";
     let (items, messages) = read(file, &options("policy", &[])).unwrap();
-    assert_eq!((json!(items[0].status), messages), (json!("draft"), vec![]));
+    assert_eq!((json!(items[0].status), messages), (json!("ended"), vec![]));
 }
 
 #[test]

@@ -39,13 +39,20 @@ impl PolicyRowReader<'_> {
             }
         }
 
-        // If the columns disagree, the first of these wins.
+        if !statuses.contains(&Status::Skip) {
+            self.check_agreement(row)?;
+        }
+        // If the columns disagree otherwise, the first of these wins.
         let decisive = [Status::Skip, Status::Draft, Status::Ended];
         if let Some(status) = decisive.into_iter().find(|status| statuses.contains(status)) {
             return Ok(status);
         }
         if let Some(cell) = unknown {
-            let error = cell.error(&format!("is not a clear status; {}", remedy(cell.text)));
+            let error = cell.error(&format!(
+                "is not a clear status; {}, or ignore the column with --column \"{}=text\"",
+                remedy(cell.text),
+                cell.column_name()
+            ));
             return Err(error.asking_for(Choice::Status(cell.text.into())));
         }
         if row.table.columns.is_export || is_amendment(row) {
@@ -122,6 +129,24 @@ impl PolicyRowReader<'_> {
     fn is_over(&self, row: &Row<'_>) -> bool {
         let last = row.get("end_date").and_then(|cell| cell.local_date(&self.zone).ok());
         last.is_some_and(|(last, _)| last < self.today)
+    }
+
+    /// Refuses a row that is "Enacted" in one status column and "In progress" in another, which may be about something else.
+    fn check_agreement(&self, row: &Row<'_>) -> Result<(), RowError> {
+        let saying = |status: Status| {
+            filled_cells(row).find(|(cell, column)| {
+                column.meaning == STATUS
+                    && column.question.is_none()
+                    && self.stated_status(row, *cell, column) == Some(status)
+            })
+        };
+        let Some((draft, draft_column)) = saying(Status::Draft) else { return Ok(()) };
+        let Some((_, current_column)) = saying(Status::Current) else { return Ok(()) };
+        let error = draft.error(&format!(
+            "contradicts column {}; ignore one of them with --column NAME=text",
+            current_column.label()
+        ));
+        Err(error.asking_for(Choice::Column(draft_column.name.clone())))
     }
 
     /// Refuses a current row if a column that is not read as a status would keep it out of force.

@@ -10,6 +10,9 @@ use crate::status::{Question, Status};
 
 /// The words that make a column's name suggest statuses, as in "Present status of rule".
 const STATUS_NOUNS: [&str; 5] = ["status", "statut", "estado", "état", "lifecycle"];
+/// The words that make a column's statuses those of something else, as in "Implementation status".
+const OTHER_SUBJECTS: [&str; 6] =
+    ["implementation", "compliance", "training", "translation", "previous", "prior"];
 /// Beside a planned end such as Expiration Date, these columns have the day on which a policy ended early.
 const EARLY_ENDS: [&str; 5] =
     ["terminationdate", "dateoftermination", "dateterminated", "dateended", "endedon"];
@@ -43,9 +46,14 @@ impl Column {
     pub(crate) fn apparent_status(&self, text: &str, flag: Option<bool>) -> Option<Status> {
         match self.question.zip(flag) {
             Some((question, is_yes)) => Some(question.answer(is_yes)),
+            None if self.has_other_subject() => None,
             None if self.suggests_statuses() => Status::of(text),
             None => Status::of_whole(text),
         }
+    }
+
+    fn has_other_subject(&self) -> bool {
+        field_name(&self.name).split('_').any(|word| OTHER_SUBJECTS.contains(&word))
     }
 
     fn suggests_statuses(&self) -> bool {
@@ -66,8 +74,8 @@ fn is_status(column: &Column, sheet: &Sheet, has_named_status: bool) -> bool {
         Some(Question::HasEnded | Question::EndedBy) => true,
         // A column named Current may hold amounts instead.
         Some(Question::IsCurrent) => mostly_has(is_answer),
-        // Beside Status, a column such as Previous Status or Training is probably about something else.
-        _ if has_named_status => false,
+        // Beside Status, a column such as Stage is probably about something else.
+        _ if has_named_status || column.has_other_subject() => false,
         Some(Question::IsAdopted | Question::IsDraft) => mostly_has(is_answer),
         // Status Date has no statuses.
         None if column.suggests_statuses() => !mostly_has(|cell| has_day(cell.moment())),
