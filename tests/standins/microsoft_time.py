@@ -28,6 +28,8 @@ WINDOWS_ZONES = {
     "China Standard Time": "Asia/Shanghai",
     "Tokyo Standard Time": "Asia/Tokyo",
     "AUS Eastern Standard Time": "Australia/Sydney",
+    "West Pacific Standard Time": "Pacific/Port_Moresby",
+    "Line Islands Standard Time": "Pacific/Kiritimati",
 }
 # The only IANA zones that Graph takes ("dateTimeTimeZone resource type"), by area.
 IANA_ZONES = {

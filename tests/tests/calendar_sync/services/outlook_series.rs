@@ -84,7 +84,7 @@ fn a_government_cloud_keeps_each_occurrence_on_its_day_far_from_utc() {
     outlook.add_to(node, &OFTEN).unwrap();
 
     for (zone, hour, is_all_day) in [
-        ("Pacific/Guam", 8, false),
+        ("Pacific/Port_Moresby", 8, false),
         ("Pacific/Honolulu", 22, false),
         ("Pacific/Kiritimati", 0, true),
         ("Pacific/Honolulu", 0, true),
