@@ -89,7 +89,8 @@ fn import_copy(
     // These facts are about the state before the edit.
     let existed = !history::heads(node.state(), uid).is_empty();
     let is_newly_found = edit.before.is_none();
-    let has_original = !sender.has_stand_in && is_original(&edit, &observed, existed);
+    let is_source = sender.is_feed || is_original(&edit, &observed, existed);
+    let has_original = is_source && !sender.has_stand_in;
     let organizer = sender.organizer_for_room(node, uid);
     // If the edit books a room, it does so on behalf of this system.
     let booker = organizer.as_ref().unwrap_or(&subscription);

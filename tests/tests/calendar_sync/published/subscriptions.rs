@@ -24,11 +24,18 @@ enum Act {
     AddUnderAnotherName,
     ChangeUrl,
     Pause,
+    Rename,
     Restore,
 }
 
-const ACTS: [Act; 5] =
-    [Act::AddAgain, Act::AddUnderAnotherName, Act::ChangeUrl, Act::Pause, Act::Restore];
+const ACTS: [Act; 6] = [
+    Act::AddAgain,
+    Act::AddUnderAnotherName,
+    Act::ChangeUrl,
+    Act::Pause,
+    Act::Rename,
+    Act::Restore,
+];
 
 /// Denver follows a feed, and Boston has its events.
 struct Story {
@@ -126,6 +133,11 @@ impl Story {
                 self.call(&["subscription", "pause", &self.name]);
                 self.change_feed();
                 self.call(&["subscription", "resume", &self.name]);
+            }
+            Act::Rename => {
+                let name = format!("{}-3", self.name);
+                self.call(&["subscription", "edit", &self.name, "--name", &name]);
+                self.name = name;
             }
             Act::Restore => self.restore(),
         }

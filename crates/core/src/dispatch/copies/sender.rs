@@ -32,6 +32,7 @@ pub(super) struct Sender<'a> {
     role: Role,
     /// Whether it has only the event's stand-in, and so must not change the event.
     pub(super) has_stand_in: bool,
+    pub(super) is_feed: bool,
 }
 
 /// The facts about an edit that must be found before it is applied.
@@ -57,13 +58,17 @@ impl<'a> Sender<'a> {
         edit: &ImportEdit,
         default_role: Role,
     ) -> Self {
-        let has_stand_in = meetings::is_edit_of_stand_in(node.state(), subscription, edit);
+        // A feed gets no deliveries, so it has the original of an imported event, even under a new name.
+        let is_feed = subscription.target.kind() == Some(TargetKind::Feed);
+        let has_original = is_feed && !node.calendars.people().of(&edit.uid).sources.is_empty();
+        let has_stand_in =
+            !has_original && meetings::is_edit_of_stand_in(node.state(), subscription, edit);
         let role = match (edit.owner.invitee(), subscription.filter.room) {
             (Some(_), _) => Role::Invitee,
             (None, Some(_)) => Role::Room,
             (None, None) => default_role,
         };
-        Self { subscription, observed, role, has_stand_in }
+        Self { subscription, observed, role, has_stand_in, is_feed }
     }
 
     /// The organizer's synced calendar, if the copy is a room's invitation. That books on behalf of the organizer.
@@ -87,7 +92,7 @@ impl<'a> Sender<'a> {
         let observed = self.observed;
         let target = &self.subscription.target;
 
-        if target.kind() == Some(TargetKind::Feed) {
+        if self.is_feed {
             import::recover_feed_version(tx, edit);
         }
         // Fasti cannot erase text in a system that it only reads, so that system must not bring it back.

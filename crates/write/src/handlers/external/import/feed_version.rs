@@ -40,6 +40,12 @@ pub fn recover_feed_version(tx: &Transaction<'_>, edit: &mut ImportEdit) {
     if of_feed.is_empty() && !of_users.is_empty() {
         return;
     }
+    // A user has made the event private, and may have added details that no history would bring back.
+    let owner = state.calendars.people().of(uid).owner;
+    let is_feeds_own = owner.is_some_and(|owner| feed_names.contains(&owner));
+    if state.calendars.private().contains(uid) && !is_feeds_own {
+        return;
+    }
     if let Some((_, heads)) = &edit.before {
         let known: Vec<Index> = heads.iter().filter_map(|hash| graph.index(hash)).collect();
         if of_feed.iter().all(|at| graph.is_ancestor(*at, &known)) {
