@@ -181,7 +181,9 @@ fn a_series_in_the_room_can_be_duplicated_or_split() {
                 });
                 let new = format!("{uid}-2");
                 let edit = if splits { Edit::Split(1, 11, new) } else { Edit::Duplicate(9, new) };
-                steps.push(Step::CreateEvent { by: bob(Core), uid, event });
+                let create = Step::CreateEvent { by: bob(Core), uid, event };
+                // The typed series has the hour of the booked one.
+                steps.push(if uid == "typed" { confirmed(create) } else { create });
                 steps.extend((uid == "booked").then_some(Step::Book { by: bob(Denver), uid }));
                 steps.push(Step::EditCalendar { place, item: Item::Event(uid), edit });
             }

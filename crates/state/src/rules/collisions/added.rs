@@ -28,7 +28,7 @@ use crate::rules::{meeting_rooms, policies};
 
 /// The limit on the free times that a refusal names for each resource.
 const FREE_TIMES_MAX: usize = 3;
-/// A free time of this many seconds is described only by its start.
+/// A free time of this many seconds is described only by its start, and ends the list.
 const LONG_FREE_TIME: i64 = 3 * 86_400;
 
 /// What a command has done, between two states.
@@ -291,15 +291,15 @@ fn describe(state: State<'_>, uid: &str, taken: &BTreeMap<Span, Placement<'_>>) 
     if gaps.is_empty() {
         return Some(format!("{problem}, and is not free for that long in the next three months"));
     }
-    let free_times: Vec<String> = gaps.iter().map(|gap| describe_gap(*gap, zone)).collect();
-    Some(format!("{problem}; it is free {}", free_times.join(", ")))
-}
 
-fn describe_gap(gap: Span, zone: &Zone) -> String {
-    let start = local_text(gap.start, zone);
-    if gap.end - gap.start >= LONG_FREE_TIME {
-        format!("from {start}")
-    } else {
-        format!("from {start} to {}", local_text(gap.end, zone))
+    let mut free_times = Vec::new();
+    for gap in gaps {
+        let start = local_text(gap.start, zone);
+        if gap.end - gap.start >= LONG_FREE_TIME {
+            free_times.push(format!("from {start}"));
+            break;
+        }
+        free_times.push(format!("from {start} to {}", local_text(gap.end, zone)));
     }
+    Some(format!("{problem}; it is free {}", free_times.join(", ")))
 }
