@@ -60,6 +60,8 @@ fn a_skipped_day_leaves_a_colleagues_pending() {
     bo.publish("A", json!({ "fasti:meeting": skip("2090-01-09") }));
     assert_eq!(skipped(), json!(["2090-01-09"]));
 
+    let changes = office.get("/v1/policies/A")["pending_changes"].take();
+    assert_eq!(changes[0]["by"][0]["person"], "ana", "{changes}");
     kim.ok("POST /v1/policies/A/approve?confirm=true", json!({}));
     assert_eq!(skipped(), json!(["2090-01-05", "2090-01-09"]));
 }

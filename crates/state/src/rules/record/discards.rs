@@ -181,11 +181,23 @@ fn last_discard(scope: Scope<'_>, uid: &str, adopted: &Object, first: Index) -> 
     let candidates = newest_first.filter(|(_, edit)| may_restore(scope, **edit, &values));
     for (position, &edit) in candidates.take(CANDIDATES_MAX) {
         let later = &edits[position + 1..];
-        if restores(scope, uid, adopted, edit, later) {
+        if !is_proposed_again(scope, edit, later) && restores(scope, uid, adopted, edit, later) {
             return Some(edit);
         }
     }
     None
+}
+
+/// Whether the pending values that an edit replaces return with the second edit of its transaction.
+///
+/// Bo adds a document at once, while Ana's is pending. His first edit leaves only the adopted list, but Ana must remain an author.
+fn is_proposed_again(scope: Scope<'_>, edit: Index, later: &[Index]) -> bool {
+    let graph = scope.state.log.graph();
+    later.iter().any(|next| {
+        let follows_at_once =
+            graph.node(*next).parents.contains(&edit) && graph.is_same_transaction(edit, *next);
+        follows_at_once && scope.is_carried(*next)
+    })
 }
 
 /// Whether an edit writes no term that the adopted version lacks. This spares most edits a merge of the history.
