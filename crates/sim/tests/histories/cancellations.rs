@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::run::run;
-use super::sample::{publish, start};
+use super::sample::{confirmed, publish, start};
 use super::step::Office::Core;
 use super::world::World;
 
@@ -33,9 +33,9 @@ fn a_status_or_a_last_day_that_would_not_count_is_refused() {
         publish("policy_update", &json!({ "fasti:status": "cancelled" })),
         publish("policy_cancel", &json!({ "end_date": "2090-06-30" })),
         publish("policy_cancel", &json!({})),
-        publish("policy_update", &json!({ "start_date": "2090-04-10" })),
+        confirmed(publish("policy_update", &json!({ "start_date": "2090-04-10" }))),
     ];
     let outcome = run(&history, None);
     assert_eq!(outcome.findings.found, []);
-    assert_eq!(outcome.statuses()[1..], [422, 422, 201, 409]);
+    assert_eq!(outcome.statuses()[1..], [422, 422, 201, 201]);
 }
