@@ -141,7 +141,9 @@ fn unclear_statuses_are_refused_until_they_are_chosen_and_days_are_the_networks(
         let file = cluster.root().join(format!("{subject}.csv"));
         std::fs::write(&file, text).unwrap();
         let command = [subject, "import", file.to_str().unwrap()];
-        refuses(node.dir(), &command, &format!("--status \"{unclear}="));
+        let refused = fasti().says(node.dir(), &command).unwrap();
+        let remedy = format!("--status \"{unclear}=");
+        assert!(refused.status == 1 && refused.err.contains(&remedy), "{refused:?}");
         says(node.dir(), &[&command[..], &["--status", &format!("{unclear}={choice}")]].concat());
     };
 
