@@ -171,7 +171,7 @@ async function retries(ohio, texas) {
   const urls = await editorUrls('A', ohio, texas);
   let calendar = await open(urls);
   let draft = calendar.draft();
-  type(draft.bind('A'), 0, 'Travel\n\n');
+  type(draft.bind('A'), 0, 'Travel is paid.\n\n');
 
   // The copy moves on after the draft's base, and then both offices are down.
   await texas.update('A', { description: TEXT.replace('Ann', 'Bob') });
@@ -184,10 +184,10 @@ async function retries(ohio, texas) {
 
   calendar = await open(urls);
   [draft] = calendar.drafts;
-  deepStrictEqual([draft.state, draft.policies.A.terms.description], ['submitting', `Travel\n\n${TEXT}`]);
+  deepStrictEqual([draft.state, draft.policies.A.terms.description], ['submitting', `Travel is paid.\n\n${TEXT}`]);
   await control('start Texas');
   await becomes(() => draft.state, 'closed');
-  strictEqual(calendar.policies.A.terms.description, `Travel\n\n${TEXT.replace('Ann', 'Bob')}`);
+  strictEqual(calendar.policies.A.terms.description, `Travel is paid.\n\n${TEXT.replace('Ann', 'Bob')}`);
   deepStrictEqual((await texas.history('A')).filter(({ person }) => person === 'ann').map(({ reason }) => reason), ['Act 12']);
   await becomes(() => calendar.isSaved, true);
   deepStrictEqual(storedDraftFiles(), []);

@@ -136,14 +136,14 @@ async function offlineDraft(ohio, texas) {
   await app.reload();
   await app.shows('#policies h3', 'Expenses');
   await app.editor.press('Control+Home');
-  await app.editor.pressSequentially('# Expenses\n\n');
+  await app.editor.pressSequentially('This covers expenses.\n\n');
   await app.shows('#policies .text', colleagues);
   await app.page.getByLabel('Reason').fill('Board decision 12');
   await app.picture('draft');
   const entries = (await texas.history('A')).length;
   await app.click('Submit');
 
-  const merged = `# Expenses\n\n${colleagues}\n\n${added}${typed}`;
+  const merged = `This covers expenses.\n\n${colleagues}\n\n${added}${typed}`;
   await app.shows('#outcomes p', 'AppliedA · Text');
   await app.shows('#policies .text', merged);
   await app.shows('#changes li:first-child p:first-child', 'A changed by ann at Texas');

@@ -287,7 +287,7 @@ fn an_edit_of_a_shortened_copy_leaves_the_text_whole() {
     assert_passes(&[
         Step::Connect(Connection { fidelity: Fidelity::ShortensText, ..Connection::new(Boston) }),
         start(),
-        update(&json!({ TEXT: long_text::sentence("One. Two") })),
+        update(&json!({ TEXT: long_text::sentence("Preamble. Procedure") })),
         Step::EditCalendar { place: Place::Synced(Boston), item: Item::Policy("A"), edit },
     ]);
 }
@@ -299,7 +299,7 @@ fn two_offices_that_share_a_shortened_copy_leave_the_text_whole() {
         Step::Connect(own),
         Step::Connect(Connection { office: Denver, ..own }),
         start(),
-        update(&json!({ TEXT: long_text::sentence("One. Two") })),
+        update(&json!({ TEXT: long_text::sentence("Preamble. Procedure") })),
     ]);
 }
 
@@ -375,7 +375,7 @@ fn another_offices_write_to_a_shared_calendar_removes_no_note() {
         Step::Connect(Connection { office: Core, ..own }),
         start(),
         Step::Isolate(Denver),
-        update(&json!({ TEXT: long_text::sentence("One. Two") })),
+        update(&json!({ TEXT: long_text::sentence("Preamble. Procedure") })),
         Step::EditCalendar { place: Place::Synced(Denver), item: Item::Policy("A"), edit },
     ]);
 }
@@ -758,9 +758,9 @@ fn a_passage_that_returns_after_a_partition_is_named() {
 
     let answers = draft_answers(&[
         Step::Isolate(Denver),
-        edit("First. Two. Three."),
+        edit("Introduction. Procedure. Exceptions."),
         submit(Denver),
-        edit("One. Two. Third."),
+        edit("Preamble. Procedure. Appendices."),
         submit(Boston),
         Step::Check,
         submit(Core),

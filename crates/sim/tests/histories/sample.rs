@@ -13,7 +13,8 @@ pub(crate) fn start() -> Step {
     publish(
         "policy_start",
         &json!({
-            "title": "Travel", "start_date": "2090-03-01", "limit": 1, TEXT: "One. Two. Three.", LIST: ["a", "b", "c"],
+            "title": "Travel", "start_date": "2090-03-01", "limit": 1, TEXT: "Preamble. Procedure. Exceptions.",
+            LIST: ["a", "b", "c"],
             "fasti:meeting": { "time": "09:00", "timeZone": ZONE, "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=TU" },
         }),
     )
@@ -51,7 +52,7 @@ pub(crate) fn replace(by: Writer, field: &'static str, position: usize, days: Op
     let text = format!("{by:?}");
     let revisions = vec![Revision::Replace(
         position,
-        format!("New {position} {}.", text.replace(['(', ')', ','], "")),
+        format!("New {} {position}.", text.replace(['(', ')', ','], "")),
     )];
     Step::Revise {
         by,
