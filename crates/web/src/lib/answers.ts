@@ -431,7 +431,7 @@ export interface components {
             event?: components["schemas"]["Event"] | null;
             /**
              * @description The time zone for an all-day or floating event. The default is that of the event's first booking, or else the
-             *     resource's `time_zone`, or else UTC.
+             *     resource's `time_zone`. Without any, a new booking is refused.
              */
             zone?: string | null;
         };
@@ -1288,7 +1288,7 @@ export interface components {
          *
          *     - `applied`: The policy has it.
          *     - `pending`: It awaits approval.
-         *     - `conflict`: It replaced a change that its author had not seen.
+         *     - `conflict`: It clashes with a change that its author had not seen. The newer of the two shows, and the other is on offer.
          *     - `not_applied`: It was not written.
          *     - `already_written`: An earlier submit wrote the draft's changes to this policy.
          * @enum {string}
@@ -1419,6 +1419,8 @@ export interface components {
             after_s?: number | null;
             /** @description The office that grants its bookings. */
             owner?: components["schemas"]["Id"] | null;
+            /** @description Whether it is out of use. It then keeps its bookings, and grants no more. */
+            retired?: boolean | null;
         };
         /** @description Changes to a subscription. Absent fields keep their values. See `NewSubscription` for their meanings. */
         EditSubscriptionBody: {
@@ -2266,7 +2268,7 @@ export interface components {
                 header_row?: number | null;
                 /** @description The text to put before each policy's ID. An empty one removes a remembered prefix. */
                 id_prefix?: string | null;
-                /** @description The meanings of the values in a policy's status column. */
+                /** @description The meanings of the values in a status column. */
                 statuses?: {
                     [key: string]: "current" | "draft" | "ended" | "skip";
                 };
@@ -2389,6 +2391,8 @@ export interface components {
             reason: string;
             /** @description For a warning: its code, as in `warning_codes`. */
             code?: components["schemas"]["WarningCode"] | null;
+            /** @description For a problem: the invalid field, if the node names one. */
+            path?: string | null;
         };
         /** @description The result of an import. A dry run predicts it. */
         ImportResult: {
@@ -2497,6 +2501,15 @@ export interface components {
             name: string;
             /** @description The reason that the sheet is not imported. */
             skipped: string | null;
+            /**
+             * @description Whether the user's choice of sheets leaves it out, in this import or an earlier one.
+             * @default false
+             */
+            deselected: boolean;
+            /** @description Up to 100 statuses for which rows are refused until the mapping says what they mean. */
+            undecided_statuses: string[];
+            /** @description The names of such columns. */
+            undecided_columns: string[];
             /** @description The named columns. */
             columns: components["schemas"]["ImportColumn"][];
             /** @description The meanings that a column can be given. */
@@ -2532,7 +2545,7 @@ export interface components {
                 header_row?: number | null;
                 /** @description The text to put before each policy's ID. An empty one removes a remembered prefix. */
                 id_prefix?: string | null;
-                /** @description The meanings of the values in a policy's status column. */
+                /** @description The meanings of the values in a status column. */
                 statuses?: {
                     [key: string]: "current" | "draft" | "ended" | "skip";
                 };
@@ -3035,6 +3048,11 @@ export interface components {
              * @description The end in UTC.
              */
             ends_at: string;
+            /**
+             * @description Whether this release lacks the event's time zone. The times are then the event's local ones, as if it were floating, and
+             *     are probably wrong. Absent if false.
+             */
+            unknown_zone?: boolean;
             /** @description The event with this occurrence's overrides applied. Absent if there are none. */
             event?: components["schemas"]["Event"];
         };
@@ -3720,8 +3738,10 @@ export interface components {
                  * @example FREQ=WEEKLY;BYDAY=MO
                  */
                 rule?: string | null;
-                /** @description Days without a meeting. */
-                except?: string[] | null;
+                except?: (string[] | null) | {
+                    /** @description Days without a meeting. */
+                    add: string[] | null;
+                };
                 room?: (string | {
                     id: string;
                     name?: string;
@@ -3736,8 +3756,11 @@ export interface components {
              * @description The day by which offices must sign off.
              */
             "fasti:implement_by"?: string | null;
-            /** @description All of the policy's documents, as `POST /v1/documents` returned them. Null or empty removes them. */
-            "fasti:documents"?: components["schemas"]["PolicyDocument"][] | null;
+            /** @description All of the policy's documents, as `POST /v1/documents` returned them. Null or empty removes them. `{"add": [...], "remove": [NAME]}` keeps the others. */
+            "fasti:documents"?: components["schemas"]["PolicyDocument"][] | {
+                add?: components["schemas"]["PolicyDocument"][];
+                remove?: string[];
+            } | null;
             /** @description A stay for all offices or the listed ones, from today by default. `{"add": [...]}` keeps the offices that are suspended. False ends it. */
             "fasti:suspended"?: boolean | components["schemas"]["PolicyOffice"][] | {
                 add: components["schemas"]["PolicyOffice"][];
@@ -4232,6 +4255,8 @@ export interface components {
             address: string;
             /** @description The office that grants its bookings. */
             owner: components["schemas"]["Owner"];
+            /** @description Whether it is out of use. It then keeps its bookings, and grants no more. */
+            retired?: boolean;
             /** @description The actions that the caller may take now. Absent if the request has no user. */
             may?: components["schemas"]["Action"][];
             /** @description Whether this office owns it. */
@@ -4263,7 +4288,7 @@ export interface components {
         };
         RestoreEventBody: {
             /**
-             * @description The entry hash of an edit in the event's history, a day, or an RFC 3339 time.
+             * @description The entry hash of an edit in the event's history, the end of the office's day, or an RFC 3339 time.
              * @example 2024-04-01T09:00:00Z
              */
             as_of: string;
@@ -4567,10 +4592,12 @@ export interface components {
             office: components["schemas"]["Id"];
             /** @description The office's name. */
             name: string;
-            /** @description The office's IANA time zone. Null if none is set and the machine's has no name. */
+            /** @description The office's IANA time zone. Null if none is set, and the machine's is UTC or has no name. */
             time_zone: string | null;
-            /** @description Whether the office is on UTC only because no zone is set. */
+            /** @description Whether the office has no time zone, so that its outputs are in UTC. */
             time_zone_unset: boolean;
+            /** @description The time zones that policies need and this release lacks. Absent if there are none. */
+            unknown_zones?: components["schemas"]["UnknownZone"][];
             /** @description The network's ID. */
             network: components["schemas"]["Id"];
             /** @description A digest that is equal on two nodes if and only if they hold the same entries. */
@@ -5083,6 +5110,13 @@ export interface components {
             problem: string | null;
             /** @description The effect on the policy's proposals and approvals, in words. */
             effect: string | null;
+        };
+        /** @description A time zone that is not in this release's database. */
+        UnknownZone: {
+            /** @description Its IANA name. */
+            zone: string;
+            /** @description The ID of the policy whose meeting this office neither shows nor confirms. Null if the zone is the network's. */
+            policy: string | null;
         };
         /** @description A user of this node. */
         User: {
@@ -5625,6 +5659,7 @@ export type UnconfirmedList = components['schemas']['UnconfirmedList'];
 export type UndoBody = components['schemas']['UndoBody'];
 export type UndoResult = components['schemas']['UndoResult'];
 export type Undone = components['schemas']['Undone'];
+export type UnknownZone = components['schemas']['UnknownZone'];
 export type User = components['schemas']['User'];
 export type UserCredential = components['schemas']['UserCredential'];
 export type UserDuty = components['schemas']['UserDuty'];
