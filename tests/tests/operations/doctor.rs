@@ -44,8 +44,9 @@ fn assert_every_check_is_a_metric(node: &Node) {
         .filter_map(|line| line.split('|').nth(1));
     let mut documented: BTreeSet<&str> =
         rows.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect();
-    // Only a node that has such edits runs this check.
+    // Only a node that has such edits runs these checks.
     assert!(documented.remove("unwritten_edits"));
+    assert!(documented.remove("automerge_edits"));
     let token = node.call(&["token", "add", "prometheus", "--scope", "metrics"]).unwrap();
     let token = format!("Bearer {}", token.trim());
     let request = ureq::get(format!("{}/metrics", node.api().address().0));
