@@ -6,7 +6,7 @@
 //! | Correcting its title, text, limit or first day, or resending its values | It was published without approval, and has no amendment, successor, conflict or pending change |
 //! | Amending its title or limit | The same, and the day is within its term |
 //! | Proposing such a correction or amendment | The same, but it may be approved |
-//! | Creating a public event, or correcting its title or text | It has no guests and no conflict |
+//! | Creating a public event, or correcting its title or text | It has no guests and no conflict, and a new one needs no room that others use |
 //!
 //! A handwritten history also treats each step as ordinary that has no answer for a question.
 
@@ -16,7 +16,7 @@ use serde_json::Value;
 use super::resends::{Novelties, Novelty, Publication};
 use super::{Fault, Findings, Rule};
 use crate::histories::passages::{LIST, ORIGINAL, TEXT};
-use crate::histories::step::{Actor, Fields, Office, User, policy_uid};
+use crate::histories::step::{Actor, Fields, Office, ROOM, User, policy_uid};
 use crate::histories::stored::{FROM, REVIEW, STATUS, Terms};
 use crate::histories::world::{Response, World, day, items};
 
@@ -100,11 +100,21 @@ pub(crate) fn is_save(world: &mut World, by: Actor, uid: &str, body: &Value) -> 
     };
     let is_correction = body.as_object().is_some_and(|fields| fields.iter().all(is_kept));
 
+    let may_collide = stored.is_null() && !body["locations"].is_null() && is_room_used(world, by.0);
+
     by.1 != User::Sam
+        && !may_collide
         && is_plain(&stored)
         && is_plain(body)
         && (stored.is_null() || is_correction)
         && !has_conflict(world, by.0, uid)
+}
+
+/// Whether the room has a booking, or is an event's location.
+fn is_room_used(world: &mut World, office: Office) -> bool {
+    let bookings = world.get(office.operator(), "/v1/bookings");
+    let events = world.get(office.operator(), "/v1/events?limit=1000");
+    !items(&bookings["bookings"]).is_empty() || events.to_string().contains(ROOM)
 }
 
 /// Whether a policy has one set of terms, and nothing that ends it but its last day.
