@@ -12,11 +12,9 @@ use fasti_events::overrides;
 use fasti_events::parsed::Event;
 use fasti_events::schedule::ZONE;
 use fasti_events::time_fields::{START, TIME_ZONE};
-use fasti_replication::bodies::resource::ResourceKind;
 use serde_json::Value;
 
 use super::bookings::Times;
-use super::invitations::Invited;
 use crate::CalendarState;
 
 /// The zone of a resource's office, if that has announced one.
@@ -46,24 +44,6 @@ pub fn keeps_legacy_utc_booking(
     let was_in_utc = has_floating_time(before) && before.schedule().booking_zone().is_none();
     let is_moved = before.object().get(START) != after.object().get(START);
     was_in_utc && !is_moved && !booked(calendars, uid).is_empty()
-}
-
-/// The resource whose zone an event gets: one that it has booked, or else one that it invites.
-/// Among several, rooms come before people and vehicles, and then names decide.
-pub fn first_room<'a>(
-    calendars: &'a CalendarState,
-    uid: &str,
-    event: &Event,
-) -> Option<ResourceBookings<'a>> {
-    let mut ids = booked(calendars, uid);
-    if ids.is_empty() {
-        ids.extend(Invited::of(calendars, uid, event).ids());
-    }
-    let resources = ids.iter().filter_map(|id| calendars.bookings().register(id));
-    resources.min_by_key(|resource| {
-        let description = resource.description();
-        (description.kind != ResourceKind::Room, &description.name)
-    })
 }
 
 /// Whether an event's first booking of a resource would have to guess a zone. Stored bookings without one stay in UTC.
@@ -124,7 +104,8 @@ pub fn in_zone(event: &Event, zone: &str) -> Event {
     Event::new(object)
 }
 
-fn booked(calendars: &CalendarState, uid: &str) -> Vec<ResourceId> {
+/// The resources that an event has booked.
+pub(super) fn booked(calendars: &CalendarState, uid: &str) -> Vec<ResourceId> {
     let bookings = calendars.bookings();
     bookings.of_event(uid).filter(|resource| bookings.is_booked(resource, uid)).collect()
 }

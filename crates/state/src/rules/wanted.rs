@@ -15,12 +15,13 @@ use fasti_booking::{Key, ResourceBookings};
 use fasti_events::parsed::Event;
 use fasti_model::decisions::StatementKind;
 use fasti_policy::parts;
+use fasti_replication::bodies::resource::ResourceKind;
 
 use super::bookings::Times;
 use super::conflicts::moved;
 use super::invitations::Invited;
 use super::room_zones;
-use crate::State;
+use crate::{CalendarState, State};
 
 /// The occasion on which the wanted times are worked out.
 #[derive(Clone, Copy)]
@@ -207,4 +208,22 @@ pub fn approved_when_booked(
         approvals.clone().rfind(|(at, _)| log.graph().is_ancestor(*at, &[last_booking]));
     let (_, content) = last_known.or_else(|| approvals.next())?;
     Some(Invited::of(calendars, uid, &Event::new(content.object(log.graph()))))
+}
+
+/// The resource whose zone an event gets: one that it has booked, or else one that it invites.
+/// Among several, rooms come before people and vehicles, and then names decide.
+pub fn first_room<'a>(
+    calendars: &'a CalendarState,
+    uid: &str,
+    event: &Event,
+) -> Option<ResourceBookings<'a>> {
+    let mut ids = room_zones::booked(calendars, uid);
+    if ids.is_empty() {
+        ids.extend(Invited::of(calendars, uid, event).ids());
+    }
+    let resources = ids.iter().filter_map(|id| calendars.bookings().register(id));
+    resources.min_by_key(|resource| {
+        let description = resource.description();
+        (description.kind != ResourceKind::Room, &description.name)
+    })
 }

@@ -52,7 +52,7 @@ pub(super) fn record(
         return Ok(None);
     }
     // Of several rooms, one decides: a booked one, or else an invited one.
-    let Some(room) = room_zones::first_room(calendars, uid, &after) else { return Ok(None) };
+    let Some(room) = wanted::first_room(calendars, uid, &after) else { return Ok(None) };
 
     if target.fields().contains_key(ZONE) {
         // A program that replaces the whole event need not know this field.

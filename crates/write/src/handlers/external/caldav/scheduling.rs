@@ -23,7 +23,7 @@ use fasti_events::scheduling::{
 };
 use fasti_model::command::SchedulingContext;
 use fasti_state::CalendarState;
-use fasti_state::rules::room_zones;
+use fasti_state::rules::{room_zones, wanted};
 use serde_json::json;
 
 use super::as_uploaded;
@@ -176,7 +176,7 @@ impl Upload<'_> {
         }
 
         let uid = self.existing_uid.unwrap_or_default();
-        let room = room_zones::first_room(self.calendars, uid, &after);
+        let room = wanted::first_room(self.calendars, uid, &after);
         let is_unknown =
             room.is_some_and(|room| room_zones::of_room(self.calendars, room).is_none());
         is_unknown
