@@ -171,7 +171,7 @@ impl TestNode {
             zone: "UTC".into(),
         };
         change(&mut guard);
-        let state = Arc::new(State::found_network(level, lag));
+        let state = Arc::new(State::found_network(level, lag, &guard.zone));
         let handle = Arc::clone(&state).serve();
 
         let (keeper, network) = NetworkKeeper::new(&handle, MemoryNetworkStore::default());
@@ -230,7 +230,7 @@ impl TestNode {
         // These rows identify Denver's database, so the copy must get its own.
         let own = ["incarnation", "numbering"];
         disk.commit(&own.map(|it| Write { table: Table::Meta, key: it.into(), value: None }));
-        let mut core = open(self.state.network, BOSTON, disk.clone(), self.state.now());
+        let mut core = open(self.state.network, BOSTON, "UTC", disk.clone(), self.state.now());
         core.handle(self.state.now(), Input::Connected(self.office()));
         Boston { node: self, core, disk }
     }
@@ -330,10 +330,9 @@ impl Boston<'_> {
     }
 }
 
-fn open(network: NetworkId, office: u8, disk: Arc<dyn Disk>, now: Now) -> Core {
+fn open(network: NetworkId, office: u8, zone: &str, disk: Arc<dyn Disk>, now: Now) -> Core {
     let mut config = Config::new(network, signer(office), [office; 32]);
-    // The office has chosen the same zone as its server.
-    config.version = fasti_replication::notice::Presence::tag_zone(&config.version, "UTC");
+    config.version = fasti_replication::notice::Presence::tag_zone(&config.version, zone);
     Core::open(config, disk, now).unwrap()
 }
 
@@ -346,7 +345,7 @@ fn step(core: &mut Core, disk: &Memory, now: Now) -> Vec<Effect> {
 }
 
 impl State {
-    fn found_network(level: Level, lag: i64) -> Self {
+    fn found_network(level: Level, lag: i64, zone: &str) -> Self {
         let now = now(lag);
         let disk = Arc::new(Memory::default());
         let (network, rows) =
@@ -354,7 +353,7 @@ impl State {
                 .unwrap();
         disk.commit(&rows);
         let counted = Arc::new(CountingDisk { disk: Arc::clone(&disk), rows: AtomicU64::new(0) });
-        let core = open(network, DENVER, counted.clone(), now);
+        let core = open(network, DENVER, zone, counted.clone(), now);
         let state = Self {
             network,
             disk,
