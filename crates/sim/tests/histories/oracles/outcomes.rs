@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use serde_json::Value;
 
-use super::{Fault, Findings, read_back};
+use super::{Fault, Findings, read_back, stages};
 use crate::histories::step::{Actor, FIRST_DAY, Fields, Office, User};
 use crate::histories::stored::{AMENDMENTS, DAYS, FROM, STATUS, field_name};
 use crate::histories::views;
@@ -132,7 +132,7 @@ fn millisecond(value: &Value) -> Option<Timestamp> {
 }
 
 /// A write that took effect can repeat the value of a pending change. Only such a field is `pending`: the working copy has its value,
-/// and the adopted terms do not.
+/// and the adopted terms do not. All values of a revoked policy or a draft await an approval.
 pub(crate) fn still_pending(
     world: &mut World,
     by: Actor,
@@ -151,6 +151,11 @@ pub(crate) fn still_pending(
         let mut field = Fields::from_iter([(name.clone(), value.clone())]);
         field.extend(fields.get(FROM).map(|from| (FROM.to_owned(), from.clone())));
         read_back::working_copy(world, by, policy, PENDING, &field, findings);
+
+        let resource = stages::read(world, by.0, policy);
+        if !["published", "approved"].contains(&text(&resource["stage"])) {
+            continue;
+        }
 
         let mut differences = Findings::default();
         let adopted = views::terms(world, by.0, policy, day);
