@@ -219,10 +219,10 @@ fn a_calendar_is_named_by_its_title_unless_that_is_ambiguous() {
 }
 
 #[test]
-fn a_doubtful_year_gets_a_warning_and_a_preview_marks_cut_text() {
-    let file = format!("ID,Start,Title\nZ-1,1/15/65,{}\nZ-2,1/15/27,", "x".repeat(81));
+fn a_doubtful_century_is_refused_and_a_preview_marks_cut_text() {
+    let file = format!("ID,Start,Title\nZ-1,1/15/65,\nZ-2,1/15/27,{}", "x".repeat(81));
     let report = import(&TestNode::start(), "policies", file.as_bytes());
-    assert_warns(&report, "is read as 2065");
+    assert_warns(&report, "may be in 1965 or 2065");
     assert_eq!(report["sheets"][0]["preview"][0]["title"], "x".repeat(80) + "…");
 }
 
@@ -360,17 +360,18 @@ fn warnings_about_skipped_columns_repeat_and_cite_the_header_row() {
 fn a_range_from_pm_to_am_ends_on_the_next_day() {
     let node = TestNode::start();
     let report = import(&node, EVENTS, b"Title,Date,Time\nCount,2027-06-14,10 PM - 2 AM");
-    assert_warns(&report, "next day");
+    assert_eq!(messages(&report), [""; 0]);
     assert_eq!(member(&node, "/duration"), json!(["PT4H"]));
 }
 
 #[test]
-fn a_start_that_could_be_pm_gets_a_warning() {
+fn a_start_that_could_be_pm_is_refused() {
     let node = TestNode::start();
     for (start, count) in [("1:00", 1), ("1:00 AM", 0), ("9:00", 0), ("13:00", 0)] {
         let file = format!("Title,Date,Start Time,End Time\nCount,2027-06-14,{start},2:30 PM");
         let report = import(&node, "events", file.as_bytes());
-        assert_eq!(messages(&report).concat().matches("read as AM").count(), count, "{report}");
+        assert_eq!(messages(&report).concat().matches("no AM or PM").count(), count, "{report}");
+        assert_eq!(report["found"], 1 - count, "{report}");
     }
 }
 

@@ -1,8 +1,8 @@
 //! Streams the report's schedule of adopted policies as text or CSV, with one batch of policies in memory at a time.
 //!
 //! For each batch, [`next_piece`] reads the rows and adds the present state of systems and rooms. Batches come in the order of
-//! UIDs, where 2.10 precedes 2.9, so the finished lines wait to be sorted. The core caches
-//! a row as text, so rows pass through it as JSON. A verified bundle takes the same steps, without a present state.
+//! UIDs, where 2.10 precedes 2.9, so the finished lines wait to be sorted. The core caches a row as text, so rows pass through it
+//! as JSON. A verified bundle takes the same steps, without a present state.
 
 use std::mem;
 use std::sync::Arc;
