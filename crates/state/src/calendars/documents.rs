@@ -12,13 +12,12 @@
 //! 1. `ranking` picks each field's winner, such as the later of two titles.
 //! 2. `reconcile` combines values instead where it can, such as edits of two paragraphs of one text. The result is [`Merged`].
 //! 3. `newest` hides the values that would make a schedule that no office wrote, such as Boston's start in Denver's time zone.
-//!    It also hides those that lost to a newer removal (`clears`), or to another form of the same value (`wholes`).
+//!    It also hides those that lost to a newer removal or to another form of the same value, which `edits` finds.
 //!
 //! To merge only some edits, as for a past state, `edits` reapplies them without a document. Policies have long histories, so two
 //! indexes spare reading them: a [`Listing`] has an event's entries by kind, and [`Footprints`] have the fields that each writes.
 
 mod ancestry;
-pub(crate) mod clears;
 mod edit_set;
 pub(crate) mod edits;
 pub mod footprints;
@@ -33,7 +32,6 @@ pub(crate) mod sign_off_entries;
 mod tests;
 pub(crate) mod times;
 pub mod undecided;
-pub(crate) mod wholes;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::rc::Rc;

@@ -24,7 +24,6 @@ use fasti_replication::replica::Replica;
 use fasti_replication::replica::erasures::is_erased;
 use fasti_replication::statement::{EDIT, EventEdit, Statement};
 
-use super::adoption::Scope;
 use crate::calendars::documents::edit_of;
 use crate::{CalendarState, State};
 
@@ -177,9 +176,10 @@ pub fn contested_at(
     let stored: Flat = values.into_iter().map(|(path, value)| (path, value.leaf)).collect();
     let contested_amendments = marks::contested(&stored);
     let fields = marks::visible(stored);
-    let scope = Scope { includes: &includes, ..Scope::now(state) };
     paths.retain(|path| {
-        fields.contains_key(path) || marks::is_clearable(path) || is_cleared(scope, uid, path)
+        fields.contains_key(path)
+            || marks::is_clearable(path)
+            || is_cleared(state, uid, path, &includes)
     });
     paths.extend(
         contested_amendments.into_iter().map(|day| amendments::path_in(day, marks::REMOVED)),
@@ -187,20 +187,30 @@ pub fn contested_at(
     paths
 }
 
-/// Whether a clear of level 6 hides concurrent values of a field that still matters.
-pub(crate) fn is_cleared(scope: Scope<'_>, uid: &str, path: &str) -> bool {
-    let edits = scope.state.calendars.documents().edits(scope.state.log.graph(), uid);
-    edits.only(scope.includes).cleared().contains(path)
-        && !is_in_removed_amendment(scope, uid, path)
+/// Whether a clear of level 6 hides concurrent values of a field, other than one of a removed amendment.
+pub(crate) fn is_cleared(
+    state: State<'_>,
+    uid: &str,
+    path: &str,
+    includes: &dyn Fn(Index) -> bool,
+) -> bool {
+    let edits = state.calendars.documents().edits(state.log.graph(), uid);
+    let cleared = edits.only(includes).cleared();
+    cleared.contains(path) && !is_in_removed_amendment(state, uid, path, includes)
 }
 
 /// Whether a field belongs to an amendment that was removed, and that no concurrent edit has kept.
-pub(crate) fn is_in_removed_amendment(scope: Scope<'_>, uid: &str, path: &str) -> bool {
+pub(crate) fn is_in_removed_amendment(
+    state: State<'_>,
+    uid: &str,
+    path: &str,
+    includes: &dyn Fn(Index) -> bool,
+) -> bool {
     let Some((day, _)) = amendments::locate(path).filter(|(day, _)| *day != amendments::ORIGINAL)
     else {
         return false;
     };
-    let stored = scope.values(uid, |_| true).unwrap_or_default();
+    let stored = values_at(state, uid, includes).unwrap_or_default();
     !stored.contains_key(&amendments::path_in(day, marks::EDITED))
 }
 

@@ -15,7 +15,10 @@
 //! | 2 | A removal counts as a write |
 //! | 3 | Clearing a policy's term conflicts with a concurrent value |
 //! | 5 | So does removing an amendment's term. A replaced value that a merge would lose is offered again |
-//! | 6 | So does [clearing](super::clears) any field that users edit |
+//! | 6 | So does clearing any field that users edit |
+
+pub(crate) mod clears;
+pub(crate) mod wholes;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,12 +31,11 @@ use fasti_policy::marks::{self, is_clearable};
 use fasti_replication::log::graph::Index;
 use fasti_replication::statement::annotation::Cause;
 
+use self::wholes::Whole;
 use super::ancestry::Ancestry;
-use super::clears;
 use super::edit_set::EditSet;
 use super::ranking::Rules;
 use super::reconcile::{AcceptedEdits, Merged, Variants};
-use super::wholes::{self, Whole};
 
 /// The limit on the concurrent writes to one field that are compared.
 const WRITES_MAX: usize = 16;

@@ -29,10 +29,9 @@ use fasti_policy::selection::covers;
 use fasti_policy::{days, marks, text};
 use fasti_replication::log::graph::Index;
 
-use super::edits::Edits;
+use super::edits::{Edits, clears, wholes};
 use super::reconcile::Merged;
 use super::times::{SERIES, ScheduleWrites};
-use super::{clears, wholes};
 
 /// The limit on nested conflicts: the winning side may contain a conflict of its own.
 const ROUNDS_MAX: usize = 8;

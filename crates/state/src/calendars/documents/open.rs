@@ -16,10 +16,11 @@ use fasti_replication::log::graph::{Graph, Index};
 use fasti_replication::statement::{EventEdit, Statement};
 use serde::{Deserialize, Serialize};
 
+use super::edits::clears;
 use super::newest::Newest;
 use super::past::{Past, PastEntry};
 use super::reconcile::Variants;
-use super::{Changed, EditEntry, clears, edit_of, keeps_conflict, times};
+use super::{Changed, EditEntry, edit_of, keeps_conflict, times};
 
 /// In [`Table::Meta`], followed by an [`About`]: present while [`Open::may_clash`] is true.
 const MAY_CLASH: &[u8] = b"concurrent schedule/";

@@ -165,7 +165,7 @@ impl Detector<'_> {
         paths.retain(|path| {
             !is_in_amendment(path)
                 || visible.contains_key(path)
-                || history::is_cleared(self.scope(), uid, path)
+                || history::is_cleared(self.state, uid, path, &|_| true)
         });
         if documents.hidden_details(log.graph(), uid).is_some() {
             paths.retain(|path| privacy::is_shared(path));

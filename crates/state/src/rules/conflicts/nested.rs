@@ -17,10 +17,10 @@ use serde_json::json;
 
 use super::private_details;
 use crate::calendars::conflicts::ConflictHint;
+use crate::calendars::documents::edits::wholes::{Form, Whole};
+pub use crate::calendars::documents::edits::wholes::{is_entry, whole_value};
 use crate::calendars::documents::edits::{Edits, Side};
 use crate::calendars::documents::reconcile::HiddenDetails;
-use crate::calendars::documents::wholes::{Form, Whole};
-pub use crate::calendars::documents::wholes::{is_entry, whole_value};
 use crate::calendars::documents::{Changed, edit_of};
 use crate::rules::adoption::Scope;
 use crate::rules::history;
@@ -89,7 +89,8 @@ pub fn find(scope: Scope<'_>, uid: &str) -> Vec<Nested> {
         |path: String, versions| Nested { members: members(&writes, &path), path, versions };
 
     let mut wholes = edits.wholes();
-    wholes.retain(|whole| !history::is_in_removed_amendment(scope, uid, &whole.root));
+    wholes
+        .retain(|whole| !history::is_in_removed_amendment(state, uid, &whole.root, scope.includes));
     let ranked =
         wholes.into_iter().map(|whole| nested(whole.root.clone(), Versions::Ranked(whole)));
     let mut found: Vec<Nested> = ranked.collect();

@@ -10,10 +10,10 @@ use fasti_replication::log::graph::Index;
 
 use super::writes;
 use crate::State;
-use crate::calendars::documents::clears::is_edited_by_users;
 use crate::calendars::documents::edits::Side;
+use crate::calendars::documents::edits::clears::is_edited_by_users;
+use crate::calendars::documents::edits::wholes::{is_entry, is_override, whole_leaf};
 use crate::calendars::documents::reconcile::HiddenDetails;
-use crate::calendars::documents::wholes::{is_entry, is_override, whole_leaf};
 use crate::rules::privacy::owners;
 
 /// Whether this office made an event private, and still has its details.

@@ -20,7 +20,7 @@ use fasti_replication::log::graph::Index;
 use serde_json::Value;
 
 use super::clears::{self, is_edited_by_users};
-use super::edits::{Edits, Side, Writes};
+use super::{Edits, Side, Writes};
 
 /// The limit on the roots that are examined in one event.
 const ROOTS_MAX: usize = 64;
@@ -60,7 +60,7 @@ struct FieldWrite<'w> {
 }
 
 /// The outermost values with versions in several forms, at any level. `latest` has the latest writes of all fields.
-pub(super) fn find(edits: &Edits<'_>, latest: &Writes) -> Vec<Whole> {
+pub(crate) fn find(edits: &Edits<'_>, latest: &Writes) -> Vec<Whole> {
     let has_marks = latest.keys().any(|path| overwrite::is_mark(path));
     let is_marked =
         |root: &str| has_marks && is_entry(root) && latest.contains_key(&overwrite::mark(root));
@@ -117,7 +117,7 @@ pub(crate) fn whole_leaf(fields: &Flat, path: &str) -> Option<Leaf> {
 
 impl Whole {
     /// The rule applies only if all versions are of level 6.
-    pub(super) fn is_level_6(&self, edits: &Edits<'_>) -> bool {
+    pub(crate) fn is_level_6(&self, edits: &Edits<'_>) -> bool {
         let mut heads = self.versions.iter().flat_map(|version| &version.heads);
         heads.all(|at| edits.rules.is_level_6(*at))
     }
@@ -138,7 +138,7 @@ impl Whole {
     }
 
     /// The newest version's fields. Those that only other versions have are `None`.
-    pub(super) fn shown(
+    pub(crate) fn shown(
         &self,
         edits: &Edits<'_>,
         latest: &Writes,

@@ -18,7 +18,7 @@ use fasti_policy::selection::covers;
 use fasti_policy::{marks, text};
 use fasti_replication::log::graph::Index;
 
-use super::edits::{Edits, Write, Writes};
+use super::{Edits, Write, Writes};
 
 /// The extension properties that users set. Fasti writes the others.
 const USERS_EXTENSIONS: [&str; 2] = [CALENDAR, "fasti:order"];
@@ -40,12 +40,12 @@ pub(crate) fn is_edited_by_users(path: &str) -> bool {
 }
 
 /// Whether users have both removed and set a field, at any level.
-pub(super) fn is_removed_and_set(path: &str, writes: &[Write]) -> bool {
+pub(crate) fn is_removed_and_set(path: &str, writes: &[Write]) -> bool {
     writes.len() > 1 && writes.iter().any(|write| write.leaf.is_none()) && is_edited_by_users(path)
 }
 
 /// The fields whose newest write is a clear that hides concurrent values.
-pub(super) fn cleared(edits: &Edits<'_>, latest: &Writes) -> BTreeSet<String> {
+pub(crate) fn cleared(edits: &Edits<'_>, latest: &Writes) -> BTreeSet<String> {
     let is_cleared = |path: &str, writes: &[Write]| {
         let [newest, older @ ..] = writes else { return false };
         let hides = |write: &Write| {
@@ -59,7 +59,7 @@ pub(super) fn cleared(edits: &Edits<'_>, latest: &Writes) -> BTreeSet<String> {
 }
 
 /// Whether a user must choose between a removal of a field and another edit's value.
-pub(super) fn conflicts(
+pub(crate) fn conflicts(
     edits: &Edits<'_>,
     path: &str,
     removal: Index,
@@ -110,7 +110,7 @@ fn has_own_rule(edits: &Edits<'_>, path: &str, value: &Leaf) -> bool {
 ///
 /// An edit also removes values when it replaces one with an object, or deletes a calendar. Moving a series, or excluding an
 /// occurrence, removes the fields of overrides. Each of those has its own kind of conflict.
-pub(super) fn is_clear(edits: &Edits<'_>, removal: Index, path: &str) -> bool {
+pub(crate) fn is_clear(edits: &Edits<'_>, removal: Index, path: &str) -> bool {
     let Some(edit) = edits.set.read(removal) else { return false };
     let exclusion = overrides::recurrence_id(path).map(|id| time_fields::path(id, EXCLUDED));
 
