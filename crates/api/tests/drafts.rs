@@ -229,14 +229,14 @@ fn a_retry_names_the_first_entry_and_keeps_a_colleagues_revert() {
     );
 
     // A colleague's edit of another passage leaves the draft's in place.
-    let text = "Lunches are covered. Taxis are covered. Inns need approval.";
+    let text = "Lunches are covered. Taxis are covered. Hotels need written approval.";
     office.publish("A", json!({ "limit": 200, "description": text }));
     assert_eq!(draft.submit(), json!({ "A": "already_written" }));
     assert_eq!(field_conflicts(&office), 0);
 
     // An edit of the same passage does not.
     office.publish("A", json!({ "description": text.replace("Lunches", "Dinners") }));
-    let answer = draft.replace(TEXT, "Taxis", "Buses").send().json();
+    let answer = draft.replace(TEXT, "Taxis", "Taxis and buses").send().json();
     assert!(answer["warnings"].to_string().contains("earlier edits"), "{answer}");
     let expected = json!({ "A": "already_written", "terms/description": "not_applied" });
     assert_eq!(draft.submit(), expected);

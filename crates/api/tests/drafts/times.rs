@@ -132,7 +132,7 @@ fn an_older_text_loses_only_the_passages_that_clash() {
     let office = office(&node);
     let mut draft = offline_draft(&node, &office);
     let mut other_passage = Draft::new(&office);
-    draft.at(hours_ago(2)).replace(TEXT, "Meals", "Lunches").replace(TEXT, "Hotels", "Inns");
+    draft.at(hours_ago(2)).replace(TEXT, "Meals", "Lunches").replace(TEXT, "need", "need written");
     other_passage.at(hours_ago(2)).replace(TEXT, "Taxis", "Buses");
     let newer = DESCRIPTION.replace("Meals", "Dinners");
     publish_at(&office, hours_ago(1), json!({ "description": newer }));
@@ -141,7 +141,7 @@ fn an_older_text_loses_only_the_passages_that_clash() {
     assert_eq!(on_offer(&office), "[]");
     assert_eq!(draft.submit(), json!({ "terms/description": "conflict" }));
 
-    let shown = "Dinners are covered. Buses are covered. Inns need approval.";
+    let shown = "Dinners are covered. Buses are covered. Hotels need written approval.";
     assert_eq!(terms(&office, "")["description"], shown);
     let offered = on_offer(&office);
     assert!(offered.contains(&shown.replace("Dinners", "Lunches")), "{offered}");
