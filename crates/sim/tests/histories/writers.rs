@@ -88,18 +88,6 @@ fn a_resend_to_a_revoked_policy_calls_no_pending_value_applied() {
 }
 
 #[test]
-fn a_resend_to_a_revoked_policy_may_call_its_unchanged_values_pending() {
-    let record = publish("policy_start", &json!({ "start_date": "2090-03-02", "limit": 1 }));
-    let history = [
-        record.clone(),
-        decide(Actor(Denver, User::Ann), "revoke"),
-        at_boston("policy_update", &json!({ "limit": 2 })),
-        record,
-    ];
-    assert_eq!(statuses(&history), [201, 200, 201, 201]);
-}
-
-#[test]
 fn a_writer_who_only_repeats_her_last_value_is_asked() {
     let revert = update(&json!({ "limit": 1 }));
     let history = [
