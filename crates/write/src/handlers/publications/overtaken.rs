@@ -111,6 +111,8 @@ impl Overtaken {
         let version = event::unflatten(&fields);
 
         let Merged { write, mut outcomes, .. } = merge_into(tx, publication, origin, &version)?;
+        let is_proposal =
+            write.as_ref().is_some_and(|changes| dating::is_proposal(&changes.publication));
         let predicted =
             write.map(|changes| tx.predict(&uid, Change::WriteBack(&changes), &version));
 
@@ -122,7 +124,7 @@ impl Overtaken {
 
             let written = events::apply(tx, &uid, Interpretation::Edit(edit))?;
             written_paths = stored_paths(tx, &written);
-            if dating::is_proposal(publication) {
+            if is_proposal {
                 submission::submit(tx, &uid, true)?;
             }
             written
