@@ -165,6 +165,22 @@ fn an_older_last_day_before_a_newer_first_day_stays_on_offer() {
 }
 
 #[test]
+fn a_newer_first_day_after_an_older_last_day_shows_with_the_drafts_last_day() {
+    let node = TestNode::start_yesterday();
+    let office = office(&node);
+    let mut draft = offline_draft(&node, &office);
+    publish_at(&office, hours_ago(2), json!({ "end_date": "2070-01-31" }));
+    draft.at(hours_ago(1)).set(json!({ "A/terms/start_date": "2080-01-01" }));
+
+    let expected = json!({ "terms/start_date": "applied", "terms/end_date": "conflict" });
+    assert_eq!(draft.submit(), expected);
+
+    let now = terms(&office, "");
+    assert_eq!([&now["start_date"], &now["end_date"]], ["2080-01-01", "2090-12-31"]);
+    assert!(on_offer(&office).contains("2070-01-31"), "{}", on_offer(&office));
+}
+
+#[test]
 fn a_last_day_shares_the_conflict_of_its_older_first_day() {
     let node = TestNode::start_yesterday();
     let office = office(&node);

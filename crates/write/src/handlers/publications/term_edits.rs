@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Object, Written, invalid};
 use fasti_model::EditTerms;
-use fasti_policy::fields::{END, FROM, ID, REVIEW};
+use fasti_policy::fields::{END, FROM, ID, REVIEW, START};
 use fasti_policy::outcomes::OutcomeKind::{Applied, NotApplied};
 use fasti_policy::sender_time::Sender;
 use fasti_policy::term_edits::{Edited, pending_merge_warning, terms_on};
@@ -141,7 +141,7 @@ fn update(
     let only_id = Object::from_iter([(ID.name.to_owned(), request.policy.as_str().into())]);
     let publication = PolicyEvent {
         kind,
-        data: edited.record.clone(),
+        data: with_both_days(edited.record.clone(), &request.terms),
         ..PolicyEvent::new(PolicyKind::Update, only_id)?
     };
     let uid = publication.uid();
@@ -170,6 +170,21 @@ fn update(
         written.warnings.extend(merges.iter().filter_map(pending_merge_warning));
     }
     Ok(Saved { written, outcomes })
+}
+
+/// Adds the draft's other day to a record that edits one. If the edited day crosses a colleague's, the two schedules then clash.
+fn with_both_days(mut record: Object, terms: &Object) -> Object {
+    let names = [START.name, END.name];
+    let edits_day = names.iter().any(|name| record.contains_key(*name));
+    let [first, last] = names.map(|name| policy::parse_day(terms.get(name)?.as_str()?));
+    let is_in_order = first.is_some() && first <= last;
+
+    if edits_day && is_in_order {
+        for name in names {
+            record.insert(name.to_owned(), terms[name].clone());
+        }
+    }
+    record
 }
 
 /// A draft shows the original terms and each amendment apart. So its base has the original terms, and for each edited amendment
