@@ -211,7 +211,7 @@ fn policies(tour: &mut Tour) {
     let approve =
         format!("POST /v1/conflicts/{}/approve", open["conflicts"][0]["id"].as_str().unwrap());
     tour.ask(&approve, json!({ "keep": 2 }));
-    tour.ask("POST /v1/policies/YSP-2024/revoke", Value::Null);
+    tour.ask("POST /v1/policies/YSP-2024/revoke?confirm=true", Value::Null);
 }
 
 fn evidence(tour: &mut Tour) {

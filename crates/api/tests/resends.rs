@@ -323,9 +323,14 @@ fn an_etag_or_a_time_makes_a_repeated_value_an_edit() {
     assert_eq!(office.limit(), 50);
 
     edit(&office.ann, json!({ "limit": 70 }));
-    revert["time"] = json!("2090-01-01T00:00:00Z");
+    revert["time"] = in_a_minute();
     office.platform.ok("POST /v1/publish", revert);
     assert_eq!(office.limit(), 50);
+}
+
+/// A sender's time that is later than every edit so far.
+fn in_a_minute() -> Value {
+    json!((jiff::Timestamp::now() + jiff::SignedDuration::from_mins(1)).to_string())
 }
 
 #[test]
@@ -333,7 +338,7 @@ fn a_value_that_was_sent_with_a_time_is_the_senders_last() {
     let node = TestNode::start();
     let office = Office::new(&node, "integration");
     let mut timed = publication("policy_update", json!({ "limit": 55 }));
-    timed["time"] = json!("2090-01-01T00:00:00Z");
+    timed["time"] = in_a_minute();
     office.platform.ok("POST /v1/publish", timed);
 
     edit(&office.ann, json!({ "limit": 60 }));

@@ -123,7 +123,7 @@ fn another_spelling_evades_neither_four_eyes_nor_a_block_and_removal_raises_no_r
 fn a_removed_user_cannot_sign_on_until_enabled() {
     let node = TestNode::start_with(|guard| guard.sign_on.proxy = Some("secret".into()));
     assert_eq!(through_proxy(&node, "kim", "GET /v1/me", "").status, 200);
-    assert_eq!(ok(&node, "DELETE /v1/users/kim", "")["warnings"], Value::Null);
+    assert_eq!(ok(&node, "DELETE /v1/users/kim", "")["warnings"], json!([]));
     for name in ["kim", "Kim"] {
         through_proxy(&node, name, "GET /v1/me", "").assert_problem(403, "disabled", "removed");
     }
