@@ -4,6 +4,7 @@ pub(crate) mod ask;
 pub(crate) mod calls;
 pub(crate) mod client;
 pub(crate) mod errors;
+pub(crate) mod file_format;
 pub(crate) mod lines;
 pub(crate) mod print;
 pub(crate) mod response;

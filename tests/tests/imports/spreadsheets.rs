@@ -544,6 +544,25 @@ fn a_dash_exports_the_workbook_to_standard_output() {
     zip::ZipArchive::new(Cursor::new(output.stdout)).unwrap().by_name("xl/workbook.xml").unwrap();
 }
 
+#[test]
+fn no_command_writes_a_file_that_is_named_for_another_format() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let dir = cluster.nodes[0].dir();
+
+    for (command, name, advice) in [
+        (&["policy", "export", "-o"][..], "register.csv", "fasti report --format csv"),
+        (&["event", "export", "-o"], "events.xlsx", "end its name in .ics"),
+        (&["event", "export", "-o"], "events.automerge", "--format automerge"),
+        (&["event", "export", "--format", "automerge", "-o"], "events.ics", "--format ics"),
+        (&["backup"], "denver.zip", "end its name in .backup"),
+        (&["backup"], "denver.backup.age", "--recipient"),
+    ] {
+        let file = path(&cluster, name);
+        refuses(dir, &[command, &[file.as_str()]].concat(), advice);
+        assert!(!cluster.root().join(name).exists(), "{name}");
+    }
+}
+
 /// Excel's format 43 has no symbol, and this workbook defines its own format 5.
 #[test]
 fn a_built_in_currency_format_warns_once_per_column() {

@@ -103,6 +103,8 @@ fn the_command_line_edits_the_list_and_downloads_any_version() {
         "no document",
     );
     refuses(core.dir(), &["policy", "download", "A", "rules.pdf", "-o", &annex], "exists");
+    let misnamed = format!("{saved}.docx");
+    refuses(core.dir(), &["policy", "download", "A", "rules.pdf", "-o", &misnamed], "in .pdf");
     assert_eq!(run(core, "policy download A annex.pdf --on 2090-01-01 -o -"), "annex");
     assert_eq!(run(core, "policy documents A").matches(".pdf").count(), 4);
 }

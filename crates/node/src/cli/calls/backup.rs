@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use crate::args::BackupArgs;
 use crate::cli::client::Client;
-use crate::cli::print;
+use crate::cli::{file_format, print};
 
 /// Writes the backup, and describes it: on standard error, if the backup goes to standard output.
 pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Result<String> {
@@ -27,6 +27,12 @@ pub(crate) fn backup(dir: &Path, args: &BackupArgs, json: bool) -> anyhow::Resul
         folder::require_node(dir)?;
     }
     let is_encrypted = !args.recipients.is_empty();
+    if is_encrypted {
+        file_format::check(&args.file, "age", "")?;
+    } else {
+        file_format::check(&args.file, "backup", ". To encrypt it with age, add --recipient")?;
+    }
+
     let key = keys::read(dir)?;
     if dir.join(keys::SUCCESSOR).exists() {
         anstream::eprintln!(

@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use crate::args::{DocumentArgs, DocumentCall};
 use crate::cli::client::{Client, read};
 use crate::cli::print::{Cell, YELLOW, cell, clean, pretty, styled, table};
-use crate::cli::streams;
+use crate::cli::{file_format, streams};
 
 const FIELD: &str = "fasti:documents";
 
@@ -250,6 +250,9 @@ fn download(client: &Client, document: &Document, output: Option<PathBuf>) -> an
     // Another office chose the name.
     let name = Document::file_name(&document.name)?;
     let path = output.unwrap_or_else(|| name.trim_start_matches('.').into());
+    if let Some(format) = file_format::of(Path::new(&name)) {
+        file_format::check(&path, format, "")?;
+    }
     ensure!(!path.exists(), "{} exists; choose another file with --output", path.display());
     let mut content = content_of(client, document)?;
     let saving = Unfinished::begin(&path).and_then(|file| {

@@ -21,7 +21,7 @@ use serde_json::json;
 use crate::args::{FileFormatArgs, ImportArgs, PolicyImportArgs, SourceArgs};
 use crate::cli::client::{Client, Problem, Refused, read};
 use crate::cli::print::{self, clean};
-use crate::cli::streams;
+use crate::cli::{file_format, streams};
 
 /// The largest file, and the most that an archive may unpack to: several hundred thousand events.
 const FILE_BYTES_MAX: u64 = 256 << 20;
@@ -134,6 +134,8 @@ pub(crate) fn policies(
 
 /// Writes the workbook that [`policies`] reads.
 pub(crate) fn export_policies(client: &Client, file: &Path, json: bool) -> anyhow::Result<String> {
+    file_format::check(file, "xlsx", ". For CSV, run `fasti report --format csv > FILE`")?;
+
     let mut bytes = Vec::new();
     client
         .stream("/v1/export/policies")?

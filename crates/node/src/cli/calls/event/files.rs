@@ -15,9 +15,16 @@ use crate::cli::calls::member::counted;
 use crate::cli::calls::{calendar, conflicts};
 use crate::cli::client::{Client, parameters};
 use crate::cli::response::{EventFields, ListedEvent};
-use crate::cli::{lines, print, streams};
+use crate::cli::{file_format, lines, print, streams};
 
 pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::Result<String> {
+    if let Some(file) = &args.output {
+        let (extension, advice) = match args.format {
+            ExportFormat::Ics => ("ics", ". The only other format is --format automerge"),
+            ExportFormat::Automerge => ("automerge", ". The only other format is --format ics"),
+        };
+        file_format::check(file, extension, advice)?;
+    }
     let Selected { events, private, omitted, reviewed } = select(client, args)?;
 
     let bytes = match args.format {
