@@ -271,6 +271,19 @@ fn what_can_not_be_read_is_named_and_the_rest_is_there() {
     assert!(ical::write(std::slice::from_ref(event)).contains("RRULE:FREQ=SOMETIMES\r\n"));
 }
 
+#[test]
+fn an_empty_recurrence_property_means_no_recurrence() {
+    for start in ["DTSTART;VALUE=DATE:20240401", "DTSTART:20240401T090000Z"] {
+        for name in ["RRULE", "EXRULE", "RDATE", "EXDATE"] {
+            let event = read(&file(&format!("{start}\n{name}:")));
+
+            for member in ["recurrenceRules", "excludedRecurrenceRules", "recurrenceOverrides"] {
+                assert!(!event.contains_key(member), "{name}: {member}");
+            }
+        }
+    }
+}
+
 /// A member of the network may put anything into an event that iCalendar's lines are made of.
 #[test]
 fn nothing_in_an_event_gets_out_of_its_component() {

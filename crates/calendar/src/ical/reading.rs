@@ -308,6 +308,10 @@ fn recurrence_rules(
     for (name, member) in [("RRULE", "recurrenceRules"), ("EXRULE", "excludedRecurrenceRules")] {
         let mut rules = Vec::new();
         for line in component.lines_of(name) {
+            // Some holiday calendars have an empty `RRULE:` in every event.
+            if line.value.trim().is_empty() {
+                continue;
+            }
             let Some(mut rule) = values::rule(&line.value, clock) else {
                 problems.push(format!("{name} is not a valid rule: {:?}", shortened(&line.value)));
                 continue;
