@@ -195,3 +195,44 @@ fn an_edit_of_the_event_cannot_put_a_term_where_nothing_reads_it() {
         assert_refused(&operator, &format!("PATCH {EVENT}"), &patch, words);
     }
 }
+
+/// RFC 8984, section 4.4.6: `email` is contact information, and `sendTo` is the address for scheduling.
+#[test]
+fn a_guest_who_is_asked_to_respond_needs_an_address_for_scheduling() {
+    let node = TestNode::start();
+    let operator = User::office(&node);
+    let contact = json!({ "email": "bob@example.org", "roles": { "attendee": true } });
+    let meeting = json!({
+        "title": "Talk", "start": "2090-01-02T09:00:00", "duration": "PT1H", "timeZone": "UTC",
+        "recurrenceRules": [{ "@type": "RecurrenceRule", "frequency": "daily", "count": 5 }],
+        "participants": { "bob": contact },
+    });
+    let uid = operator.ok("POST /v1/events", meeting.clone())["uid"].take();
+    let event = format!("/v1/events/{}", uid.as_str().unwrap());
+    let (patch, rsvp) = (format!("PATCH {event}"), format!("POST {event}/rsvp"));
+    let before = operator.get(&event);
+
+    let mut whole = meeting;
+    whole["participants"]["bob"]["expectReply"] = json!(true);
+    let of_series = json!({ "participants": { "bob": { "expectReply": true } } });
+    let of_occurrence = json!({
+        "recurrenceOverrides": { "2090-01-03T09:00:00": { "participants/bob/expectReply": true } },
+    });
+    for (request, body) in
+        [("POST /v1/events", whole), (patch.as_str(), of_series), (patch.as_str(), of_occurrence)]
+    {
+        let got = operator.send(request, body);
+        assert_eq!(got.status, 422, "{request}: {}", got.text);
+        assert!(got.text.contains("participants/bob/sendTo"), "{}", got.text);
+        assert!(got.text.contains("mailto:bob@example.org"), "{}", got.text);
+    }
+    assert_eq!(operator.get(&event), before);
+
+    let acceptance = json!({ "response": "accepted", "attendee": "bob@example.org" });
+    let refusal = operator.send(&rsvp, acceptance.clone());
+    assert!(refusal.text.contains("has no sendTo"), "{}", refusal.text);
+
+    let guest = json!({ "expectReply": true, "sendTo": { "imip": "mailto:bob@example.org" } });
+    operator.ok(&patch, json!({ "participants": { "bob": guest } }));
+    operator.ok(&rsvp, acceptance);
+}

@@ -21,6 +21,7 @@ pub struct Participant {
     response: Response,
     sent_by: Option<String>,
     is_owner: bool,
+    expects_reply: bool,
 }
 
 /// A participant's response to the invitation.
@@ -96,6 +97,11 @@ impl Participant {
         self.response
     }
 
+    /// Whether the organizer asks for a response.
+    pub fn expects_reply(&self) -> bool {
+        self.expects_reply
+    }
+
     /// The ID of the participant who acted for this one: iCalendar's `SENT-BY`.
     pub fn sent_by(&self) -> Option<&str> {
         self.sent_by.as_deref()
@@ -129,6 +135,7 @@ impl Participant {
             address: uri.map(address::in_uri),
             sent_by: fields["invitedBy"].as_str().map(str::to_owned),
             is_owner: fields["roles"]["owner"] == true,
+            expects_reply: fields["expectReply"] == true,
             response: match fields["participationStatus"].as_str() {
                 Some("accepted") => Response::Accepted,
                 Some("declined") => Response::Declined,

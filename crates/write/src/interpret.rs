@@ -23,6 +23,7 @@ mod calendar_name;
 mod change;
 mod completion;
 mod descriptions;
+mod guests;
 mod import;
 mod invited_rooms;
 mod later_amendments;
@@ -393,6 +394,9 @@ fn interpret_replicated(
             if let Interpretation::Edit(edit) = &result {
                 let EditImpact { before, after, .. } = edit.effect();
                 staff::check_result(state, actor, before.as_ref(), after.object())?;
+                if matches!(request.channel, Channel::Api) {
+                    guests::check_addresses(before.as_ref().map(Event::object), after.object())?;
+                }
             }
             Ok(result)
         }

@@ -112,7 +112,16 @@ pub(super) fn respond(target: &EditTarget<'_>, reply: &Reply) -> Result<FieldEdi
     };
     if !is_invited {
         let uid = target.uid();
-        return Err(CommandError::NotAllowed(format!("{address} is not invited to event {uid:?}")));
+        let is_contact = |one: &Participant| {
+            let has_email = one.email().is_some_and(|email| email.eq_ignore_ascii_case(address));
+            has_email && one.address().is_none()
+        };
+        let problem = if responder.meeting.at(occurrence.as_deref()).iter().any(is_contact) {
+            format!("{address} cannot respond to event {uid:?}: the participant has no sendTo")
+        } else {
+            format!("{address} is not invited to event {uid:?}")
+        };
+        return Err(CommandError::NotAllowed(problem));
     }
     Ok(responder.edits)
 }
