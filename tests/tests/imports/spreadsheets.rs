@@ -550,7 +550,7 @@ fn no_command_writes_a_file_that_is_named_for_another_format() {
     let dir = cluster.nodes[0].dir();
 
     for (command, name, advice) in [
-        (&["policy", "export", "-o"][..], "register.csv", "fasti report --format csv"),
+        (&["policy", "export", "-o"][..], "register.csv", "fasti report --schedule --format csv"),
         (&["event", "export", "-o"], "events.xlsx", "end its name in .ics"),
         (&["event", "export", "-o"], "events.automerge", "--format automerge"),
         (&["event", "export", "--format", "automerge", "-o"], "events.ics", "--format ics"),

@@ -134,7 +134,11 @@ pub(crate) fn policies(
 
 /// Writes the workbook that [`policies`] reads.
 pub(crate) fn export_policies(client: &Client, file: &Path, json: bool) -> anyhow::Result<String> {
-    file_format::check(file, "xlsx", ". For CSV, run `fasti report --format csv > FILE`")?;
+    file_format::check(
+        file,
+        "xlsx",
+        ". For CSV, run `fasti report --schedule --format csv > FILE`",
+    )?;
 
     let mut bytes = Vec::new();
     client
