@@ -176,10 +176,15 @@ impl Room {
 
     fn write(&mut self, author: OfficeId, statement: &Reservation) -> EntryHash {
         let number = u8::try_from(self.graph.len() + 1).unwrap();
-        let earlier = (0..self.graph.len()).filter(|at| self.graph.author(*at) == author).count();
+        let own: Vec<Index> =
+            (0..self.graph.len()).filter(|at| self.graph.author(*at) == author).collect();
         let log = LogId { author, incarnation: Incarnation(1) };
-        let header = Header::bare(EntryHash([number; 32]), log, earlier as u64 + 1);
-        let at = self.graph.append(&header, self.last.into_iter().collect());
+        let header = Header::bare(EntryHash([number; 32]), log, own.len() as u64 + 1);
+
+        // The first parent is the author's previous entry.
+        let mut parents: Vec<Index> = own.last().copied().into_iter().chain(self.last).collect();
+        parents.dedup();
+        let at = self.graph.append(&header, parents);
         self.last = Some(at);
         self.bookings.take(&self.graph, at, self.level, statement, &AcceptAll);
         header.hash

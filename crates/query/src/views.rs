@@ -26,8 +26,9 @@ use fasti_base::person::User;
 use fasti_events::parsed::Event;
 use fasti_model::EventView;
 use fasti_state::State;
+use fasti_state::calendars::working_copy::WorkingCopy;
 use fasti_state::present::{Outlet, Presented, UserInput, present};
-use fasti_state::rules::{effective, meetings};
+use fasti_state::rules::{effective, meeting_rooms, meetings};
 
 use self::event_history::decision;
 pub use self::event_history::{author_times, history, withdrawal};
@@ -69,10 +70,19 @@ fn listed_title(state: State<'_>, actor: &Actor, uid: &str) -> String {
     }
 }
 
+/// A room's owner books the meetings of other offices under their base UID, which need not be that of one of its own series.
+fn first_series(state: State<'_>, base: &str) -> Option<WorkingCopy> {
+    if !fasti_policy::parts::is_meeting(base) {
+        return None;
+    }
+    state.event(meeting_rooms::series(state.calendars, base).first()?)
+}
+
 fn title_for(state: State<'_>, user: Option<UserInput>, uid: &str) -> String {
     // Unlike `event`, this needs no approval state, which reads a policy's history.
     let presented = state
         .event(uid)
+        .or_else(|| first_series(state, uid))
         .and_then(|copy| present(copy.into_versions().with_user(user), Outlet::Office));
     presented
         .map(|found| Event::new(found.into_view().event).title().to_owned())

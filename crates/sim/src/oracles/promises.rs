@@ -112,17 +112,28 @@ fn broken(detail: String) -> Result<(), Broken> {
 
 impl Resource {
     /// Whether these claims exceed its highest capacity at some moment, even with its shortest buffers.
+    ///
+    /// A buffer separates different events. So an event takes a place for each slot that is under way, or else one for its buffers.
     fn is_exceeded<'a>(&self, claims: impl Iterator<Item = &'a Claim>) -> bool {
         let before = i64::from(self.before_min);
         let after = i64::from(self.after_min);
-        // Each time at which a claim starts or ends, with the change in the number of claims.
-        let mut edges: Vec<(i64, i64)> = claims
-            .flat_map(|claim| [(claim.slot.start - before, 1), (claim.slot.end + after, -1)])
-            .collect();
+        // Each time at which an event's number of slots changes, without buffers and with them. Ends sort before starts.
+        let mut edges: Vec<(i64, i64, i64, &str)> = Vec::new();
+        for Claim { slot, uid, .. } in claims {
+            let uid = uid.as_str();
+            edges.extend([(slot.start, 1, 0, uid), (slot.end, -1, 0, uid)]);
+            edges.extend([(slot.start - before, 0, 1, uid), (slot.end + after, 0, -1, uid)]);
+        }
         edges.sort_unstable();
+
+        let places = |(slots, buffered): (i64, i64)| slots.max(buffered.min(1));
+        let mut by_event: BTreeMap<&str, (i64, i64)> = BTreeMap::new();
         let mut in_use = 0;
-        edges.into_iter().any(|(_, change)| {
-            in_use += change;
+        edges.into_iter().any(|(_, slots, buffered, uid)| {
+            let counts = by_event.entry(uid).or_default();
+            in_use -= places(*counts);
+            *counts = (counts.0 + slots, counts.1 + buffered);
+            in_use += places(*counts);
             in_use > i64::from(self.capacity_max)
         })
     }

@@ -40,6 +40,7 @@ pub(crate) struct Transfer {
 pub(crate) struct Claim {
     pub(crate) resource: ResourceId,
     pub(crate) author: OfficeId,
+    pub(crate) uid: String,
     pub(crate) slot: Slot,
     /// Entries that give it up, and their authors.
     pub(crate) releases: Vec<Release>,
@@ -114,8 +115,13 @@ impl Reserved {
                 let booker = extended.and_then(|named| self.bookers.get(&named.entry));
                 let author = booker.copied().unwrap_or(author);
                 for (at, slot) in (0..).zip(&book.claims) {
-                    let claim =
-                        Claim { resource: id, author, slot: slot.clone(), releases: Vec::new() };
+                    let claim = Claim {
+                        resource: id,
+                        author,
+                        uid: book.uid.clone(),
+                        slot: slot.clone(),
+                        releases: Vec::new(),
+                    };
                     self.claims.insert(claim_id(&row.hash, at), claim);
                 }
             }

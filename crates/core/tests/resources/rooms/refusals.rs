@@ -127,6 +127,20 @@ fn the_writes_of_one_step_see_each_other() {
 }
 
 #[test]
+fn a_policys_meeting_has_its_room_before_it_is_booked() {
+    let mut offices = offices();
+    let owner = offices.all[0];
+    let policy = policy_with_meeting("P", "MO", Some("Hall"));
+    offices.world.ask(owner, publication("policy_start", &policy)).unwrap();
+    offices.refused(0, booking("Hall", "rival", &hour("08T09:00", Value::Null)));
+
+    let later = json!({"policy_id": "P", "fasti:meeting": {"time": "11:00"}});
+    offices.world.ask(owner, publication("policy_update", &later)).unwrap();
+    offices.insist(0, booking("Hall", "rival", &hour("08T11:00", Value::Null)));
+    assert_eq!(offices.held("P"), ["Hall 01T11:00-12:00", "Hall 08T11:00-12:00"]);
+}
+
+#[test]
 fn a_private_location_refuses_nobody() {
     let mut offices = offices();
     offices.plan(0, "private", "08T0900", 60, "LOCATION:Hall\nCLASS:PRIVATE");

@@ -185,7 +185,11 @@ fn check_use(world: &mut World, settled: &BTreeSet<Booking>, findings: &mut Find
     for booking in settled {
         let conflicts = &conflicts[booking.office as usize];
         let mut shown = agendas.iter().flat_map(|agenda| &agenda.occurrences);
-        if !shown.any(|one| one.uid == booking.uid && one.start == booking.start)
+        // The owner books the meetings that only other offices attend under the UID with which their series' begin.
+        let is_meeting = booking.uid.ends_with("-meeting");
+        let is_booked =
+            |uid: &str| uid == booking.uid || (is_meeting && uid.starts_with(&booking.uid));
+        if !shown.any(|one| is_booked(&one.uid) && one.start == booking.start)
             && !items(&conflicts["conflicts"]).iter().any(|conflict| conflict["uid"] == booking.uid)
         {
             findings.add(ABANDONED, format!("No office's agenda has an event for {booking:?}"));

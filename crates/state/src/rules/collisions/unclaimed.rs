@@ -82,8 +82,9 @@ fn of_policy(state: State<'_>, uid: &str, policy: &Event) -> Vec<RoomUse> {
     if !meetings::has_meeting(policy.object()) {
         return Vec::new();
     }
-    let Some(record) = PolicyRecord::now(state, uid).existing() else { return Vec::new() };
-    let all_series = meetings::of(&record);
+    // The projection does not have this step's edits yet.
+    let Some(copy) = state.calendars.build_event(state.log, uid) else { return Vec::new() };
+    let all_series = meetings::of(&PolicyRecord::of(state, copy));
     let base = base_uid(uid);
 
     // An office may have claimed the time under the UID of another office's series.
