@@ -6,7 +6,7 @@
 //! | A policy's state | `record` | `lifecycle`, `adoption`, `effective`, `succession`, `periods`, `policies` |
 //! | Who may act | `permissions` | `staff`, `four_eyes`, `side_approval`, `requests` |
 //! | Meetings and private events | `meetings` | `privacy` |
-//! | Booking rooms | `bookings` | `wanted`, `invitations`, `meeting_rooms`, `room_status`, `room_zones`, `collisions` |
+//! | Booking rooms | `bookings` | `wanted`, `invited`, `invitations`, `meeting_rooms`, `room_status`, `room_zones`, `collisions` |
 //! | Concurrent edits | `conflicts` | `history` |
 //! | Retention and erasure | `expiry` | `holds`, `stored`, `erased_entries` |
 //! | Names that users type | `names` | `office_names` |
@@ -22,6 +22,7 @@ pub mod four_eyes;
 pub mod history;
 pub mod holds;
 pub mod invitations;
+pub mod invited;
 pub mod lifecycle;
 pub mod meeting_rooms;
 pub mod meetings;

@@ -14,7 +14,6 @@
 //! empty ID stands for the event as a whole.
 
 mod claimed;
-mod invited;
 
 use fasti_base::error::Object;
 use fasti_base::ids::ResourceId;
@@ -30,9 +29,9 @@ use fasti_model::{Attendance, Rsvp};
 use jiff::Timestamp;
 
 pub(super) use self::claimed::{Claimed, claimed_occurrences, is_ahead};
-pub use self::invited::{INVITED_MAX, Invited};
 use super::bookings::{is_live, timestamp};
 use super::collisions::occupancy;
+use super::invited::Invited;
 use crate::State;
 
 /// How many unavailable days a response lists.

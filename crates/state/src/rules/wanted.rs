@@ -19,7 +19,7 @@ use fasti_replication::bodies::resource::ResourceKind;
 
 use super::bookings::Times;
 use super::conflicts::moved;
-use super::invitations::Invited;
+use super::invited::Invited;
 use super::room_zones;
 use crate::{CalendarState, State};
 

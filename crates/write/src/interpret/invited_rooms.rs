@@ -14,7 +14,7 @@ use fasti_events::parsed::Event;
 use fasti_events::participant::PARTICIPANTS;
 use fasti_replication::bodies::resource::ResourceKind;
 use fasti_state::present::ROOM_SEPARATOR;
-use fasti_state::rules::invitations::Invited;
+use fasti_state::rules::invited::Invited;
 use fasti_state::{CalendarState, State};
 use serde_json::{Value, json};
 

@@ -20,7 +20,7 @@ use jiff::Timestamp;
 use super::CheckedEvent;
 use super::room_names::{folded, is_room, location_names, named};
 use crate::calendars::located::{Basis, Rank};
-use crate::rules::invitations::Invited;
+use crate::rules::invited::Invited;
 use crate::rules::meeting_rooms::{base_uid, chosen};
 use crate::rules::{history, room_zones};
 use crate::{CalendarState, State};

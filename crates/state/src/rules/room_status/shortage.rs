@@ -25,7 +25,8 @@ use crate::State;
 use crate::rules::bookings::occurrence_id;
 use crate::rules::collisions::occupancy::is_taken;
 use crate::rules::conflicts::moved;
-use crate::rules::invitations::{Claimed, Invited, claimed_occurrences, is_ahead};
+use crate::rules::invitations::{Claimed, claimed_occurrences, is_ahead};
+use crate::rules::invited::Invited;
 
 /// The occurrences of an event that lack a room.
 pub(super) struct Shortage {

@@ -28,7 +28,7 @@ use fasti_policy::parts;
 use fasti_replication::bodies::resource::{Grant, Reservation};
 use fasti_state::State;
 use fasti_state::rules::conflicts::moved;
-use fasti_state::rules::invitations::{INVITED_MAX, Invited};
+use fasti_state::rules::invited::{INVITED_MAX, Invited};
 use fasti_state::rules::permissions::{ClaimChange, check_claim_change};
 use fasti_state::rules::record::PolicyRecord;
 use fasti_state::rules::wanted::{self, Demand};

@@ -22,7 +22,7 @@ use fasti_events::status::Status;
 use fasti_model::{CopyOwner, ImportEdit};
 use fasti_policy::parts;
 use fasti_state::rules::bookings::Times;
-use fasti_state::rules::invitations::Invited;
+use fasti_state::rules::invited::Invited;
 use fasti_state::rules::{bookings, history, room_zones};
 use serde_json::json;
 
