@@ -20,6 +20,8 @@ use crate::common::{Got, agent, ask, description};
 
 const URLS: &str = "POST /v1/automerge/urls";
 const DESCRIPTION: &str = "Meals are covered. Taxis are covered. Hotels need approval.";
+/// An edit of two sentences replaces most of [`DESCRIPTION`], and so clashes with any other edit. With these, it does not.
+const MORE_RULES: &str = " Tips are excluded. Receipts are required. Claims are paid monthly.";
 const TEXT: &str = "A/terms/description";
 
 /// An office with the policy `A`.
@@ -205,6 +207,7 @@ fn a_draft_is_one_entry_of_its_user_with_its_last_message_as_the_reason() {
 fn a_retry_names_the_first_entry_and_keeps_a_colleagues_revert() {
     let node = TestNode::start();
     let office = office(&node);
+    office.publish("A", json!({ "description": format!("{DESCRIPTION}{MORE_RULES}") }));
     let mut draft = Draft::new(&office);
     let first = draft.set(json!({ "A/terms/limit": 200 })).send().json();
     office.publish_again("A", json!({ "limit": 100 }));
@@ -229,14 +232,14 @@ fn a_retry_names_the_first_entry_and_keeps_a_colleagues_revert() {
     );
 
     // A colleague's edit of another passage leaves the draft's in place.
-    let text = "Lunches are covered. Taxis are covered. Hotels need written approval.";
+    let text = format!("Lunches are covered. Taxis are covered. Inns need approval.{MORE_RULES}");
     office.publish("A", json!({ "limit": 200, "description": text }));
     assert_eq!(draft.submit(), json!({ "A": "already_written" }));
     assert_eq!(field_conflicts(&office), 0);
 
     // An edit of the same passage does not.
     office.publish("A", json!({ "description": text.replace("Lunches", "Dinners") }));
-    let answer = draft.replace(TEXT, "Taxis", "Taxis and buses").send().json();
+    let answer = draft.replace(TEXT, "Taxis", "Buses").send().json();
     assert!(answer["warnings"].to_string().contains("earlier edits"), "{answer}");
     let expected = json!({ "A": "already_written", "terms/description": "not_applied" });
     assert_eq!(draft.submit(), expected);

@@ -4,7 +4,7 @@ use fasti_test_node::TestNode;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
-use super::{DESCRIPTION, Draft, TEXT, history, office, terms, with_approver};
+use super::{DESCRIPTION, Draft, MORE_RULES, TEXT, history, office, terms, with_approver};
 use crate::common::user::User;
 
 fn hours_ago(hours: i64) -> Timestamp {
@@ -130,18 +130,20 @@ fn a_value_that_clashes_with_nothing_keeps_its_time() {
 fn an_older_text_loses_only_the_passages_that_clash() {
     let node = TestNode::start_yesterday();
     let office = office(&node);
+    let text = format!("{DESCRIPTION}{MORE_RULES}");
+    office.publish("A", json!({ "description": text }));
     let mut draft = offline_draft(&node, &office);
     let mut other_passage = Draft::new(&office);
-    draft.at(hours_ago(2)).replace(TEXT, "Meals", "Lunches").replace(TEXT, "need", "need written");
-    other_passage.at(hours_ago(2)).replace(TEXT, "Taxis", "Buses");
-    let newer = DESCRIPTION.replace("Meals", "Dinners");
+    draft.at(hours_ago(2)).replace(TEXT, "Meals", "Lunches").replace(TEXT, "monthly", "weekly");
+    other_passage.at(hours_ago(2)).replace(TEXT, "Tips", "Gifts");
+    let newer = text.replace("Meals", "Dinners");
     publish_at(&office, hours_ago(1), json!({ "description": newer }));
 
     assert_eq!(other_passage.submit(), json!({ "terms/description": "applied" }));
     assert_eq!(on_offer(&office), "[]");
     assert_eq!(draft.submit(), json!({ "terms/description": "conflict" }));
 
-    let shown = "Dinners are covered. Buses are covered. Hotels need written approval.";
+    let shown = newer.replace("Tips", "Gifts").replace("monthly", "weekly");
     assert_eq!(terms(&office, "")["description"], shown);
     let offered = on_offer(&office);
     assert!(offered.contains(&shown.replace("Dinners", "Lunches")), "{offered}");

@@ -363,12 +363,12 @@ fn undoing_a_concurrent_earlier_change_is_a_conflict_for_every_value_with_parts(
         (
             "description",
             [
-                "Meals are free. Ask Legal.",
-                "Meals are paid. Ask Payroll.",
-                "Meals are free. Ask Finance.",
+                "Meals are free. Ask HR. Book early. Keep receipts. Taxis are covered.",
+                "Meals are paid. Ask PR. Book early. Keep receipts. Taxis are covered.",
+                "Meals are free. Ask IT. Book early. Keep receipts. Taxis are covered.",
             ]
             .map(Value::from),
-            json!("Meals are paid. Ask Finance."),
+            json!("Meals are paid. Ask IT. Book early. Keep receipts. Taxis are covered."),
         ),
         (
             "note",
