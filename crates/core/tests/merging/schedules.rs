@@ -303,7 +303,8 @@ fn removing_the_last_day_conflicts_with_changing_it() {
         ConflictKind::Time,
         || {
             let offices = Offices::new().with_policy(Some("2030-12-31"));
-            offices.published_apart(end(""), end("2030-04-30"))
+            let open_end = ("policy_update", json!({"end_date": null}));
+            offices.published_apart(open_end, end("2030-04-30"))
         },
         Offices::days,
         &[
@@ -569,7 +570,8 @@ fn edits_that_know_of_a_split_are_no_conflict() {
 /// About 10 kB, between a first and a last paragraph.
 fn text(first: &str, last: &str) -> String {
     let middle = (0..100).map(|number| format!("{number}. {}\n\n", "Staff é signs in. ".repeat(5)));
-    format!("{first}\n\n{}{last}", middle.collect::<String>())
+    let middle: String = middle.collect();
+    format!("{first} is where all visitors must go.\n\n{middle}{last} is where they leave.")
 }
 
 fn description(first: &str, last: &str) -> Value {

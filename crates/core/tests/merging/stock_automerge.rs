@@ -44,9 +44,12 @@ fn compare(seed: u64, rounds: usize, edits: usize) -> usize {
         for edit in 0..edits {
             let field = FIELDS[rng.roll(FIELDS.len())];
             let value = (rng.roll(5) > 0).then_some((round * edits + edit) as i64);
+            let shown = world.event(ids[author], UID).unwrap().event;
             world.patch(ids[author], UID, json!({ field: value }));
             match value {
                 Some(value) => stock[author].put(ROOT, field, value).unwrap(),
+                // A newer clear hides a live value, and clearing an absent field is no edit.
+                None if !shown.contains_key(field) => {}
                 None => stock[author].delete(ROOT, field).unwrap(),
             }
         }
