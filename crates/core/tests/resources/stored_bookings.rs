@@ -49,6 +49,11 @@ fn book(world: &mut World, at: OfficeId, uid: &str, hour: i64) -> BookingState {
     world.ask(at, request(uid, hour)).unwrap()[0].state
 }
 
+/// Books an hour although it is taken.
+fn wait_for_room(world: &mut World, at: OfficeId, uid: &str, hour: i64) {
+    world.confirm(at, request(uid, hour)).unwrap();
+}
+
 fn book_weekly(world: &mut World, at: OfficeId, uid: &str, hour: i64) {
     let mut request = request(uid, hour);
     let rules = json!([{ "frequency": "weekly" }]);
@@ -146,7 +151,11 @@ impl Metered {
 
     /// The rows that a successful request reads.
     fn cost(&mut self, request: impl Request) -> [usize; 2] {
-        let effects = self.input(Input::Call(1, Call::new(request))).unwrap();
+        self.cost_of(Call::new(request))
+    }
+
+    fn cost_of(&mut self, call: Call) -> [usize; 2] {
+        let effects = self.input(Input::Call(1, call)).unwrap();
         assert!(effects.iter().any(|effect| matches!(effect, Effect::Reply(1, Ok(_)))));
         self.disk.take()
     }
@@ -167,7 +176,7 @@ fn costs(count: i64) -> Vec<(&'static str, [usize; 2])> {
     vec![
         ("startup", node.disk.take()),
         ("booking", node.cost(request("new", count))),
-        ("displaced booking", node.cost(request("late", count))),
+        ("displaced booking", node.cost_of(Call::new(request("late", count)).confirmed())),
         ("status", node.cost(Status)),
         ("conflicts", node.cost(ConflictsQuery::default())),
         ("range", node.cost(BookingsQuery { from, to, limit: 100, ..BookingsQuery::default() })),
@@ -238,9 +247,9 @@ fn busy_network() -> (World, OfficeId, Disk) {
     let [denver, boston, austin, miami] = ids[..] else { unreachable!() };
     add_room(&mut world, denver);
     book(&mut world, denver, "holder", 9);
-    book(&mut world, boston, "first in line", 9);
+    wait_for_room(&mut world, boston, "first in line", 9);
     world.settle();
-    book(&mut world, austin, "second in line", 9);
+    wait_for_room(&mut world, austin, "second in line", 9);
     book_weekly(&mut world, boston, "weekly", 12);
     book(&mut world, denver, "moved", 14);
     world.settle();
@@ -314,7 +323,7 @@ fn deferred_bookings_are_stored_once_after_an_upgrade() {
     world.rules = RULES + 1;
     world.restart(ids[0]);
     book(&mut world, ids[0], "first", 9);
-    book(&mut world, ids[0], "second", 9);
+    wait_for_room(&mut world, ids[0], "second", 9);
     world.settle();
     assert_eq!(bookings(&mut world, ids[1], BookingsQuery::default()), []);
     for _ in 0..2 {
@@ -355,7 +364,7 @@ fn a_displaced_booking_stops_being_a_conflict_30_days_after_its_time() {
     let (mut world, id) = World::new();
     add_room(&mut world, id);
     book(&mut world, id, "first", 9);
-    book(&mut world, id, "second", 9);
+    wait_for_room(&mut world, id, "second", 9);
     world.pass((START + 30 * DAY + 9 * HOUR) * 1000 - world.wall());
     assert_eq!((world.conflicts(id).len(), world.status(id).conflicts), (1, 1));
     world.pass(2 * HOUR * 1000);

@@ -24,9 +24,10 @@ use fasti_model::{Act, BookingView, BookingsQuery, FreeView, OwnerView, WinnerVi
 use fasti_replication::bodies::resource::Slot;
 use fasti_replication::replica::Replica;
 use fasti_state::State;
+use fasti_state::rules::collisions::meetings::booked_uids;
 use fasti_state::rules::collisions::{occupancy, warnings};
 use fasti_state::rules::record::PolicyRecord;
-use fasti_state::rules::{bookings, meeting_rooms, meetings, permissions, staff};
+use fasti_state::rules::{bookings, meetings, permissions, staff};
 use jiff::Timestamp;
 
 pub(crate) use self::conflict::displaced;
@@ -79,7 +80,7 @@ pub fn of_event(cx: Context<'_>, uid: &str, resource: ResourceId) -> Vec<Booking
     let Some(register) = cx.state.calendars.bookings().register(&resource) else {
         return Vec::new();
     };
-    let uids = meeting_rooms::booked_uids(cx.state, uid);
+    let uids = booked_uids(cx.state, uid);
     let keys = uids.iter().flat_map(|uid| register.books(uid)).flat_map(|book| register.keys(book));
     let mut keys: Vec<Key> =
         keys.filter(|key| booking_state(register, *key) != BookingState::Cancelled).collect();

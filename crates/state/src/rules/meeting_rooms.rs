@@ -62,16 +62,6 @@ pub fn succession(state: State<'_>, policy: &str) -> BTreeSet<String> {
     uids.iter().map(|uid| base_uid(uid)).collect()
 }
 
-/// The UIDs whose bookings a request about this name concerns.
-pub fn booked_uids(state: State<'_>, name: &str) -> Vec<String> {
-    let base = find(state, name);
-    let mut uids = base.map(|base| series(state.calendars, &base)).unwrap_or_default();
-    if !uids.iter().any(|uid| uid == name) {
-        uids.push(name.to_owned());
-    }
-    uids
-}
-
 /// The resources that an office has chosen for a meeting.
 pub fn chosen(state: State<'_>, base: &str, office: &OfficeId) -> Vec<ResourceId> {
     let bookings = state.calendars.bookings();

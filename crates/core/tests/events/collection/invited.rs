@@ -105,8 +105,8 @@ fn a_third_office_neither_books_twice_nor_takes_the_room_away() {
     assert!(matches!(apps.plan(third, "b", "01T09", ""), Err(CommandError::NotAllowed(_))));
     assert_eq!(apps.answers(third, "b"), [Accepted]);
     apps.plan(third, "b", "01T14", ROOM).unwrap();
-    assert_eq!(apps.booked("b"), ["01T09"]);
-    assert_eq!(apps.answers(boston, "b"), [Waiting]);
+    assert_eq!(apps.booked("b"), ["01T14"]);
+    assert_eq!(apps.answers(boston, "b"), [Accepted]);
 }
 
 #[test]

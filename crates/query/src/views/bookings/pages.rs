@@ -14,7 +14,8 @@ use fasti_booking::{BookingState, Key, ResourceBookings, Span, booking_state};
 use fasti_model::lists::{Batch, ListBookings, Page};
 use fasti_model::{BookingView, BookingsQuery};
 use fasti_state::State;
-use fasti_state::rules::{bookings, meeting_rooms};
+use fasti_state::rules::bookings;
+use fasti_state::rules::collisions::meetings::booked_uids;
 
 use super::{BOOKINGS_MAX, BookedEvents, booking, id};
 use crate::viewer::Context;
@@ -30,7 +31,7 @@ pub fn list(
     let state = cx.state;
     let only =
         query.resource.as_ref().map(|name| bookings::find(state.calendars, name)).transpose()?;
-    let uids = query.uid.as_ref().map(|uid| meeting_rooms::booked_uids(state, uid));
+    let uids = query.uid.as_ref().map(|uid| booked_uids(state, uid));
 
     // Later steps start at the resource `from`, and keep the cursor only in case the page ends there.
     let after = match (&query.after, from) {

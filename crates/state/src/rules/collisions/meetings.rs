@@ -16,8 +16,8 @@ use fasti_policy::{self as policy, amendments, parts};
 use crate::State;
 use crate::calendars::required::MeetingSeries;
 use crate::present::Outlet;
-use crate::rules::effective;
 use crate::rules::record::PolicyRecord;
+use crate::rules::{effective, meeting_rooms};
 
 /// The limit on the meetings that are named for one occurrence.
 const MEETINGS_MAX: usize = 5;
@@ -57,6 +57,20 @@ pub fn schedules(state: State<'_>, query: &OfficeSchedules) -> Vec<OfficeSchedul
 pub fn at_any_office(state: State<'_>, policy: &str) -> Vec<Event> {
     let Some(record) = PolicyRecord::now(state, policy).existing() else { return Vec::new() };
     of(&record).into_iter().map(|series| series.event).collect()
+}
+
+/// The UIDs whose bookings a request about this name concerns. Each office books a policy's meeting under its own series' UIDs.
+pub fn booked_uids(state: State<'_>, name: &str) -> Vec<String> {
+    let mut uids = BTreeSet::from([name.to_owned()]);
+    if let Some(base) = meeting_rooms::find(state, name) {
+        uids.extend(meeting_rooms::series(state.calendars, &base));
+        let policy = meeting_rooms::policy_of(state.calendars, &base);
+        if let Some(record) = policy.and_then(|uid| PolicyRecord::now(state, &uid).existing()) {
+            uids.extend(of(&record).into_iter().map(|series| series.uid));
+        }
+        uids.insert(base);
+    }
+    uids.into_iter().collect()
 }
 
 /// The IDs of the policies that require a meeting of any of these offices during an occurrence, after a Unix time in seconds.
