@@ -8,6 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_base::disk::{Disk, DiskError};
 use fasti_base::person::Tag;
 use fasti_calendar::Object;
+use fasti_events::place::DEFAULT_CALENDAR;
+use fasti_events::privacy::is_redacted;
 use fasti_model::systems::Subscription;
 use fasti_query::Reader;
 use fasti_state::calendars::copies::editor_of;
@@ -26,15 +28,16 @@ pub(super) fn add_unrecorded(
     published: &BTreeMap<String, Object>,
 ) -> Result<(), DiskError> {
     let reader = Reader::office(disk);
+    let mut uids = uids_in(&reader, calendar)?;
+    // Of a private event that a backup lacked, the peers return only the stand-in, which names no calendar.
+    if published.values().any(|event| event.contains_key("privacy")) {
+        uids.extend(uids_in(&reader, DEFAULT_CALENDAR)?);
+    }
+
     let mut sources = BTreeMap::new();
-    let mut next = Some(String::new());
-    while let Some(after) = next {
-        let page = reader.items(calendar, &after, PAGE)?;
-        for head in page.items.into_iter().filter(|head| !known.contains_key(&head.uid)) {
-            let people = read_people(disk, Tag::of(&head.uid))?;
-            sources.insert(head.uid, people.sources);
-        }
-        next = page.next;
+    for uid in uids.into_iter().filter(|uid| !known.contains_key(uid)) {
+        let people = read_people(disk, Tag::of(&uid))?;
+        sources.insert(uid, people.sources);
     }
 
     // The feed's present events show its former names, unless such a subscription still exists.
@@ -48,11 +51,22 @@ pub(super) fn add_unrecorded(
     for (uid, _) in sources.into_iter().filter(|(_, sources)| !sources.is_disjoint(&names)) {
         // A user may have split the series, and the new half has no UID in the feed.
         if let Some(view) = reader.event(&uid)?
-            && view.event.contains_key(KNOWN_AS)
+            && (view.event.contains_key(KNOWN_AS) || is_redacted(&view.event))
         {
             let event = view.event;
             known.insert(uid, Known { event, heads: None, url: None, has_identity: false });
         }
     }
     Ok(())
+}
+
+fn uids_in(reader: &Reader<'_>, calendar: &str) -> Result<Vec<String>, DiskError> {
+    let mut uids = Vec::new();
+    let mut next = Some(String::new());
+    while let Some(after) = next {
+        let page = reader.items(calendar, &after, PAGE)?;
+        uids.extend(page.items.into_iter().map(|head| head.uid));
+        next = page.next;
+    }
+    Ok(uids)
 }
