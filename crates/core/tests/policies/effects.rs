@@ -281,7 +281,7 @@ fn terms_with_a_past() -> Value {
 fn rewrites_of_the_past() -> [(Value, &'static [&'static [&'static str]]); 4] {
     [
         (json!({"fasti:meeting": meeting("10:00")}), &[&["past meetings", "first on 2023-01-02"]]),
-        (json!({"fasti:meeting": null}), &[&["past meetings", "All offices", "fasti:meeting"]]),
+        (json!({"fasti:meeting": null}), &[&["past meetings", "All offices"]]),
         (
             json!({"fasti:offices": ["Core", "Hub"]}),
             &[

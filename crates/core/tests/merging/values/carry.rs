@@ -40,7 +40,7 @@ impl Network {
     }
 
     /// The amendments that are in force, as a system receives them.
-    fn adopted_amendments(&mut self) -> Value {
+    pub(super) fn adopted_amendments(&mut self) -> Value {
         published_amendments(&self.subscribe(self.reno, Filter::default()).event).into()
     }
 }

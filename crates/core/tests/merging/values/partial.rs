@@ -49,7 +49,11 @@ fn an_added_office_does_not_put_a_pending_stay_in_force() {
 
     network.update(network.core, suspend(JUNE, "Waco"));
 
-    assert_eq!(stays(&mut network, [JUNE]), json!([["Waco"]]));
+    // If Dana's stay is approved, June's list must not end it.
+    assert_eq!(stays(&mut network, [MARCH, JUNE]), json!([["Erie"], ["Erie", "Waco"]]));
+    let adopted = network.adopted_amendments();
+    assert_eq!(adopted[MARCH], Value::Null);
+    assert_eq!(names(&adopted[JUNE]["fasti:suspended"]), json!(["Waco"]));
 }
 
 #[test]

@@ -54,7 +54,7 @@ fn every_order_of_arrival_gives_the_result_of_the_senders_order() {
         ],
         [
             ("policy_cancel", json!({"note": "a"})),
-            ("policy_end", json!({"end_date": "2090-01-01", "limits": {"meals": 7, "taxi": 1}})),
+            ("policy_end", json!({"end_date": "2023-01-01", "limits": {"meals": 7, "taxi": 1}})),
             ("policy_start", json!({"start_date": "2020-06-01", "end_date": "", "limits": null})),
         ],
         [
@@ -113,9 +113,11 @@ fn a_late_publication_reaches_neither_an_amendment_nor_a_day_that_a_later_one_se
 }
 
 #[test]
-fn a_future_time_counts_as_now_and_no_time_always_applies() {
-    let (mut network, _) = delivered(json!({}));
-    network.send_at(network.now() + 1000 * HOUR, "policy_update", json!({"budget": 1}));
+fn a_write_backs_future_time_counts_as_now_and_no_time_always_applies() {
+    let (mut network, base) = delivered(json!({}));
+    let early = network.write_back_at(network.now() + 1000 * HOUR, &base, json!({"budget": 1}));
+    assert_eq!(early.answer.warnings.codes(), ["sender_fault"]);
+    assert_eq!(network.stored()["budget"], 1);
     network.world.pass(1000);
     network.send_at(network.now(), "policy_update", json!({"budget": 2}));
     assert_eq!(network.stored()["budget"], 2);
