@@ -98,7 +98,7 @@ impl Newest {
         let latest = edits.latest(|_| true);
         let wholes = wholes::find(edits, &latest);
         // A clash with an edit of level 5 counts too, because an edit of level 6 can take that edit's place.
-        self.has_clash |= !wholes.is_empty()
+        self.has_clash |= !wholes::open_roots(edits, &latest).is_empty()
             || latest.iter().any(|(path, writes)| clears::is_removed_and_set(path, writes));
 
         let cleared = clears::cleared(edits, &latest).into_iter();

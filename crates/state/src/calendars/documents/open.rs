@@ -10,13 +10,15 @@ use std::collections::BTreeMap;
 
 use fasti_base::disk::{Pages, Table};
 use fasti_events::document::{Author, Broken, Document, Edit, author};
+use fasti_events::event::Leaf;
+use fasti_events::merge::SIDES_MAX;
 use fasti_policy::{self as policy, marks};
 use fasti_replication::log::entry::About;
 use fasti_replication::log::graph::{Graph, Index};
 use fasti_replication::statement::{EventEdit, Statement};
 use serde::{Deserialize, Serialize};
 
-use super::edits::clears;
+use super::edits::{clears, wholes};
 use super::newest::Newest;
 use super::past::{Past, PastEntry};
 use super::reconcile::Variants;
@@ -188,18 +190,30 @@ impl Open {
     /// Whether a concurrent edit, which is not applied yet, can start a clash. See [`Self::may_clash`].
     fn can_clash(&self, edit: &EventEdit) -> bool {
         let is_policy = policy::candidate_id(&self.uid).is_some();
-        // A document forgets removals, so any field without a value may have been removed.
-        let is_absent = |path: &str| {
-            self.document.as_ref().is_ok_and(|document| document.values(path).is_empty())
-        };
-
         edit.fields.iter().any(|(path, leaf)| {
             let is_term = is_policy && marks::is_clearable(path);
-            let adds_or_removes = || leaf.is_none() || is_absent(path);
-            times::is_relevant(path)
-                || is_term
-                || (clears::is_edited_by_users(path) && adds_or_removes())
+            if times::is_relevant(path) || is_term {
+                return true;
+            }
+            clears::is_edited_by_users(path) && !self.only_changes_plain_value(path, leaf.as_ref())
         })
+    }
+
+    /// Whether a write gives another plain value to a property that has only such values, as a new title does.
+    ///
+    /// If a concurrent edit has removed that property, it clashes with the present values already.
+    fn only_changes_plain_value(&self, path: &str, leaf: Option<&Leaf>) -> bool {
+        let Ok(document) = &self.document else { return false };
+        if path.contains('/') || !leaf.is_some_and(wholes::is_plain) {
+            return false;
+        }
+
+        let values = document.values(path);
+        let prefix = format!("{path}/");
+        // With more values, a search may have left out a removal.
+        (1..=SIDES_MAX).contains(&values.len())
+            && values.iter().all(|value| wholes::is_plain(&value.leaf))
+            && !document.paths().iter().any(|other| other.starts_with(&prefix))
     }
 
     /// Stores the row, if needed. Returns the event's changes since the last call.

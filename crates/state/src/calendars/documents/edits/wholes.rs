@@ -61,21 +61,15 @@ struct FieldWrite<'w> {
 
 /// The outermost values with versions in several forms, at any level. `latest` has the latest writes of all fields.
 pub(crate) fn find(edits: &Edits<'_>, latest: &Writes) -> Vec<Whole> {
-    let has_marks = latest.keys().any(|path| overwrite::is_mark(path));
-    let is_marked =
-        |root: &str| has_marks && is_entry(root) && latest.contains_key(&overwrite::mark(root));
-    let mut roots = possible_roots(latest);
-    roots.retain(|root| is_marked(root) || may_clash(edits, root, &writes_below(latest, root)));
-
     let mut found: Vec<Whole> = Vec::new();
-    for root in roots.into_iter().take(ROOTS_MAX) {
+    for root in open_roots(edits, latest).into_iter().take(ROOTS_MAX) {
         if found.iter().any(|outer| covers(&outer.root, root)) {
             continue;
         }
 
         let writes = writes_below(latest, root);
         let mut later_edits = Vec::new();
-        let versions = if is_marked(root) {
+        let versions = if is_marked(latest, root) {
             later_edits = heads(edits, root, &writes);
             later_edits.retain(|at| edits.has_overwrite_mark(*at, root));
             let unmarked = without_marked(edits, root).latest(|path| covers(root, path));
@@ -89,6 +83,17 @@ pub(crate) fn find(edits: &Edits<'_>, latest: &Writes) -> Vec<Whole> {
         }
     }
     found
+}
+
+/// The roots that may have versions in several forms. At any other, only a concurrent edit can start a clash.
+pub(crate) fn open_roots<'w>(edits: &Edits<'_>, latest: &'w Writes) -> BTreeSet<&'w str> {
+    let has_marks = latest.keys().any(|path| overwrite::is_mark(path));
+    let mut roots = possible_roots(latest);
+    roots.retain(|root| {
+        let has_mark = has_marks && is_marked(latest, root);
+        has_mark || may_clash(edits, root, &writes_below(latest, root))
+    });
+    roots
 }
 
 /// Whether a path is that of a location, a link, an alert, a participant or an override.
@@ -278,6 +283,11 @@ fn removes_whole(edits: &Edits<'_>, root: &str, writes: &[FieldWrite<'_>], edit:
     is_entry(root) || was_plain || became_plain
 }
 
+/// Whether an edit has ever left an entry's conflict open.
+fn is_marked(latest: &Writes, root: &str) -> bool {
+    is_entry(root) && latest.contains_key(&overwrite::mark(root))
+}
+
 /// Leaves out the edits that left an entry's conflict open. Their authors saw only the shown version, so they decided nothing.
 fn without_marked<'a>(edits: &Edits<'a>, root: &str) -> Edits<'a> {
     if !is_entry(root) {
@@ -293,6 +303,6 @@ pub(crate) fn is_override(path: &str) -> bool {
 }
 
 /// An empty object is stored as a leaf too.
-fn is_plain(leaf: &Leaf) -> bool {
+pub(crate) fn is_plain(leaf: &Leaf) -> bool {
     !matches!(leaf, Leaf::Json(json) if json == b"{}")
 }
