@@ -147,7 +147,7 @@ fn a_person_who_is_named_only_in_a_reason_is_found_and_erased() {
 fn a_person_who_is_named_only_in_a_passage_that_lost_a_merge_is_found_and_erased() {
     let (mut world, offices @ [core, _, boston]) = network();
     let text = |text: &str| json!({ "start_date": "2020-01-01", "description": text });
-    world.ask(core, publication("policy_start", text("Ask HR first. Apply by May."))).unwrap();
+    world.ask(core, publication("policy_start", text("Ask HR first. Keep all receipts. Taxis are covered. Meals are covered. Apply by May."))).unwrap();
     let options = r#"{"format":"plain","effective":true,"two_way":true}"#.into();
     let target = Target { url: "https://crm.example".into(), options };
     let (filter, start, secret) = (Filter::default(), Start::Beginning, Secret(vec![7; 32]));
@@ -157,17 +157,17 @@ fn a_person_who_is_named_only_in_a_passage_that_lost_a_merge_is_found_and_erased
     world.settle_for(5);
     let mut record = confirm_all(&mut world, boston).pop().unwrap().delivery.payload.unwrap();
     world.pass(3_600_000);
-    world.ask(core, publication("policy_update", text("Ask Legal first. Apply by May."))).unwrap();
+    world.ask(core, publication("policy_update", text("Ask Legal first. Keep all receipts. Taxis are covered. Meals are covered. Apply by May."))).unwrap();
     world.settle_for(2);
 
-    // The system's edit is older, so only its second sentence is written.
-    record.insert("description".into(), json!("Ask Kim Lee first. Apply by June."));
+    // The system's edit is older, so only its last sentence is written.
+    record.insert("description".into(), json!("Ask Kim Lee first. Keep all receipts. Taxis are covered. Meals are covered. Apply by June."));
     let time = Timestamp::from_millisecond(world.wall() - 1_800_000).unwrap().to_string();
     let write_back = json!({ "type": "policy_update", "payload": record, "time": time });
     ask_as(&mut world, boston, "ann", "From the CRM", PolicyEvent::from_json(write_back).unwrap());
     assert_eq!(
         world.event(core, UID).unwrap().event["description"],
-        "Ask Legal first. Apply by June."
+        "Ask Legal first. Keep all receipts. Taxis are covered. Meals are covered. Apply by June."
     );
     assert_eq!(history(&mut world, core), ["ann: From the CRM"]);
     assert!(mentions(&world, core, "Kim Lee") && stores(&world, core, "Kim Lee"));

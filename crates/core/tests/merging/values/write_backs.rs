@@ -194,6 +194,7 @@ fn later_edits_of_one_delivery_merge_too() {
     for (sent, expected) in [
         ("Pay 5. Ask Legal. Apply by May.", "Pay 6. Ask Legal. Apply by May."),
         ("Pay 5. Ask IT. Apply by June.", "Pay 6. Ask IT. Apply by June."),
+        ("Pay 5. Ask HR. Apply by June.", "Pay 6. Ask HR. Apply by June."),
         (BASE, "Pay 6. Ask HR. Apply by May."),
     ] {
         network.write_back(network.erie, (&delivery, None), text(sent));
