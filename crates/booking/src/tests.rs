@@ -184,7 +184,7 @@ impl Room {
         // The first parent is the author's previous entry.
         let mut parents: Vec<Index> = own.last().copied().into_iter().chain(self.last).collect();
         parents.dedup();
-        let at = self.graph.append(&header, parents);
+        let at = self.graph.append(&header, parents.into());
         self.last = Some(at);
         self.bookings.take(&self.graph, at, self.level, statement, &AcceptAll);
         header.hash

@@ -88,7 +88,7 @@ fn an_activation_changes_no_earlier_merge() {
         &json!({"description": null, "locations": null, "example.com:fee": 5}),
     ]);
     let merged = network.event_at(network.core, "e");
-    assert_eq!(further_members(merged.clone()), edit);
+    assert_eq!(further_members(merged), edit);
     let disputed = network.disputed();
 
     network.activate(6);
