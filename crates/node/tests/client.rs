@@ -261,9 +261,12 @@ fn an_import_stops_on_a_full_disk_and_names_what_it_cannot_read() {
     let import = ["event", "import", name];
     std::fs::write(&file, format!("BEGIN:VCALENDAR\r\n{events}END:VCALENDAR\r\n")).unwrap();
     // It is the third that finds no room.
-    denver.node.fail_write_after(2, CommandError::Storage("no space left on device".into()));
+    let full = || CommandError::Storage("no space left on device".into());
+    denver.node.fail_write_after(2, full());
+    (3..9).for_each(|_| denver.node.fail_write_after(0, full()));
     denver.refuses(&import, 1, "after 2 events; fix the error, then import the file again");
     assert_eq!(denver.says_json(&["event", "list"])["events"].as_array().unwrap().len(), 2);
+    denver.node.mend();
     assert_eq!(denver.says(&import), "9 events imported: 7 new, 2 existing\n");
 
     let busy = "BEGIN:VFREEBUSY\r\nUID:j\r\nEND:VFREEBUSY\r\n";

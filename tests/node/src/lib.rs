@@ -262,9 +262,11 @@ impl TestNode {
         self.state.pause.set(text)
     }
 
-    /// Cancels the failures from [`Self::fail_next`] and [`Self::fail_after`].
+    /// Cancels the failures from [`Self::fail_next`], [`Self::fail_after`] and [`Self::fail_write_after`].
     pub fn mend(&self) {
-        locked(&self.state.engine).failures.clear();
+        let mut engine = locked(&self.state.engine);
+        engine.failures.clear();
+        engine.write_failures.clear();
     }
 
     /// Sets the chunks of the next backup. Without any, a backup request fails.
