@@ -69,7 +69,7 @@ pub(crate) fn scan(bytes: &mut &[u8]) -> Result<Scanned, Refusal> {
 
 /// Returns the message of the first change in `bytes`, and moves past that change. Its operations are not checked.
 pub(crate) fn next_message<'a>(bytes: &mut &'a [u8]) -> Result<&'a [u8], Refusal> {
-    let mut reader = UnreadBytes(*bytes);
+    let mut reader = UnreadBytes(bytes);
     let Envelope { length, .. } = Envelope::read(&mut reader)?;
     let header = Header::read(&mut UnreadBytes(reader.take(length)?))?;
 

@@ -128,7 +128,7 @@ impl AcceptedEdits<'_, '_> {
             }
         }
 
-        merged.fields.insert(TITLE.into(), Written { leaf: busy, ..setting.clone() });
+        merged.fields.insert(TITLE.into(), Written { leaf: busy, ..setting });
         merged.fields.insert(Privacy::FIELD.into(), setting);
         merged.hidden_details = Some(HiddenDetails { hidden_by, values });
     }
