@@ -58,7 +58,7 @@ fn patches() -> Vec<Value> {
         rule(json!({ "frequency": "weekly", "count": 2, "rscale": "gregorian", "skip": "omit" })),
         exception("17", json!({ "duration": "PT2H" })),
         exception("19", json!({ "duration": "PT2H" })),
-        exception("17", json!({ "duration": "long", "title": "Longer" })),
+        exception("17", json!({ "duration": "PT1.5S", "title": "Longer" })),
         json!({ "duration": "PT1.5S" }),
         json!({ "alerts": { "1": { "trigger": { "offset": "soon" } } } }),
         json!({ "participants": { "1": owner("ann"), "2": owner("bob") } }),
