@@ -147,7 +147,7 @@ fn a_move_before_the_first_sync_keeps_the_duration(service: Service) {
 }
 
 fn a_private_event_can_be_renamed_busy(service: Service) {
-    let (cluster, there) = connected(service, &[]);
+    let (cluster, there) = connected(service, &["--option", "private=true"]);
     let node = &cluster.nodes[0];
     add(node, "private");
     delivers_all(node);
