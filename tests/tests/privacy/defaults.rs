@@ -114,9 +114,15 @@ fn check_calendars(node: &Node) {
         let is_marked = policy["stage"] == "draft" || policy["change_pending"] == true;
         assert!(is_marked || !policy.to_string().contains(UNADOPTED), "{policy}");
     }
-    for path in
-        ["/v1/changes", "/v1/conflicts", "/v1/deliveries", "/v1/duties", "/v1/status", "/metrics"]
-    {
+    for path in [
+        "/v1/changes",
+        "/v1/conflicts",
+        "/v1/deliveries",
+        "/v1/deliveries?status=confirmed",
+        "/v1/duties",
+        "/v1/status",
+        "/metrics",
+    ] {
         assert_unmarked(path, &node.api().text(path).unwrap(), &[OF_A_USER]);
     }
 
