@@ -1,6 +1,6 @@
 //! The JSON body of a delivery: a CloudEvent 1.0, or the plain format.
 //!
-//! Webhooks and brokers send these bodies, which `docs/reference/deliveries.md` specifies. Calendars and directories
+//! Webhooks and brokers send these bodies, which `docs/receiving.md` specifies. Calendars and directories
 //! get the event itself, from [`for_calendars`].
 
 use fasti_base::ids::OfficeId;

@@ -16,7 +16,7 @@
 //! "Travel". Only the limit is written. If the system later returns 50 for the same delivery, that undoes its own change, unless
 //! the record is older than another that the system has edited.
 //!
-//! [`merge`] lists the steps. `docs/reference/write-backs.md` has the rules, with examples.
+//! [`merge`] lists the steps. `docs/two-way.md` has the rules, with examples.
 
 mod base;
 mod copies;

@@ -1,4 +1,4 @@
-//! The terms on a day: `docs/timelines.md` and `docs/reference/amendments.md`.
+//! The terms on a day: `docs/timelines.md`.
 
 use fasti_base::error::Object;
 use fasti_events::event;

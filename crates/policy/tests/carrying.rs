@@ -1,4 +1,4 @@
-//! Carrying a correction into a later amendment: `docs/reference/amendments.md`.
+//! Carrying a correction into a later amendment: `docs/timelines.md`.
 
 use std::collections::BTreeSet;
 

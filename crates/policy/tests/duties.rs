@@ -1,4 +1,4 @@
-//! Sign-off requests: `docs/reference/evidence.md` and `docs/reports.md`.
+//! Sign-off requests: `docs/reports.md`.
 
 use fasti_base::error::Object;
 use fasti_events::event;

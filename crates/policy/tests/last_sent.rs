@@ -1,4 +1,4 @@
-//! The record of each sender's last values. See "Resends" in `docs/reference/publications.md`.
+//! The record of each sender's last values. See "Resends" in `docs/publishing.md`.
 
 use fasti_policy::last_sent::{Comparison, LastSent};
 use fasti_policy::write_back::Salt;

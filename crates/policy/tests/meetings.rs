@@ -1,4 +1,4 @@
-//! Skipped meetings, from "Meetings, deadlines and audience" in `docs/reference/approvals.md`.
+//! Skipped meetings, from "Meetings, deadlines and audience" in `docs/policies.md`.
 
 use fasti_base::error::Object;
 use fasti_policy::timeline::Timeline;

@@ -1,4 +1,4 @@
-//! Parsing and applying a publication: `docs/reference/publications.md` and `docs/publishing.md`.
+//! Parsing and applying a publication: `docs/publishing.md`.
 
 use fasti_base::error::CommandError;
 use fasti_events::status::Status;

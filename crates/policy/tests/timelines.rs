@@ -1,4 +1,4 @@
-//! Standings and successors: `docs/timelines.md` and `docs/reference/amendments.md`.
+//! Standings and successors: `docs/timelines.md`.
 
 use fasti_base::error::Object;
 use fasti_policy::Standing::{

@@ -1,4 +1,4 @@
-//! The three-way merge of a returned record: `docs/reference/write-backs.md`.
+//! The three-way merge of a returned record: `docs/two-way.md`.
 
 use fasti_base::error::Object;
 use fasti_base::level::Level;

@@ -14,7 +14,7 @@
 //! 4. Respond with status 200 and the body from [`confirm`], even for a duplicate or outdated delivery.
 //!
 //! The crate has no HTTP server, database or clock, so it works with any framework. For a subscription in the plain
-//! format, call [`Receiver::verify`] and parse the body yourself. `docs/reference/deliveries.md` specifies both
+//! format, call [`Receiver::verify`] and parse the body yourself. `docs/receiving.md` specifies both
 //! formats.
 //!
 //! # Example

@@ -34,14 +34,11 @@ pub(crate) fn assert_check(dir: &Path, id: &str, status: &str, words: &str) {
 
 /// The checks in the manual, those of the doctor and those that a metrics token reads are the same, with the same results.
 fn assert_every_check_is_a_metric(node: &Node) {
-    let manual = fasti_tests::tests_dir().join("../docs/reference/monitoring.md");
+    let manual = fasti_tests::tests_dir().join("../docs/operations.md");
     let manual = fs::read_to_string(manual).unwrap();
-    let rows = manual
-        .split("## Metrics")
-        .next()
-        .unwrap()
-        .lines()
-        .filter_map(|line| line.split('|').nth(1));
+    let (_, table) = manual.split_once("| Check | Reports |").unwrap();
+    let (table, _) = table.split_once("\n\n").unwrap();
+    let rows = table.lines().filter_map(|line| line.split('|').nth(1));
     let mut documented: BTreeSet<&str> =
         rows.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect();
     // Only a node that has such edits runs these checks.

@@ -101,7 +101,7 @@ pub(super) fn revoked_keys(status: &StatusView) -> Check {
             list(status.disputes.iter().map(|dispute| &dispute.name))
         ),
         "Ask both admins which key was stolen. Stop every node that follows it at once, because the takeover spreads. Restore \
-         those from earlier backups: see Takeovers in docs/reference/membership.md.",
+         those from earlier backups: see Takeovers in docs/members.md.",
     )
 }
 

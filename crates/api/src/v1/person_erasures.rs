@@ -12,7 +12,7 @@
 //! under a legal hold. A real erasure returns one too. A *dry run* returns the plan and changes nothing. A retry of a
 //! finished erasure with the same `Idempotency-Key` erases nothing more.
 //!
-//! `docs/reference/erasure.md` describes what is erased and what remains.
+//! `docs/erasing.md` describes what is erased and what remains.
 
 use std::collections::BTreeSet;
 

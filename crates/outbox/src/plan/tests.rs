@@ -1,4 +1,4 @@
-//! Tables of inputs and the deliveries that `docs/reference/subscriptions.md` promises for them.
+//! Tables of inputs and the deliveries that `docs/systems.md` promises for them.
 
 use std::collections::BTreeSet;
 

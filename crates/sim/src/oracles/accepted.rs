@@ -190,7 +190,7 @@ pub(super) fn outdated(
         PolicyState::Superseded => return None,
         PolicyState::Rejected => None,
         _ if filter.approved => None,
-        // A revoked policy stays canceled while it is proposed again (approvals.md, "What calendars show").
+        // A revoked policy stays canceled while it is proposed again (policies.md, "What calendars show").
         PolicyState::Proposed if follows_approvals && is_revoked => None,
         PolicyState::Withdrawn if is_revoked => None,
         // This state also follows a proposer's retraction, which ends nothing.

@@ -79,7 +79,7 @@ fn payload(start: &str, text: &str, tags: &[&str]) -> Value {
     json!({"policy_id": "A", "start_date": start, "description": text, "tags": tags})
 }
 
-/// The texts are the example in `docs/reference/conflicts.md`.
+/// The texts are the example in `docs/events.md`.
 fn assert_merged(node: &Node) {
     let terms = terms(node, "2090-06-01");
     assert_eq!(

@@ -6,11 +6,12 @@ use fasti_base::warning::WarningKind;
 
 #[test]
 fn the_manual_lists_every_warning_code_with_its_type() {
-    let path = super::repository().join("docs/reference/warnings.md");
+    let path = super::repository().join("docs/effects.md");
     let page = std::fs::read_to_string(path).unwrap();
+    let (_, table) = page.split_once("## Warning codes").unwrap();
 
     let mut listed = BTreeSet::new();
-    for row in page.lines().filter(|line| line.starts_with("| `")) {
+    for row in table.lines().filter(|line| line.starts_with("| `")) {
         let cells: Vec<&str> = row.split('|').map(str::trim).collect();
         let needs_confirmation = cells[2] == "confirm";
         listed

@@ -286,8 +286,8 @@ impl Subject {
         })
     }
 
-    /// A deadline outside the policy's days follows the nearest of them (approvals.md, "Meetings, deadlines and audience"),
-    /// but a stay or a cancellation leaves earlier ones alone (amendments.md, "When the day arrives").
+    /// A deadline outside the policy's days follows the nearest of them (policies.md, "Meetings, deadlines and audience"),
+    /// but a stay or a cancellation leaves earlier ones alone (timelines.md, "When the day arrives").
     fn check_deadlines(&self, world: &mut World, snapshot: &Snapshot, findings: &mut Findings) {
         let (payload, adopted) = (&self.terms["payload"], Terms::adopted(&self.policy));
         let is_stayed = |day: Date| adopted.has_stay(self.office, day);
@@ -332,7 +332,7 @@ impl Subject {
                 record.map(Record::payload),
             );
         }
-        // Only the offices in the audience deliver a policy's terms (approvals.md, "Meetings, deadlines and audience").
+        // Only the offices in the audience deliver a policy's terms (policies.md, "Meetings, deadlines and audience").
         let version = match webhook.version {
             Version::Working => Terms::of(&self.policy["content"]),
             Version::Effective | Version::Approved => Terms::adopted(&self.policy),
@@ -366,7 +366,7 @@ impl Subject {
             );
         }
         let subject = format!("{name}, which is {}, is live", self.standing());
-        // An effective subscription gets the version that calendars show (deliveries.md, "Which version a subscription gets").
+        // An effective subscription gets the version that calendars show (receiving.md, "Which version a subscription gets").
         let is_dropped = webhook.version == Version::Effective && self.has_no_span(snapshot);
         let is_live = self.is_live() && !is_dropped;
         findings.compare(fault("a webhook's policies"), &subject, is_live, record.is_some());
@@ -387,7 +387,7 @@ impl Subject {
         findings.compare(fault(output), &name, expected, held);
     }
 
-    /// Whether calendars omit an adopted policy that binds this office on no day (amendments.md, "When the day arrives").
+    /// Whether calendars omit an adopted policy that binds this office on no day (timelines.md, "When the day arrives").
     fn has_no_span(&self, snapshot: &Snapshot) -> bool {
         let uid = policy_uid(self.id);
         !self.is_proposal()

@@ -326,7 +326,7 @@ impl CalendarEdit<'_> {
     }
 
     /// Whether a note says that this edit was undone, or truly says that it awaits approval (calendar-sync.md). A note
-    /// stays until the event changes (connectors.md), so a repeated edit gets no new one.
+    /// stays until the event changes (calendar-sync.md), so a repeated edit gets no new one.
     fn is_described_by(
         &self,
         note: &str,

@@ -101,7 +101,7 @@ impl Rejected {
 }
 
 /// Whether a remaining amendment after `day` had changed another wording of the sentence back to this one. That is its own
-/// edit, because only a passage that equals the previous period's is inherited (amendments.md).
+/// edit, because only a passage that equals the previous period's is inherited (timelines.md).
 fn is_written_again(passage: &String, day: Date, [before, after]: [&Field; 2]) -> bool {
     let Some(identity) = prose::identity(passage) else { return false };
     let is_rewording =
@@ -113,7 +113,7 @@ fn is_written_again(passage: &String, day: Date, [before, after]: [&Field; 2]) -
 }
 
 /// Whether the policy is a first proposal that was rejected or revoked. It shows its working copy, but is canceled on every
-/// day (approvals.md).
+/// day (policies.md).
 fn is_refused_proposal(world: &mut World, office: Office, policy: &str) -> bool {
     let report = world.find(office.operator(), &format!("/v1/report?policy={policy}"));
     let compliance = &report["policies"][0]["compliance"];

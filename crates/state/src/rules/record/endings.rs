@@ -1,7 +1,7 @@
 //! Finds the drafts, proposals and pending changes that another user ended without a decision, so that their authors can be told.
 //!
 //! For example, Dana changes an approved budget, and Maria restores the approved version. That is an *ending* of Dana's change, and
-//! Dana gets a notice. See "Ended work" in `docs/reference/approvals.md`.
+//! Dana gets a notice. See "Ended work" in `docs/policies.md`.
 //!
 //! The log does not mark a discard, so endings are found by comparing states of the policy:
 //!
