@@ -2,6 +2,7 @@
 
 mod attempts;
 mod background;
+pub(crate) mod condition;
 mod host;
 mod hub;
 mod network;

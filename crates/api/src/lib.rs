@@ -56,6 +56,7 @@ mod handle;
 mod http;
 mod inventory;
 mod listing;
+mod missing_policies;
 mod named_documents;
 mod network_document;
 mod network_keeper;

@@ -30,8 +30,8 @@ use crate::v1::{
     credentials, deliveries, doctor, documents, drafts, duties, erasures, events, faults, feeds,
     hand_over, idempotency, level, login, me, members, merge, offices, passwords, peer_addresses,
     people, person_erasures, plans, policies, policy_spans, privacy, probes, publish, records,
-    report, retention, rsvp, sign_off, sign_on, split, stream, subscriptions, tickets, timeline,
-    tokens, undo, users,
+    report, retention, rsvp, sign_off, sign_on, split, stream, subscriptions, systems, tickets,
+    timeline, tokens, undo, users,
 };
 #[cfg(feature = "add-ons")]
 use crate::{caldav, v1::export, v1::import};
@@ -226,6 +226,7 @@ routes! {
     OPERATOR post   "/v1/subscriptions/{name}/replay"  subscriptions::{replay, REPLAY};
     OPERATOR post   "/v1/subscriptions/{name}/resolve" subscriptions::{resolve, RESOLVE};
     READER   get    "/v1/subscriptions/{name}/attempts" attempts::{list, LIST};
+    READER   get    "/v1/systems"                      systems::{list, LIST};
     READER   get    "/v1/deliveries"                   deliveries::{deliveries, DELIVERIES};
     READER   get    "/v1/deliveries/{system}/{uid}"    deliveries::{delivery_of, DELIVERY_OF};
 

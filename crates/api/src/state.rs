@@ -37,6 +37,7 @@ use crate::duties::Duties;
 use crate::http::confirmation::Confirmed;
 use crate::http::operation::Input;
 use crate::http::problem::Problem;
+use crate::missing_policies::MissingPolicies;
 use crate::overdue::OverdueCounts;
 use crate::{Client, Handle};
 
@@ -168,6 +169,8 @@ pub(crate) struct Shared {
     pub(crate) duties: Duties,
     /// The cached metric of overdue sign-offs.
     pub(crate) overdue: OverdueCounts,
+    /// The policies that each external system lacks.
+    pub(crate) missing_policies: MissingPolicies,
     /// The time and result of the last check of booking zones.
     pub(crate) booking_zones: Mutex<Option<(Instant, Check)>>,
     /// Set from the start of a restored node until a request finds that it has caught up.
@@ -216,6 +219,7 @@ impl ServerState {
             whole_reports: Arc::default(),
             duties: Duties::default(),
             overdue: OverdueCounts::default(),
+            missing_policies: MissingPolicies::default(),
             booking_zones: Mutex::default(),
             may_be_catching_up: AtomicBool::new(false),
             node: handle,

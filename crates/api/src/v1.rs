@@ -64,6 +64,7 @@ pub(crate) mod split;
 pub(crate) mod stream;
 mod subject;
 pub(crate) mod subscriptions;
+pub(crate) mod systems;
 pub(crate) mod tickets;
 pub(crate) mod timeline;
 pub(crate) mod tokens;

@@ -277,6 +277,7 @@ fn systems(tour: &mut Tour) {
     tour.ask("PUT /v1/events/owed", json!({ "start": "2024-04-01T09:00:00" }));
     tour.ask("POST /v1/subscriptions/hr/replay", json!({ "uid": "owed" }));
     tour.ask("POST /v1/subscriptions/hr/resolve", json!({ "keep": "fasti" }));
+    tour.get("/v1/systems");
     tour.get("/v1/deliveries");
     tour.get("/v1/deliveries?office=Denver");
     tour.get("/v1/deliveries/hr/owed");

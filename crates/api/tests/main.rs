@@ -4,6 +4,7 @@
 mod common;
 
 mod acts;
+mod administration;
 mod api;
 mod automerge_sync;
 mod cached_list;

@@ -56,6 +56,7 @@ const LISTS: &[(&str, &str, &str)] = &[
     ("/v1/tokens", "/v1/tokens?", "tokens"),
     ("/v1/feeds", "/v1/feeds?", "feeds"),
     ("/v1/subscriptions", "/v1/subscriptions?", "subscriptions"),
+    ("/v1/systems", "/v1/systems?", "systems"),
     ("/v1/deliveries", "/v1/deliveries?system=system-0&", "deliveries"),
     ("/v1/erasures", "/v1/erasures?", "erasures"),
     ("/v1/erasures/people", "/v1/erasures/people?", "people"),

@@ -249,6 +249,10 @@ kinds! {
     HoldsReleased = "holds_released", Confirm;
     /// The change to a user or a URL applies, and the operator has another step to take.
     Access = "access", Warn;
+    /// The user has lost access, and has upcoming events that a hand-over can give to another user.
+    EventsLeft = "events_left", Warn;
+    /// The user is enabled, and cannot sign in until an operator resets their password.
+    NoPassword = "no_password", Warn;
 
     // The rest.
 

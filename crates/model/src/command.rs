@@ -232,7 +232,7 @@ commands! {
     /// The ticket is now valid for this network.
     Invited(NetworkId) for Invite;
     /// The request succeeded.
-    Done(()) for Admit, Remove, EditMember, Keep(KeepEdit), ReleaseHold, FourEyes, ActivateLevel, Succeed,
+    Done(()) for Admit, Remove, EditMember, Keep(KeepEdit), EditRetention, FourEyes, ActivateLevel, Succeed,
         SkipCatchUp, SetAccounts, UnlinkUser, SetPrivateVisibility, SaveRefreshToken,
         SetAccess, SaveMailReceipt, SaveSyncToken, SaveTestResult, Unsubscribe, CheckCalendarHold, CheckAdmission,
         JoinEntries;

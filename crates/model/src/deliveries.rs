@@ -455,6 +455,8 @@ pub struct PolicyReadiness {
     pub behind: BTreeSet<OfficeId>,
     /// The systems that need a replay.
     pub missing: Vec<MissingSystem>,
+    /// Whether the policy has ended or is canceled. Known only if a system needs a replay.
+    pub has_ended: bool,
     /// Whether its meeting lacks its room today or later.
     pub lacks_room: bool,
     #[doc(hidden)]

@@ -108,6 +108,9 @@ pub struct RetentionPreview {
     pub held: u64,
     /// The reasons of the legal holds that the change ends.
     pub released: Vec<String>,
+    /// Identifies all periods and holds before the change. With `If-Match`, the change applies only while they are the same.
+    #[serde(default)]
+    pub etag: String,
     /// Explains a name that matched nothing, or the release of several holds. The change then needs a confirmation.
     #[serde(flatten, with = "WarningLists")]
     pub warnings: Vec<Warning>,
@@ -216,6 +219,10 @@ impl RetentionPreview {
     pub fn merge(&mut self, other: Self) {
         self.plan.merge(other.plan);
         self.held += other.held;
+        // A rule can change between two batches. The first batch's tag then fails, as it should.
+        if self.etag.is_empty() {
+            self.etag = other.etag;
+        }
         self.released = other.released;
         self.matched = other.matched;
         self.warnings = other.warnings;

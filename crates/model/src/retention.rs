@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_base::error::{CommandError, Object, invalid};
+use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_base::names::{NAMES_MAX, account_term};
 use fasti_base::person::Tag;
@@ -21,12 +21,14 @@ requests! {
         /// The calendar's ID.
         calendar: String,
     } for Anyone, query = true;
-    /// Release one legal hold and keep the others.
-    ReleaseHold {
-        /// The calendar or event.
-        what: Kept,
-        /// The hold's reason.
-        reason: String,
+    /// Make the change that a `PreviewRetention` describes.
+    EditRetention {
+        /// Limits a release to the hold with this reason.
+        only: Option<String>,
+        /// The change.
+        edit: KeepEdit,
+        /// A condition on the preview's `etag`.
+        condition: Condition,
     } for Admin;
     /// Compute the effect of changing a retention period or a hold, and report what the name matches.
     PreviewRetention {

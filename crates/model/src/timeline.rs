@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fasti_base::error::Object;
+use fasti_base::error::{Condition, Object};
 use fasti_base::ids::{EntryHash, OfficeId};
 use fasti_policy::{ChangedParagraph, DutyState, Effects, Standing, StandingWords, text};
 use jiff::civil::Date;
@@ -58,20 +58,28 @@ requests! {
         /// The reason, which all offices can read. May be empty.
         note: String,
     } for Office;
-    /// Set the network's time zone, or whether policy edits require approval.
-    EditPolicySettings {
-        /// An IANA time zone.
-        time_zone: Option<String>,
-        /// Whether later policy edits await approval.
-        require_approval: Option<bool>,
-    } for Admin;
-    /// The network's time zone, and whether policy edits require approval.
+    /// Change the network's settings for policies.
+    EditPolicySettings(EditPolicySettings) for Admin;
+    /// The network's settings for policies.
     PolicySettings {} for Anyone, query = true;
     /// Whether a policy has a change, a draft or a first proposal that awaits approval.
     AwaitsApproval {
         /// The policy ID, or an event's UID.
         policy: String,
     } for Anyone, query = true;
+}
+
+/// Changes the network's settings for policies, all or none. `None` leaves a setting as it is.
+#[derive(Clone, Debug, Default)]
+pub struct EditPolicySettings {
+    /// An IANA time zone.
+    pub time_zone: Option<String>,
+    /// Whether later policy edits await approval.
+    pub require_approval: Option<bool>,
+    /// Whether users are barred from approving policies that they wrote or proposed.
+    pub four_eyes: Option<bool>,
+    /// A condition on [`PolicySettingsView::etag`].
+    pub condition: Condition,
 }
 
 /// The network's settings for policies.
@@ -84,6 +92,12 @@ pub struct PolicySettingsView {
     pub today: String,
     /// Whether every policy edit awaits approval.
     pub require_approval: bool,
+    /// Whether users are barred from approving policies that they wrote or proposed.
+    #[serde(default)]
+    pub four_eyes: bool,
+    /// Identifies these settings, for `If-Match`.
+    #[serde(default)]
+    pub etag: String,
     #[doc(hidden)]
     #[serde(skip)]
     pub _non_exhaustive: (),

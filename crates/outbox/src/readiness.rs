@@ -10,13 +10,17 @@ use fasti_state::rules::room_status;
 
 use crate::concern::Concern;
 use crate::notice::{OfficeStatus, ReportedSystem};
-use crate::{Outbox, StepContext, reach};
+use crate::{Outbox, StepContext, reach, status};
 
 /// The readiness of each of these policies, in the same order.
 pub fn of_policies(cx: StepContext<'_>, outbox: &Outbox, uids: &[String]) -> Vec<PolicyReadiness> {
     let mut offices = Vec::new();
     for (office, _) in cx.state.log.roster().members_in_use() {
-        let Some(mut status) = OfficeStatus::latest(cx.gossip, office) else { continue };
+        let status = match cx.state.log.is_own_key(office) {
+            true => Some(status::current(outbox, cx.state.log)),
+            false => OfficeStatus::latest(cx.gossip, office),
+        };
+        let Some(mut status) = status else { continue };
         status.retain_policy_holders();
         if !status.systems.is_empty() {
             offices.push((*office, status));
@@ -57,7 +61,14 @@ fn of_policy(
         if is_missing || has_unconfirmed {
             readiness.behind.insert(*office);
         }
-        readiness.missing.extend(systems.missing);
+
+        // Every user can read which policies are missing, so no draft or private event may be among them.
+        let is_shared =
+            concern.current.has_versions() && !state.calendars.projection().is_draft(uid);
+        if is_missing && is_shared {
+            readiness.has_ended = concern.has_ended();
+            readiness.missing.extend(systems.missing);
+        }
     }
     readiness
 }

@@ -3,14 +3,11 @@
 use std::collections::BTreeMap;
 
 use fasti_model::command::{StatusView, SystemView};
-use fasti_replication::notice::systems::SystemState;
 use fasti_replication::statement::Role;
 
+use super::condition::{Condition, Signs};
 use super::{Check, list};
 use crate::services::Metric;
-
-/// The same limit as in the alert rule for this office's systems.
-const UNCONFIRMED_MAX_MS: i64 = 15 * 60_000;
 
 /// The problem of each system, by the office's name and its own. An office with two keys can report a system twice.
 type Problems<'a> = BTreeMap<(&'a str, &'a str), Option<&'static str>>;
@@ -60,22 +57,20 @@ fn problems(status: &StatusView, now: i64) -> Option<Problems<'_>> {
 }
 
 fn problem(system: &SystemView, now: i64) -> Option<&'static str> {
-    let is_late = |since| now.saturating_sub(since) > UNCONFIRMED_MAX_MS;
-    match system.state {
-        SystemState::Failing => Some("failing"),
-        SystemState::Gone => Some("gone"),
-        SystemState::Paused => Some("paused"),
-        SystemState::Active if system.dead > 0 => Some("dead deliveries"),
-        SystemState::Active if system.unconfirmed_since.is_some_and(is_late) => {
-            Some("unconfirmed for over 15 minutes")
-        }
-        SystemState::Active => None,
+    match Condition::of(&Signs::reported(system), now) {
+        Condition::Failing => Some("failing"),
+        Condition::Gone => Some("gone"),
+        Condition::Paused => Some("paused"),
+        Condition::Dead => Some("dead deliveries"),
+        Condition::Late => Some("unconfirmed for over 15 minutes"),
+        _ => None,
     }
 }
 
 #[cfg(test)]
 mod tests {
     use fasti_base::ids::OfficeId;
+    use fasti_replication::notice::systems::SystemState;
 
     use super::*;
 

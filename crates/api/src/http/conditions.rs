@@ -3,7 +3,7 @@
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};
-use fasti_base::error::Condition;
+use fasti_base::error::{CommandError, Condition};
 use schemars::json_schema;
 
 use crate::http::operation::{Input, Operation};
@@ -93,6 +93,17 @@ pub(crate) fn of_write(headers: &HeaderMap) -> Result<Condition, Problem> {
         (Some(_), Some(_)) => {
             Err(Problem::malformed("send either If-Match or If-None-Match, not both"))
         }
+    }
+}
+
+/// The error of a conditional write to something other than an event. `subject` is a plural, such as "the settings".
+pub(crate) fn problem(subject: &str, error: CommandError) -> Problem {
+    let is_stale = matches!(error, CommandError::Precondition { .. });
+    let problem = Problem::from(error);
+    if is_stale {
+        problem.with_detail(format!("precondition failed: {subject} have changed"))
+    } else {
+        problem
     }
 }
 

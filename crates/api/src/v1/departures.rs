@@ -74,7 +74,7 @@ pub(super) async fn depart(app: &AppState, user: &User, existing: Vec<Credential
     let count = count_upcoming_events(app, user).await;
     if count > 0 {
         let id = user.account.id();
-        warnings.push(Warning::new(WarningKind::Access, format!("upcoming events of this user: {count}; see fasti user hand-over {id} --to NAME --dry-run")));
+        warnings.push(Warning::new(WarningKind::EventsLeft, format!("upcoming events of this user: {count}; see fasti user hand-over {id} --to NAME --dry-run")));
     }
     Offboarding { revocations, set_up }
 }

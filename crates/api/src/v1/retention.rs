@@ -4,13 +4,14 @@
 //! edit's `months` and `hold` are `None` to leave them, and `Some(None)` to remove the period or release the holds.
 
 use axum::{Extension, Json};
-use fasti_model::command::{KeepEdit, PreviewRetention, ReleaseHold, RetentionPreview};
+use fasti_model::command::{EditRetention, KeepEdit, PreviewRetention, RetentionPreview};
 use fasti_replication::bodies::retention::Kept;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
 use crate::guard::audit::{self, Did};
 use crate::guard::private_access;
+use crate::http::conditions::{self, Precondition};
 use crate::http::json::{JsonBody, nullable};
 use crate::http::operation::Doc;
 use crate::http::problem::{Problem, invalid};
@@ -72,11 +73,12 @@ responses! {
 }
 
 pub(crate) const EDIT: Doc = Doc::new("keep", "Set a retention period or a legal hold")
-    .details("Requires an admin's node. Expired events are erased at every office. The status lists the current rules in `kept`.")
+    .details("Requires an admin's node. Expired events are erased at every office. The status lists the current rules in `kept`. `If-Match` takes a dry run's `etag`.")
     .outcomes(&[(200, "A dry run's summary. `POST /v1/retention/plan` lists every event."), (204, "The change is applied.")]).errors(&[404, 409, 422]);
 
 pub(crate) async fn edit(
     app: AppState,
+    Precondition(condition): Precondition,
     JsonBody(body): JsonBody<KeepBody>,
 ) -> Result<(Extension<Did>, KeepResponse), Problem> {
     let dry_run = body.dry_run;
@@ -94,10 +96,8 @@ pub(crate) async fn edit(
     let PreviewRetention { edit, only, .. } = request;
     let done = audit::did(format!("{}, matching {matched:?}", describe(&edit, &released)));
 
-    match only {
-        Some(reason) => app.handle.ask(ReleaseHold { what: edit.what, reason }).await?,
-        None => app.handle.ask(edit).await?,
-    }
+    let applied = app.handle.ask(EditRetention { only, edit, condition }).await;
+    applied.map_err(|error| conditions::problem("the periods and holds", error))?;
     warnings.retain(|warning| !warning.kind.needs_confirmation());
     Ok((done, KeepResponse::Applied((WarningHeader::of(&warnings), NoContent))))
 }

@@ -13,6 +13,7 @@ use serde::Deserialize;
 use super::policies::POLICY;
 use super::report::{self, viewpoint};
 use crate::guard::audit::{self, Did};
+use crate::http::conditions::{self, Precondition};
 use crate::http::extract::{Id, Query};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
@@ -81,7 +82,7 @@ pub(crate) async fn review(app: AppState, Id(policy): Id) -> Result<Json<PolicyR
 }
 
 pub(crate) const SETTINGS: Doc =
-    Doc::new("readPolicySettings", "Get the network's time zone and whether approval is required");
+    Doc::new("readPolicySettings", "Get the network's time zone and its rules for approval");
 
 pub(crate) async fn settings(app: AppState) -> Result<Json<PolicySettingsView>, Problem> {
     Ok(Json(app.handle.ask(PolicySettings {}).await?))
@@ -94,23 +95,32 @@ pub(crate) struct EditPolicySettingsBody {
     time_zone: Option<String>,
     /// Whether every later policy edit awaits approval.
     require_approval: Option<bool>,
+    /// Whether users are barred from approving policies that they wrote or proposed.
+    four_eyes: Option<bool>,
 }
 
 pub(crate) const EDIT_SETTINGS: Doc =
-    Doc::new("editPolicySettings", "Set the network's time zone or require approval")
+    Doc::new("editPolicySettings", "Set the network's time zone or its rules for approval")
         .details(
-            "Requires an admin's node and feature level 3. An omitted setting keeps its value.",
+            "Requires an admin's node and feature level 3. An omitted setting keeps its value. `If-Match` takes the settings' `etag`.",
         )
         .errors(&[409, 422]);
 
 pub(crate) async fn edit_settings(
     app: AppState,
+    Precondition(condition): Precondition,
     JsonBody(body): JsonBody<EditPolicySettingsBody>,
 ) -> Result<(Extension<Did>, Json<PolicySettingsView>), Problem> {
-    let EditPolicySettingsBody { time_zone, require_approval } = body;
-    let settings = app.handle.ask(EditPolicySettings { time_zone, require_approval }).await?;
+    let EditPolicySettingsBody { time_zone, require_approval, four_eyes } = body;
+    let edit = EditPolicySettings { time_zone, require_approval, four_eyes, condition };
+    let settings =
+        app.handle.ask(edit).await.map_err(|error| conditions::problem("the settings", error))?;
+
+    let second = if settings.four_eyes { "on" } else { "off" };
     let approval = if settings.require_approval { "required" } else { "optional" };
-    let done =
-        format!("set the policy settings: time zone {}, approval {approval}", settings.time_zone);
+    let done = format!(
+        "set the policy settings: time zone {}, approval {approval}, four-eyes rule {second}",
+        settings.time_zone
+    );
     Ok((audit::did(done), Json(settings)))
 }

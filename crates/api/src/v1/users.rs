@@ -245,7 +245,7 @@ pub(crate) async fn edit(
     warnings.extend(role_warning);
     if disabled == Some(false) && user.passwords.is_empty() && user.signs_on.is_none() {
         warnings.push(Warning::new(
-            WarningKind::Access,
+            WarningKind::NoPassword,
             "the user has no password; create one with fasti user reset-password",
         ));
     }

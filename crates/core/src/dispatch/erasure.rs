@@ -2,9 +2,10 @@
 
 use fasti_base::actor::Actor;
 use fasti_model::command::{
-    CheckCalendarHold, DescribeErasures, Erase, ErasePerson, EraseUser, ErasureBacklog, Handled,
-    Handler, HistoryErasureWarnings, KeepEdit, ListErasurePlan, ListRetentionPlan, PersonErasures,
-    PlanErasure, PreviewRetention, ReleaseHold, RequestPersonErasure, UnlinkUser,
+    CheckCalendarHold, DescribeErasures, EditRetention, Erase, ErasePerson, EraseUser,
+    ErasureBacklog, Handled, Handler, HistoryErasureWarnings, KeepEdit, ListErasurePlan,
+    ListRetentionPlan, PersonErasures, PlanErasure, PreviewRetention, RequestPersonErasure,
+    UnlinkUser,
 };
 use fasti_model::lists::{ListErasures, Page};
 use fasti_query::views;
@@ -110,9 +111,9 @@ impl Handler<KeepEdit> for Dispatcher<'_> {
     }
 }
 
-impl Handler<ReleaseHold> for Dispatcher<'_> {
-    fn handle(&mut self, actor: &Actor, request: ReleaseHold) -> Handled<ReleaseHold> {
-        retention::release(&mut self.transaction(actor), request)
+impl Handler<EditRetention> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: EditRetention) -> Handled<EditRetention> {
+        retention::set_as_previewed(&mut self.transaction(actor), request)
     }
 }
 

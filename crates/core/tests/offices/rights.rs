@@ -12,8 +12,8 @@ use fasti_events::collection::{CalendarObject, Place};
 use fasti_model::command::{
     ActivateLevel, AnswerRequests, Approve, AsOf, BookRequest, Call, Cancel, CancelBooking,
     Command, DeleteObject, Discard, EditCalendar, EditMember, EditPolicySettings, EditResource,
-    Erase, ErasePerson, ImportCopy, ImportEdit, ItemImport, KeepEdit, MoveObject, NewResource,
-    Patch, Propose, Put, PutObject, RIGHTS, Reject, ReleaseHold, ReplaceKey, Request as _,
+    EditRetention, Erase, ErasePerson, ImportCopy, ImportEdit, ItemImport, KeepEdit, MoveObject,
+    NewResource, Patch, Propose, Put, PutObject, RIGHTS, Reject, ReplaceKey, Request as _,
     RequestPersonErasure, Resolve, ResourceEdit, Restore, RetractProposal, RetractSignOff, Revoke,
     Right, Save, SchedulingContext, SignOff, SourceItem, Undo, UndoWithEffects,
 };
@@ -163,7 +163,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             requests: Vec::new(),
         }
         .into(),
-        EditPolicySettings { time_zone: None, require_approval: None }.into(),
+        EditPolicySettings::default().into(),
         Reject { policy: none(), reason: none(), condition: Condition::Always }.into(),
         SignOff { policy: none(), version: None, note: none() }.into(),
         NewResource { description, owner: None }.into(),
@@ -209,7 +209,12 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         .into(),
         FourEyes { on: false }.into(),
         KeepEdit { what: Kept::Calendar("team".into()), months: Some(Some(84)), hold: None }.into(),
-        ReleaseHold { what: Kept::Calendar("team".into()), reason: "audit".into() }.into(),
+        EditRetention {
+            only: Some("audit".into()),
+            edit: KeepEdit { what: Kept::Calendar("team".into()), months: None, hold: Some(None) },
+            condition: Condition::Always,
+        }
+        .into(),
         EditMember { office: by, name: None, role: None, approver: None }.into(),
         Remove { office: key.office() }.into(),
         ReplaceKey { office: key.office(), request: KeyRequest::new(by, &key) }.into(),

@@ -50,7 +50,10 @@ impl Offices {
                 self.run(self.headquarters, approval(reviewed));
             }
             "require" => {
-                let settings = EditPolicySettings { time_zone: None, require_approval: Some(true) };
+                let settings = EditPolicySettings {
+                    require_approval: Some(true),
+                    ..EditPolicySettings::default()
+                };
                 self.run(self.headquarters, settings);
             }
             other => panic!("unknown step {other}"),

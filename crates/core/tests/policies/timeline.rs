@@ -199,8 +199,10 @@ fn meeting(rule: &str, time: &str) -> Value {
 #[test]
 fn an_amendment_is_delivered_when_its_day_begins_in_the_networks_zone_despite_a_partition() {
     let mut network = Network::new(json!({"limit": 50}));
-    let zone =
-        EditPolicySettings { time_zone: Some("America/Denver".into()), require_approval: None };
+    let zone = EditPolicySettings {
+        time_zone: Some("America/Denver".into()),
+        ..EditPolicySettings::default()
+    };
     network.world.ask(network.core, zone).unwrap();
     network.update(json!({"fasti:from": "2023-11-20", "limit": 75}));
     network.update(json!({"fasti:from": "2023-11-22", "fasti:suspended": true}));

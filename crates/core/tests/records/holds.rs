@@ -1,12 +1,12 @@
 //! The names that legal holds accept, and records that retention must not lose.
 #![allow(clippy::unwrap_used)]
 
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::OfficeId;
 use fasti_base::person::{Person, PersonRole};
 use fasti_base::warning::WarningList as _;
 use fasti_model::command::{
-    Call, Command, Discard, EditCalendar, ErasePerson, KeepEdit, PreviewRetention, ReleaseHold,
+    Call, Command, Discard, EditCalendar, EditRetention, ErasePerson, KeepEdit, PreviewRetention,
     Request as _,
 };
 use fasti_policy::PolicyEvent;
@@ -198,8 +198,9 @@ fn a_restored_node_destroys_no_private_details_until_it_has_caught_up() {
     world.ask(other, discard("default")).unwrap();
 }
 
-fn release(calendar: &str, reason: &str) -> ReleaseHold {
-    ReleaseHold { what: Kept::Calendar(calendar.into()), reason: reason.into() }
+fn release(calendar: &str, reason: &str) -> EditRetention {
+    let edit = KeepEdit { what: Kept::Calendar(calendar.into()), months: None, hold: Some(None) };
+    EditRetention { only: Some(reason.into()), edit, condition: Condition::Always }
 }
 
 #[test]

@@ -26,14 +26,18 @@ use jiff::civil::Date;
 
 /// `now` is a Unix time in milliseconds.
 pub fn settings(scope: Scope<'_>, now: i64) -> PolicySettingsView {
+    let graph = scope.state.log.graph();
+    let calendars = scope.state.calendars;
+    let time_zone = zone_name(scope);
+    let require_approval = calendars.settings().requires_approval(graph, scope.includes);
+    let four_eyes = calendars.approvals().is_four_eyes_on(graph);
+
     PolicySettingsView {
-        time_zone: zone_name(scope),
+        etag: format!("{time_zone}:{}{}", u8::from(require_approval), u8::from(four_eyes)),
+        time_zone,
         today: scope.day_at(now).to_string(),
-        require_approval: scope
-            .state
-            .calendars
-            .settings()
-            .requires_approval(scope.state.log.graph(), scope.includes),
+        require_approval,
+        four_eyes,
         _non_exhaustive: (),
     }
 }

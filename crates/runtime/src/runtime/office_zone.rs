@@ -47,7 +47,7 @@ impl OfficeZone {
         let Some(zone) = self.0.as_ref().filter(|zone| !zone.is_utc()) else { return };
 
         let time_zone = Some(zone.name().to_owned());
-        let request = EditPolicySettings { time_zone, require_approval: None };
+        let request = EditPolicySettings { time_zone, ..EditPolicySettings::default() };
         if let Err(error) = client.ask(request).await {
             tracing::warn!(%error, "the network's time zone was not set; see `fasti policy time-zone`");
         }

@@ -29,7 +29,10 @@ impl Network {
         let require_approval = Some(matches!(basis, Basis::Required | Basis::FirstProposal));
         network
             .world
-            .ask(network.core, EditPolicySettings { time_zone: None, require_approval })
+            .ask(
+                network.core,
+                EditPolicySettings { require_approval, ..EditPolicySettings::default() },
+            )
             .unwrap();
         network.partition();
         network.propose(network.core, "ana", text(&travel(60, &[])));

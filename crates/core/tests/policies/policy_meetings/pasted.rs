@@ -67,8 +67,10 @@ fn cut_and_paste_is_one_move() {
     for (route, is_reversed) in routes_and_orders() {
         for basis in ["published", "required", "approved"] {
             let mut meeting = Meeting::in_hall(route);
-            let edit =
-                EditPolicySettings { time_zone: None, require_approval: Some(basis == "required") };
+            let edit = EditPolicySettings {
+                require_approval: Some(basis == "required"),
+                ..EditPolicySettings::default()
+            };
             meeting.offices.world.ask(meeting.offices.all[0], edit).unwrap();
             meeting.offices.world.settle();
             if basis == "approved" {

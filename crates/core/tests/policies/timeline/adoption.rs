@@ -107,7 +107,8 @@ fn required_approval_holds_back_later_edits_and_flags_concurrent_ones() {
     let mut network = Network::new(json!({"limit": 50}));
     network.calls("");
     isolate(&mut network.world, network.branch);
-    let require = || EditPolicySettings { time_zone: None, require_approval: Some(true) };
+    let require =
+        || EditPolicySettings { require_approval: Some(true), ..EditPolicySettings::default() };
     assert!(network.world.ask(network.branch, require()).is_err());
     network.world.ask(network.core, require()).unwrap();
     network.update_at_branch(json!({"limit": 60})).unwrap();

@@ -54,7 +54,10 @@ impl Network {
                 self.world.ask(core, Reject { policy, reason: "No".into(), condition }).unwrap();
             }
             "require" => {
-                let edit = EditPolicySettings { time_zone: None, require_approval: Some(true) };
+                let edit = EditPolicySettings {
+                    require_approval: Some(true),
+                    ..EditPolicySettings::default()
+                };
                 self.world.ask(core, edit).unwrap();
             }
             "wait" => pass_days(&mut self.world, 2),

@@ -18,7 +18,10 @@ impl Network {
             approve(&mut network.world, network.core, "A");
         }
         if basis == "required" {
-            let edit = EditPolicySettings { time_zone: None, require_approval: Some(true) };
+            let edit = EditPolicySettings {
+                require_approval: Some(true),
+                ..EditPolicySettings::default()
+            };
             network.world.ask(network.core, edit).unwrap();
         }
         network.world.settle_for(2);

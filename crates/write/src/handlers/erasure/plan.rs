@@ -65,8 +65,16 @@ pub fn retention(
     }
 
     let ids = matched.iter().map(|(Kept::Calendar(id) | Kept::Event(id))| id.clone());
+    let etag = retention::etag(tx);
     Ok((
-        RetentionPreview { plan: plan.summary, matched: ids.collect(), held, released, warnings },
+        RetentionPreview {
+            plan: plan.summary,
+            matched: ids.collect(),
+            held,
+            released,
+            etag,
+            warnings,
+        },
         Page { items: plan.events, next: uids.pop_last() },
     ))
 }

@@ -10,7 +10,8 @@
 use fasti_base::error::{CommandError, invalid};
 use fasti_base::person::PersonRole;
 use fasti_base::warning::{Warning, WarningKind};
-use fasti_model::{KeepEdit, ReleaseHold};
+use fasti_calendar::ical::fingerprint;
+use fasti_model::{EditRetention, KeepEdit};
 use fasti_replication::bodies::retention::{HOLD_BYTES_MAX, Keep, Kept, MONTHS_MAX};
 use fasti_state::rules::names::{CalendarNames, HoldNames, calendar_names, is_calendar_id};
 use fasti_state::rules::permissions::check_admin;
@@ -48,10 +49,26 @@ pub fn set(
     statements.into_iter().try_for_each(|statement| tx.append(statement).map(drop))
 }
 
-/// Ends a legal hold, and records the reason.
-pub fn release(tx: &mut Transaction<'_>, request: ReleaseHold) -> Result<(), CommandError> {
-    let ReleaseHold { what, reason } = request;
-    set(tx, KeepEdit { what, months: None, hold: Some(None) }, Some(&reason))
+/// Like [`set`], unless a rule has changed since the preview. Two admins who each release one of two holds, for example, both
+/// see a preview that erases nothing.
+pub fn set_as_previewed(
+    tx: &mut Transaction<'_>,
+    request: EditRetention,
+) -> Result<(), CommandError> {
+    let EditRetention { only, edit, condition } = request;
+    check_admin(tx.log(), "set retention periods")?;
+    let now = etag(tx);
+    if !condition.holds(Some(&now)) {
+        return Err(CommandError::Precondition { now: Some(now) });
+    }
+    set(tx, edit, only.as_ref())
+}
+
+/// Identifies all periods and holds. A hold on one event decides what a calendar's period erases, so no rule is left out.
+pub(super) fn etag(tx: &Transaction<'_>) -> String {
+    let rules = fasti_state::rules::holds::rules(tx.state());
+    let holds: Vec<_> = rules.holds.iter().map(|(what, hold)| (what, &hold.reason)).collect();
+    fingerprint(&[&format!("{:?}{holds:?}", rules.months)])
 }
 
 /// A hold applies to everything that its name matches. A period erases data, so its name must have one meaning.

@@ -30,6 +30,12 @@ pub fn invite(tx: &mut Transaction<'_>, invite: Invite) -> Result<NetworkId, Com
             "roles must be admin, approver, office or auditor, without duplicates",
         ));
     }
+    // A stored ticket may have such roles, and its revocation repeats them.
+    let is_revocation = invite.expires == Invite::REVOKED;
+    let is_contradictory = invite.roles.contains(&Role::Auditor) && invite.roles.len() > 1;
+    if is_contradictory && !is_revocation {
+        return Err(invalid("roles", "an auditor only reads, so it can have no other role"));
+    }
     namesakes::check_office(tx, &invite.name, None)?;
     tx.append(invite)?;
     Ok(tx.log().network())
