@@ -42,8 +42,10 @@ pub struct Options {
 
 impl Options {
     /// Whether an import can have effects that need a confirmation. It then gets a dry run first, so that it is refused as a whole.
-    pub fn may_need_confirmation(&self) -> bool {
-        self.subject == Subject::Policies || self.overwrites || self.cancels_missing
+    ///
+    /// In a network that `has_resources`, any event may name or invite one that is taken.
+    pub fn may_need_confirmation(&self, has_resources: bool) -> bool {
+        has_resources || self.subject == Subject::Policies || self.overwrites || self.cancels_missing
     }
 
     /// The defaults: UTC, and archives of up to 32 MiB.

@@ -60,9 +60,8 @@ pub(super) async fn import_file(
     options.encoding = options.encoding.or(file.charset);
     let upload = Upload { bytes: file.bytes, options, is_preview };
 
-    // Any event may name or invite a room that is taken.
     let has_resources = !app.handle.ask(Resources).await?.is_empty();
-    let may_need_confirmation = has_resources || upload.options.may_need_confirmation();
+    let may_need_confirmation = upload.options.may_need_confirmation(has_resources);
     if may_need_confirmation && !query.dry_run && !app.handle.is_confirmed {
         let trial = import(app, upload.clone(), &query.as_dry_run()).await?;
         confirmation::require(&trial.report)?;

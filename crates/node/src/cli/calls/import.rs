@@ -234,8 +234,8 @@ impl Job<'_> {
         if self.dry_run || client.is_confirmed() {
             return Ok(());
         }
-        // Any event may name or invite a room that is taken.
-        if !self.options.may_need_confirmation() && super::room_zone::all(client)?.is_empty() {
+        let has_resources = !super::room_zone::all(client)?.is_empty();
+        if !self.options.may_need_confirmation(has_resources) {
             return Ok(());
         }
 
