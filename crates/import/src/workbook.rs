@@ -7,11 +7,12 @@ use std::collections::BTreeSet;
 
 use fasti_calendar::Object;
 use fasti_policy::TERMS;
-use jiff::civil::{Date, date};
+use jiff::civil::Date;
 use rust_xlsxwriter::{Format, FormatAlign, Workbook, Worksheet, XlsxError};
 use serde_json::Value;
 
 use crate::baseline::{BASELINE_SHEET, Baseline, POLICY_SHEET};
+use crate::dates::SERIAL_EPOCH;
 use crate::item::FROM;
 use crate::mapping::{REPEALED, STATUS};
 use crate::policy_rows::{DUE, LAYOUT, OFFICES, OMITTED, REMOVED, SUSPENDED, is_day};
@@ -124,7 +125,10 @@ fn columns(policies: &[Object]) -> (Vec<(&str, String)>, usize) {
 /// an import cannot tell a day in 1905 from a year.
 fn serial_day(field: &str, value: &Value) -> Option<i32> {
     let day: Date = value.as_str()?.parse().ok()?;
-    (is_day(field) && day.year() > 1905).then(|| (day - date(1899, 12, 30)).get_days())
+    if !is_day(field) || day.year() <= 1905 {
+        return None;
+    }
+    Some((day - SERIAL_EPOCH).get_days())
 }
 
 fn text(field: &str, value: &Value) -> String {

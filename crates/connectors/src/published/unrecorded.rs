@@ -49,11 +49,13 @@ pub(super) fn add_unrecorded(
     names.insert(editor_of(&subscription.name));
 
     for (uid, _) in sources.into_iter().filter(|(_, sources)| !sources.is_disjoint(&names)) {
-        // A user may have split the series, and the new half has no UID in the feed.
-        if let Some(view) = reader.event(&uid)?
-            && (view.event.contains_key(KNOWN_AS) || is_redacted(&view.event))
-        {
-            let event = view.event;
+        let Some(view) = reader.event(&uid)? else { continue };
+        let event = view.event;
+
+        // If a user has split a series, its new half has the source but no UID in the feed. A stand-in hides whether it has one.
+        let has_uid_in_feed = event.contains_key(KNOWN_AS);
+        let is_stand_in = is_redacted(&event);
+        if has_uid_in_feed || is_stand_in {
             known.insert(uid, Known { event, heads: None, url: None, has_identity: false });
         }
     }

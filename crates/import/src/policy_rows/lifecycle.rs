@@ -221,11 +221,19 @@ impl PolicyRowReader<'_> {
             },
         };
 
-        let may_end_later = || latest_day_in(cell, self.today).is_some_and(|day| day >= self.today);
-        // A policy that has ended is imported as having been in force until its last day.
-        let rewrites_history = || denies_adoption(cell.text) && self.is_over(row);
-        let is_unclear = status == Status::Ended && (may_end_later() || rewrites_history());
-        (!is_unclear).then_some(status)
+        if status == Status::Ended && self.is_unclear_end(row, cell) {
+            return None;
+        }
+        Some(status)
+    }
+
+    /// Whether a cell that says that its policy has ended could be imported with the wrong days in force.
+    fn is_unclear_end(&self, row: &Row<'_>, cell: Cell<'_>) -> bool {
+        // "Repealed as of 7/1/27" is still in force in June 2027.
+        let may_end_later = latest_day_in(cell, self.today).is_some_and(|day| day >= self.today);
+        // "Vetoed" never was in force, but a policy whose last day has passed is imported as having been in force until then.
+        let rewrites_history = denies_adoption(cell.text) && self.is_over(row);
+        may_end_later || rewrites_history
     }
 }
 

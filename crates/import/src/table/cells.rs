@@ -5,14 +5,14 @@
 
 use fasti_calendar::Zone;
 use jiff::ToSpan as _;
-use jiff::civil::{Date, Time, date};
+use jiff::civil::{Date, Time};
 use jiff::tz::Offset;
 
 use super::Table;
 use super::columns::Column;
 use super::sheet::{Cells, Content, letters};
 use crate::clock::{self, Clock};
-use crate::dates::SERIAL_DAYS;
+use crate::dates::{SERIAL_DAYS, SERIAL_EPOCH};
 use crate::mapping::SKIP;
 use crate::reading::{Choice, typed_name};
 
@@ -184,7 +184,7 @@ impl<'a> Cell<'a> {
         // A date cell without a date format shows its serial number.
         let serial = text.trim_end_matches(".0").parse::<i32>().ok();
         if let Some(days) = serial.filter(|days| SERIAL_DAYS.contains(days)) {
-            return Ok((date(1899, 12, 30).saturating_add(days.days()), None, None));
+            return Ok((SERIAL_EPOCH.saturating_add(days.days()), None, None));
         }
         let found = clock::written(text).and_then(|written| {
             Some((written.day?.resolve(self.table.order)?, written.time, written.offset))

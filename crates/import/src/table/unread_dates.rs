@@ -67,7 +67,8 @@ impl Table {
     pub(crate) fn note_unread_days(&mut self, layout: &Layout) {
         for position in 0..self.columns.list.len() {
             let column = &self.columns.list[position];
-            let is_unread = column.is_unassigned() || (column.is_hidden && !column.is_chosen);
+            let is_skipped_as_hidden = column.is_hidden && !column.is_chosen;
+            let is_unread = column.is_unassigned() || is_skipped_as_hidden;
             if is_unread && column.may_be.is_none() {
                 self.columns.list[position].may_be = self.possible_day(column, layout);
             }

@@ -16,7 +16,7 @@ use ssfmt::{DateSystem, FormatOptions, NumberFormat};
 
 use super::xml::{self, Node};
 use crate::archive::Archive;
-use crate::dates::SERIAL_DAYS;
+use crate::dates::{SERIAL_DAYS, SERIAL_EPOCH};
 use crate::error::Error;
 use crate::table::sheet::{Content, Details};
 
@@ -153,8 +153,9 @@ impl Formats {
     fn moment(&self, serial: f64) -> Option<String> {
         let epoch = match self.options.date_system {
             DateSystem::Date1904 => date(1904, 1, 1),
-            // Excel counts February 29, 1900, which did not exist.
-            DateSystem::Date1900 => date(1899, 12, if serial < 60.0 { 31 } else { 30 }),
+            // Serial 60 is Excel's February 29, 1900, so the days before it are not shifted.
+            DateSystem::Date1900 if serial < 60.0 => date(1899, 12, 31),
+            DateSystem::Date1900 => SERIAL_EPOCH,
         };
         if !(0.0..SERIAL_END).contains(&serial) {
             return None;
