@@ -232,13 +232,13 @@ fn displacement_reason(log: &Replica, register: ResourceBookings<'_>, key: Key) 
 
 /// Why a waiting claim does not have its time.
 fn waiting_cause(log: &Replica, register: ResourceBookings<'_>, key: Key) -> String {
-    let own = register.book(key.book);
-    let holders = holders(register, key);
-    if holders.is_empty() && register.is_retired() {
+    // It would not get its time even if the holder released that.
+    if register.is_retired() {
         return "the resource is retired".into();
     }
 
-    let holders = holders.into_iter().map(|(holder, _)| register.book(holder.book));
+    let own = register.book(key.book);
+    let holders = holders(register, key).into_iter().map(|(holder, _)| register.book(holder.book));
     // An extension stands for an earlier booking, however late it was made.
     let later: Vec<_> =
         holders.filter(|holder| holder.time > own.time && !holder.is_extension()).collect();

@@ -281,7 +281,7 @@ fn not_releasable() -> CommandError {
     CommandError::NotAllowed(problem.into())
 }
 
-/// Releases a displaced claim, or moves its occurrence to the chosen time. Returns the event's UID.
+/// Releases a conflict's displaced claims, or moves its occurrence to the chosen time. Returns the event's UID.
 pub(super) fn resolve_displaced(
     tx: &mut Transaction<'_>,
     resource: ResourceId,
@@ -291,10 +291,10 @@ pub(super) fn resolve_displaced(
     let register = bookings::register(tx.calendars(), &resource)?;
     let uid = register.book(key.book).uid.clone();
     if choice == "cancel" {
-        let keys = register
-            .live(&uid, |_| true)
-            .filter(|other| register.is_part_of(*other, key))
-            .collect();
+        let displaced = rules::conflicts::displaced_claims(register, key, tx.time());
+        let is_canceled =
+            |claim: &Key| displaced.iter().any(|whole| register.is_part_of(*claim, *whole));
+        let keys = register.live(&uid, |_| true).filter(is_canceled).collect();
         claims::release_claims(tx, resource, &uid, keys)?;
         return Ok(uid);
     }

@@ -2,10 +2,12 @@
 
 use fasti_base::error::{CommandError, Condition};
 use fasti_base::level::Level;
-use fasti_model::command::{EditResource, Free, Patch, ResourceEdit};
+use fasti_model::command::{EditResource, Free, Patch, Resolve, ResourceEdit};
 use serde_json::{Value, json};
 
-use super::{HALL, NONE, booking, hour, offices, offices_at, policy_with_meeting, publication};
+use super::{
+    HALL, NONE, booking, hour, offices, offices_at, policy_with_meeting, publication, weekly,
+};
 use crate::common::records::{heal, isolate};
 
 fn retire(is_retired: bool) -> EditResource {
@@ -54,6 +56,37 @@ fn a_request_that_crosses_the_retirement_is_not_granted() {
     assert_eq!(offices.held("late"), NONE);
     assert_eq!(offices.feed(2, "late")["title"], "[Room not booked] late");
     assert!(offices.world.conflicts(offices.all[1])[0].problem.contains("retired"));
+}
+
+#[test]
+fn a_series_without_its_retired_room_is_one_conflict_with_one_decision() {
+    for crosses_retirement in [false, true] {
+        let mut offices = offices();
+        offices.plan(0, "first", "08T0900", 60, &weekly(3));
+        if crosses_retirement {
+            isolate(&mut offices.world, offices.all[1]);
+        }
+        offices.plan(1, "series", "01T0900", 60, &weekly(4));
+        offices.plan(2, "single", "15T0900", 60, HALL);
+        offices.world.ask(offices.all[0], retire(true)).unwrap();
+        heal(&mut offices.world);
+        let held = offices.held("series");
+        assert_eq!(held.len(), usize::from(!crosses_retirement));
+
+        let mut conflicts = offices.world.conflicts(offices.all[1]);
+        conflicts.sort_by_key(|conflict| conflict.uid.clone());
+        let [series, single] = &conflicts[..] else { panic!("{conflicts:?}") };
+        assert_eq!([&series.uid, &single.uid], ["series", "single"]);
+        assert!(series.problem.contains("retired"), "{}", series.problem);
+        let at_owner = offices.world.conflicts(offices.all[0]);
+        assert!(at_owner.iter().any(|conflict| conflict.id == series.id), "{at_owner:?}");
+
+        let cancel = Resolve { conflict: series.id.clone(), keep: json!("cancel") };
+        offices.world.ask(offices.all[1], cancel).unwrap();
+        assert_eq!(offices.held("series"), held);
+        let remaining = offices.world.conflicts(offices.all[0]);
+        assert!(matches!(&remaining[..], [one] if one.id == single.id), "{remaining:?}");
+    }
 }
 
 #[test]

@@ -7,7 +7,7 @@ use fasti_base::person::PUBLIC;
 use fasti_booking::{Key, ResourceBookings};
 use fasti_model::{ConflictKind, ConflictValue, ConflictView};
 use fasti_policy::parts;
-use fasti_state::rules::meetings;
+use fasti_state::rules::{conflicts, meetings};
 use serde_json::json;
 
 use super::{displacement_reason, free_times, holders, id, utc};
@@ -32,8 +32,12 @@ pub(crate) fn displaced(cx: Context<'_>, register: ResourceBookings<'_>, key: Ke
             choices.push(choice(free.start, effect));
         }
     }
+    let subject = match conflicts::displaced_claims(register, key, cx.now).len() {
+        0 | 1 => "this booking".to_owned(),
+        count => format!("these {count} bookings"),
+    };
     let effect = format!(
-        "cancel this booking of {resource} and keep the event ({name} or the owner of {resource})"
+        "cancel {subject} of {resource} and keep the event ({name} or the owner of {resource})"
     );
     choices.push(choice("cancel", effect));
 

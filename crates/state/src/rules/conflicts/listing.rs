@@ -3,8 +3,9 @@
 //! The list has four sections, which a [`Position`] orders: conflicts within events, disputed policies, displaced bookings, and
 //! forks. Conflict hints are updated at the end of each step, so they lack the current step's edits.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_booking::{Key, ResourceBookings};
 use fasti_model::{Conflict, Position};
 
 use super::detection::detect;
@@ -87,9 +88,44 @@ pub fn is_open(state: State<'_>, conflict: &Conflict, now: i64) -> bool {
     if let Conflict::Booking { resource, key } = conflict {
         let Some(register) = state.calendars.bookings().register(resource) else { return false };
         return register.is_displaced(*key, displaced_since(now))
+            && displaced_claims(register, *key, now).first() == Some(key)
             && state.log.roster().has_member(&register.author(*key));
     }
     open_from(state, Position::Forks, now).any(|other| other == *conflict)
+}
+
+/// The claims that a displaced one shares its conflict with, earliest first. The conflict is listed under the first.
+///
+/// Each date of a series is a conflict of its own, because it can move to a free time. A retired resource has no free time, so one
+/// decision covers all the dates that an office has booked for the event.
+pub fn displaced_claims(register: ResourceBookings<'_>, key: Key, now: i64) -> Vec<Key> {
+    if !register.is_retired() {
+        return vec![key];
+    }
+    let booked = register.book(key.book);
+    let mut keys: Vec<Key> = register.live(&booked.uid, |author| *author == booked.author).collect();
+    keys.retain(|other| register.is_displaced(*other, displaced_since(now)));
+    sort_by_time(register, &mut keys);
+    keys
+}
+
+/// The claims under which a resource's conflicts are listed: see [`displaced_claims`].
+fn listed_claims(register: ResourceBookings<'_>, now: i64) -> Vec<Key> {
+    let mut keys = register.displaced(displaced_since(now));
+    if register.is_retired() {
+        sort_by_time(register, &mut keys);
+        let mut listed = BTreeSet::new();
+        keys.retain(|key| {
+            let booked = register.book(key.book);
+            listed.insert((booked.uid.clone(), booked.author))
+        });
+    }
+    keys
+}
+
+/// The order is the same at every office, unlike that of the keys.
+fn sort_by_time(register: ResourceBookings<'_>, keys: &mut [Key]) {
+    keys.sort_by_cached_key(|key| (register.slot(*key), register.id(*key)));
 }
 
 /// The relative time that it takes to check a user's permissions, which reads the event for most kinds.
@@ -136,14 +172,13 @@ fn displaced_bookings<'a>(
     from: Position,
     now: i64,
 ) -> impl Iterator<Item = Conflict> + 'a {
-    let since = displaced_since(now);
     let registers = state.calendars.bookings().registers();
     let registers = registers.filter(move |register| Position::Resource(register.id) >= from);
 
     registers.flat_map(move |register| {
         // The bookings of a removed office need no decision. Each office is looked up once.
         let mut is_member = BTreeMap::new();
-        let displaced = register.displaced(since).into_iter().filter(move |key| {
+        let displaced = listed_claims(register, now).into_iter().filter(move |key| {
             let author = register.author(*key);
             *is_member.entry(author).or_insert_with(|| state.log.roster().has_member(&author))
         });
