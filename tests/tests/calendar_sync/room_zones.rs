@@ -92,21 +92,29 @@ fn a_series_that_is_split_in_a_synced_calendar_keeps_its_days() {
 }
 
 #[test]
-fn a_rooms_calendar_names_the_day_that_it_cannot_book() {
+fn a_rooms_calendar_books_a_refused_day_once_the_rooms_office_has_a_zone() {
     // This system zone has no IANA name.
-    let mut cluster = Cluster::found(&fasti().with_env("TZ", "AEST-10"), "Brisbane").unwrap();
-    let node = &mut cluster.nodes[0];
-    node.call(&["resource", "add", "Hall"]).unwrap();
+    let mut cluster =
+        Cluster::of(&fasti().with_env("TZ", "AEST-10"), &["Brisbane", "Lima"]).unwrap();
+    let [brisbane, lima] = &mut cluster.nodes[..] else { unreachable!() };
+    let lima = &*lima;
+    brisbane.call(&["resource", "add", "Hall"]).unwrap();
+    becomes(lima, || lima.api().text("/v1/resources").unwrap().contains("Hall"), true);
     let calendar = CalendarServer::start().unwrap();
     calendar.add("e.ics", all_day_text("e", 0, ""));
-    connect(node, "Hall", &calendar, &["--room", "Hall"]);
+    connect(lima, "Hall", &calendar, &["--room", "Hall"]);
 
-    let status = || node.api().text("/v1/subscriptions/Hall").unwrap();
-    becomes(node, || status().contains("Hall's office has no time zone"), true);
-    assert!(claims(node).is_empty());
+    let is_refused = || {
+        let status = lima.api().text("/v1/subscriptions/Hall").unwrap();
+        status.contains("Hall's office has no time zone")
+    };
+    becomes(lima, is_refused, true);
+    assert!(claims(lima).is_empty());
 
-    restart_in(node, BRISBANE);
-    becomes(node, || claims(node), [local_day(0)]);
+    // Neither the item changes, nor does the node that syncs it restart.
+    restart_in(brisbane, BRISBANE);
+    becomes(lima, || claims(lima), [local_day(0)]);
+    becomes(lima, is_refused, false);
 }
 
 #[test]

@@ -64,15 +64,19 @@ pub fn check(
     uid: &str,
     event: &Event,
 ) -> Result<(), CommandError> {
-    if !lacks_zone(calendars, room, uid, event) {
-        return Ok(());
+    if lacks_zone(calendars, room, uid, event) {
+        return Err(invalid("zone", missing_zone(room)));
     }
-    let problem = format!(
+    Ok(())
+}
+
+/// Explains why a booking that [lacks a zone](lacks_zone) is refused.
+pub fn missing_zone(room: ResourceBookings<'_>) -> String {
+    format!(
         "{}'s office has no time zone, so an all-day or floating event has no definite hours there; \
          name the booking's zone, or set that office's with `fasti run --time-zone`",
         room.description().name
-    );
-    Err(invalid("zone", problem))
+    )
 }
 
 /// Says that an event's booking has other hours than in the room's zone. `now` is a Unix time in milliseconds.

@@ -75,14 +75,18 @@ fn check_zone(
     };
     let room = bookings::register(tx.calendars(), &room)?;
     let event = Event::new(event.clone());
-    let Err(refusal) = room_zones::check(tx.calendars(), room, &edit.uid, &event) else {
+    if !room_zones::lacks_zone(tx.calendars(), room, &edit.uid, &event) {
         return Ok(());
-    };
+    }
 
     let is_upcoming = Times::of(&event, tx.time()).is_ok_and(|times| !times.is_over(tx.time()));
     let has_stored_zone =
         tx.event(&edit.uid).is_ok_and(|stored| stored.event.schedule().booking_zone().is_some());
-    if is_upcoming && !has_stored_zone { Err(refusal) } else { Ok(()) }
+    if is_upcoming && !has_stored_zone {
+        // The item is not invalid. The connector tries it again, and succeeds once the room's office has a zone.
+        return Err(CommandError::NotAllowed(room_zones::missing_zone(room)));
+    }
+    Ok(())
 }
 
 /// Imports an item that is not an invitation.
