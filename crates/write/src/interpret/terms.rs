@@ -21,7 +21,7 @@ use fasti_state::rules::{adoption, office_names};
 use serde_json::Value;
 
 pub(super) use self::values::stay;
-use self::values::validate;
+use self::values::{ROOM_POINTER, validate};
 use super::target::EditTarget;
 
 /// Validates the edits and returns them in their stored form, without those that only repeat a stored value. `fields` is
@@ -50,7 +50,7 @@ pub(super) fn resolve(
     }
 
     for (path, leaf) in written {
-        let stored = validate(state, &path, leaf)?;
+        let stored = validate(state, &path, leaf, fields.get(&path))?;
         if is_unchanged(state.log, &path, fields.get(&path), stored.as_ref()) {
             edits.remove(&path);
         } else {
@@ -64,7 +64,7 @@ pub(super) fn resolve(
 
 /// Returns the stored form of a value from a payload, or null if the value removes the field. `None` if it is invalid.
 pub(crate) fn stored_form(state: State<'_>, path: &str, leaf: Leaf) -> Option<Value> {
-    let stored = validate(state, path, leaf).ok()?;
+    let stored = validate(state, path, leaf, None).ok()?;
     Some(stored.map_or(Value::Null, |leaf| leaf.to_json()))
 }
 
@@ -94,17 +94,28 @@ fn has_stored_form(path: &str) -> bool {
         || Term::at(path).is_some_and(|term| term.level > Level::BASE)
 }
 
-/// Whether two stored forms mean the same. Two lists of offices can name the same offices differently, as after a renaming.
+/// Whether two stored forms mean the same. They can name the same offices or the same room differently, as after a renaming.
 fn is_unchanged(log: &Replica, path: &str, old: Option<&Leaf>, new: Option<&Leaf>) -> bool {
     let names_offices =
         Term::at(path).is_some_and(|term| matches!(term.kind, Kind::Offices | Kind::Stay));
+    let is_meeting = Term::at(path).is_some_and(|term| term.kind == Kind::Meeting);
     match (old, new) {
         _ if old == new => true,
+        (Some(old), Some(new)) if is_meeting => without_room_name(old) == without_room_name(new),
         (Some(old), Some(new)) if names_offices => {
             office_names::is_repeat(log, &old.to_json(), &new.to_json())
         }
         _ => false,
     }
+}
+
+/// A stored meeting in which only its ID identifies the room.
+fn without_room_name(meeting: &Leaf) -> Value {
+    let mut list = meeting.to_json();
+    if let Some(room) = list.pointer_mut(ROOM_POINTER).and_then(Value::as_object_mut) {
+        room.shift_remove("name");
+    }
+    list
 }
 
 /// Refuses too many deadlines, moves or amendments. A policy that is already over a limit, as after a merge, stays editable.

@@ -66,7 +66,8 @@ impl<'a> Resend<'a> {
         let mut repeats = Vec::new();
         let mut unknown = Vec::new();
         for field in &sent {
-            match last_values.compare(&field.target, field.value.as_ref()) {
+            let value = record::recorded_value(field, &fields);
+            match last_values.compare(&field.target, value.as_ref()) {
                 Comparison::Same => repeats.push(field),
                 // Only a whole record is compared with the past, and that has a first day.
                 Comparison::Unknown if request.start.is_some() => unknown.push(field),

@@ -19,11 +19,15 @@ use serde_json::{Value, json};
 /// The limit on the name of a deadline.
 const NAME_BYTES_MAX: usize = 100;
 
-/// Checks one value, and returns its stored form. `None` removes the field.
+/// The JSON pointer to the room of a stored meeting, which is a list of one.
+pub(super) const ROOM_POINTER: &str = "/0/room";
+
+/// Checks one value, and returns its stored form. `None` removes the field. `old` is the value that it would replace.
 pub(super) fn validate(
     state: State<'_>,
     path: &str,
     leaf: Leaf,
+    old: Option<&Leaf>,
 ) -> Result<Option<Leaf>, CommandError> {
     let is_amended = path.starts_with(event::AMENDMENTS);
     let value = leaf.to_json();
@@ -65,7 +69,7 @@ pub(super) fn validate(
 
         Kind::Offices => offices(state.log, path, &value)?,
         Kind::Documents => documents::stored(path, &value)?,
-        Kind::Meeting => meeting(state, path, &value)?,
+        Kind::Meeting => meeting(state, path, &value, old)?,
         Kind::Day | Kind::LastDay => Some(day(path, &value)?),
         Kind::Deadlines => Some(deadline(path, &value)?),
         Kind::Moves => Some(moved_meeting(path, &value)?),
@@ -115,7 +119,7 @@ fn offices(log: &Replica, path: &str, list: &Value) -> Result<Option<Leaf>, Comm
 
 /// Returns the stored form of a policy's meeting, with its room's ID and name. The value is a list of one meeting, and an
 /// empty list gives `None`.
-fn meeting(state: State<'_>, path: &str, list: &Value) -> Result<Option<Leaf>, CommandError> {
+fn meeting(state: State<'_>, path: &str, list: &Value, old: Option<&Leaf>) -> Result<Option<Leaf>, CommandError> {
     let mut meeting = match list.as_array().map(Vec::as_slice) {
         Some([]) => return Ok(None),
         Some([meeting @ Value::Object(_)]) => meeting.clone(),
@@ -123,7 +127,12 @@ fn meeting(state: State<'_>, path: &str, list: &Value) -> Result<Option<Leaf>, C
     };
 
     if let Some(room) = meeting.get_mut("room").filter(|room| !room.is_null()) {
-        *room = stored_room(state, path, room)?;
+        let old_room = old.and_then(|old| old.to_json().pointer(ROOM_POINTER).cloned());
+        *room = match (stored_room(state, path, room), old_room) {
+            // The name may have become ambiguous, as when a second office adds its own Hall.
+            (Err(_), Some(old_room)) if old_room["name"] == *room => old_room,
+            (found, _) => found?,
+        };
     }
     let meeting = Meeting::parse(&meeting, path)?;
     Ok(Some(Leaf::Json(event::canonical(&json!([meeting])))))

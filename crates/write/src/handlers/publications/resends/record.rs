@@ -2,12 +2,13 @@
 
 use fasti_base::actor::Actor;
 use fasti_base::person::Person;
+use fasti_calendar::three_way::normalized;
 use fasti_events::event::Flat;
-use fasti_policy::fields::AMENDMENTS;
+use fasti_policy::fields::{AMENDMENTS, MEETING};
 use fasti_policy::last_sent::{SenderValues, SentBy};
 use fasti_policy::write_back::Salt;
-use fasti_policy::{PolicyEvent, PolicyKind};
-use serde_json::json;
+use fasti_policy::{PolicyEvent, PolicyKind, paths};
+use serde_json::{Value, json};
 
 use crate::handlers::adoption::repeats::{SentField, sent_fields};
 use crate::handlers::publications::sender::first_salt;
@@ -38,7 +39,7 @@ pub(in crate::handlers::publications) fn store(
     let mut all_senders = tx.calendars().sent().values(&uid);
     let mut own = all_senders.of(Salt(salt), &credential(tx.actor()));
     for field in values_in(tx, kind, fields) {
-        own.record(&field.target, field.value.as_ref());
+        own.record(&field.target, recorded_value(&field, fields).as_ref());
     }
     if all_senders.put(own) {
         tx.sent_mut().set_values(&uid, &all_senders);
@@ -50,6 +51,18 @@ pub(super) fn values_in(tx: &Transaction<'_>, kind: PolicyKind, fields: &Flat) -
     let mut sent = sent_fields(tx, kind, fields);
     sent.retain(|field| field.value != Some(json!({})) && field.path != AMENDMENTS.name);
     sent
+}
+
+/// The form in which the record has the value of one of a publication's `fields`.
+///
+/// A meeting is recorded as it was sent, because its stored form changes with the rooms' names. For example, the Hall becomes the
+/// Aula, and a new room is called Hall. A platform that still sends "Hall" has not asked to move its meeting.
+pub(super) fn recorded_value(field: &SentField, fields: &Flat) -> Option<Value> {
+    let (_, name) = paths::split(&field.target);
+    if name == MEETING.name && field.value.is_some() {
+        return fields.get(&field.path).map(|sent| normalized(&sent.to_json()));
+    }
+    field.value.clone()
 }
 
 /// A name for the actor's credential that outlasts a user's renaming, and a token's replacement or change of scope.
