@@ -59,6 +59,9 @@ pub struct Item {
     /// The text of cells that set a term, by the custom field in which release 0.2 stored it.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub former_fields: BTreeMap<String, String>,
+    /// The text of dates that the payload has in ISO 8601, by their custom fields. A policy that has that text keeps it.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub written_dates: BTreeMap<String, String>,
     /// Whether the row comes from a status export, and so cannot create a policy.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub update_only: bool,

@@ -20,7 +20,7 @@ use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use self::lifecycle::is_lifecycle;
-use self::stored::former_fields;
+use self::stored::{former_fields, written_dates};
 use crate::item::{FROM, Item};
 use crate::mapping::{Mapping, REPEALED, SKIP, STATUS, TEXT};
 use crate::options::Options;
@@ -327,6 +327,7 @@ impl<'a> PolicyRowReader<'a> {
             empty,
             unlinked,
             former_fields: former_fields(row),
+            written_dates: written_dates(row),
             update_only: columns.is_export,
             ..Item::default()
         }))
@@ -377,7 +378,10 @@ impl<'a> PolicyRowReader<'a> {
                 .filter(|name| !name.is_empty())
                 .collect(),
             _ if is_day(field) => json!(cell.local_date(&self.zone)?.0.to_string()),
-            _ => json!(cell.text),
+            _ => match cell.text_date() {
+                Some(day) => json!(day.to_string()),
+                None => json!(cell.text),
+            },
         })
     }
 }

@@ -244,13 +244,15 @@ impl Spreadsheet<'_> {
                 (None, None) => table.infer_order(layout, None)?,
             };
 
+            let proven = table.proven_order(layout);
             if layout.keeps_others && !self.is_export && !table.columns.is_export {
                 table.note_unread_days(layout);
+                table.note_text_dates(chosen.or(proven).or(self.mapping.date_order));
             }
 
             reading.date_order = table.order;
             if !self.has_several {
-                self.mapping.date_order = table.proven_order(layout).or(self.mapping.date_order);
+                self.mapping.date_order = proven.or(self.mapping.date_order);
             }
         }
         Ok(())

@@ -14,6 +14,7 @@ pub(crate) mod header;
 mod omissions;
 pub(crate) mod sheet;
 mod status_columns;
+mod text_dates;
 mod unread_dates;
 pub(crate) mod xlsx;
 
@@ -22,6 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) use self::cells::{Cell, Row, RowError};
 use self::columns::{Column, Columns, Layout};
 use self::sheet::{Cells, Markup, Sheet, letters};
+use self::text_dates::TextDates;
 use crate::clock;
 use crate::dates::DateOrder;
 use crate::mapping::{REPEALED, SKIP, STATUS};
@@ -42,6 +44,7 @@ pub(crate) struct Table {
     struck_rows: BTreeSet<usize>,
     /// Column indexes by meaning.
     fields: BTreeMap<&'static str, usize>,
+    text_dates: TextDates,
 }
 
 impl Table {
@@ -89,6 +92,7 @@ impl Table {
             remarks,
             struck_rows,
             fields,
+            text_dates: TextDates::default(),
         };
         table.is_recognized |= table.missing(layout).is_empty();
         Some(table)

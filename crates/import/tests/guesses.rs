@@ -187,6 +187,36 @@ fn a_hidden_column_or_a_sheets_name_may_keep_a_policy_out_of_force() {
 }
 
 #[test]
+fn a_date_in_a_text_column_follows_its_files_convention_or_stays_text() {
+    let review = |start: &str, cells: [&str; 2], options: &Options| {
+        let [own, other] = cells;
+        let file = format!("ID;Start;Review Date\nA;{start};{own}\nB;{start};{other}");
+        first(&file, options, "review_date")[0].clone()
+    };
+    let mut options = policies("UTC");
+    for (start, cells, expected) in [
+        ("17.06.2026", ["03.04.2027", ""], "2027-04-03"),
+        ("6/17/2026", ["3/4/2027", "Annually"], "2027-03-04"),
+        ("2026-06-17", ["April 3, 2027", ""], "2027-04-03"),
+        // Nothing shows the order.
+        ("2026-06-17", ["3/4/2027", ""], "3/4/2027"),
+        ("1/1/2026", ["3/4/2027", ""], "3/4/2027"),
+        // The column has another order than the first days.
+        ("17/6/2026", ["3/4/2027", "6/17/2027"], "3/4/2027"),
+        ("17.06.2026", ["1.2.27", ""], "1.2.27"),
+        ("17.06.2026", ["June 2027", ""], "June 2027"),
+        ("17.06.2026", ["03.04.2027 14:00", ""], "03.04.2027 14:00"),
+    ] {
+        assert_eq!(review(start, cells, &options), expected, "{start}: {cells:?}");
+    }
+
+    let file = "ID;Start;Section\nA;17.06.2026;12.3.2010";
+    assert_eq!(first(file, &options, "section"), json!(["12.3.2010"]));
+    options.mapping.columns.insert("Review Date".into(), "text".into());
+    assert_eq!(review("17.06.2026", ["03.04.2027", ""], &options), "03.04.2027");
+}
+
+#[test]
 fn a_policy_is_not_imported_without_its_refused_amendment() {
     let file = "ID,Amended from,Start,Limit\nA,,2020-01-06,50\nB,,2020-01-06,50\nA,spring,,75";
     assert_refused(file, &policies("UTC"), 2, "row 4 of the same policy");

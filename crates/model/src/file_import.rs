@@ -57,6 +57,8 @@ pub struct ItemContext {
     pub unlinked: Vec<String>,
     /// The text of cells that set a term, by the custom field in which release 0.2 stored it.
     pub former_fields: BTreeMap<String, String>,
+    /// The text of dates that the payload has in ISO 8601, by their custom fields. A policy that has that text keeps it.
+    pub written_dates: BTreeMap<String, String>,
     /// Hashes by which the next import recognizes an event without a UID, or an amendment's policy.
     pub traits: String,
     /// For a row of an exported workbook: the export's ID, and hashes of the values that it had.

@@ -659,3 +659,23 @@ fn a_cell_that_shows_a_published_number_or_flag_is_no_edit() {
     let values = ["limit", "rate", "open"].map(|name| field(&node, "A", name));
     assert_eq!(json!(values), json!([6000, 1.125, false]));
 }
+
+#[test]
+fn a_review_date_that_was_stored_as_written_is_no_edit() {
+    let node = TestNode::start();
+    let list = |query: &str, [first, second]: [&str; 2]| {
+        let rows = format!("A;17.06.2090;{first}\nB;17.06.2090;{second}");
+        policies(&node, query, &format!("ID;Start;Review Date\n{rows}"))
+    };
+    let dates = || ["A", "B"].map(|id| field(&node, id, "review_date"));
+    list(&format!("a{}", column("Review Date", "text")), ["03.04.2091"; 2]);
+    let edit = json!({ "fasti:policy": { "payload": { "review_date": "Postponed" } } });
+    assert_eq!(json(&node, "PATCH /v1/events/policy-B", &edit.to_string()).status, 200);
+
+    let report = list(&format!("a{}", column("Review Date", "auto")), ["03.04.2091"; 2]);
+    assert_eq!(report["changed"], 0, "{report}");
+    assert_eq!(dates(), ["03.04.2091", "Postponed"]);
+
+    list("a", ["04.03.2091", "03.04.2091"]);
+    assert_eq!(dates(), ["2091-03-04", "Postponed"]);
+}

@@ -1,6 +1,6 @@
-//! Helps the node update policies that release 0.2 imported.
+//! Helps the node update policies that earlier releases imported.
 //!
-//! That release recognized few column names, and stored every other column as a custom field. So "Date Effective" became the text
+//! Release 0.2 recognized few column names, and stored every other column as a custom field. So "Date Effective" became the text
 //! `date_effective`. Receivers may still read that field. So if such a column sets a term, the item also has the field's name and
 //! text, and the node keeps it current.
 
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use fasti_policy::TERMS;
 
-use super::{DESCRIPTION, OMITTED, is_amendment};
+use super::{DESCRIPTION, OMITTED, is_amendment, name};
 use crate::item::FROM;
 use crate::mapping::{REPEALED, SKIP, STATUS, TEXT};
 use crate::table::Row;
@@ -48,6 +48,18 @@ pub(super) fn former_fields(row: &Row<'_>) -> BTreeMap<String, String> {
         };
         if !is_taken && text != OMITTED {
             fields.insert(field, text.to_owned());
+        }
+    }
+    fields
+}
+
+/// The text of the dates that become ISO 8601, by their custom fields. Releases up to 0.8 stored that text.
+pub(super) fn written_dates(row: &Row<'_>) -> BTreeMap<String, String> {
+    let mut fields = BTreeMap::new();
+    for cell in row.cells() {
+        let Some(column) = cell.column() else { continue };
+        if cell.text_date().is_some_and(|day| day.to_string() != cell.text) {
+            fields.insert(name(column, row.table), cell.text.to_owned());
         }
     }
     fields

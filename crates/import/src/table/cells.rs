@@ -112,7 +112,7 @@ impl<'a> Row<'a> {
 /// A cell that is not empty.
 #[derive(Clone, Copy)]
 pub(crate) struct Cell<'a> {
-    table: &'a Table,
+    pub(super) table: &'a Table,
     pub(super) row: usize,
     pub(super) index: usize,
     pub(super) content: &'a Content,

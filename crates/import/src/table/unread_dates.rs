@@ -19,7 +19,7 @@ const PARTS: [[&str; 3]; 5] = [
     ["año", "mes", "día"],
 ];
 /// A column whose name has one of these records a policy's adoption or upkeep, and not its end.
-const UPKEEP: [&str; 15] = [
+pub(super) const UPKEEP: [&str; 15] = [
     "review", "revis", "updat", "modif", "amend", "creat", "sign", "publi", "approv", "adopt",
     "issu", "audit", "check", "verif", "due",
 ];

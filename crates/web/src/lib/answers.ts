@@ -2355,6 +2355,10 @@ export interface components {
             former_fields?: {
                 [key: string]: string;
             };
+            /** @description The text of dates that the payload has in ISO 8601, by their custom fields. A policy that has that text keeps it. */
+            written_dates?: {
+                [key: string]: string;
+            };
             /** @description Whether the row comes from a status export, and so cannot create a policy. */
             update_only?: boolean;
             /** @description For a row of an exported workbook: the export's ID, and hashes of the values that it had. */

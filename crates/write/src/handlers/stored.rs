@@ -2,3 +2,4 @@
 
 pub(super) mod former_fields;
 pub(super) mod unlisted;
+pub(super) mod written_dates;

@@ -23,7 +23,7 @@ use crate::handlers::external::file_import::period::Period;
 use crate::handlers::external::file_import::source::{Source, amendment_key};
 use crate::handlers::external::file_import::store::original_terms;
 use crate::handlers::external::file_import::{changed_ids, destroyed, lifecycle, policy_cells};
-use crate::handlers::stored::former_fields;
+use crate::handlers::stored::{former_fields, written_dates};
 use crate::transaction::Transaction;
 
 const NO_ORIGINAL: &str = "no such policy to amend; add a row with its original terms, and leave \"Amended from\" empty there";
@@ -123,6 +123,7 @@ impl<'a> PolicyRow<'a> {
         *empty = policy_cells::empty(context, &recorded.baseline);
         if let Some(original) = original_terms(tx, &recorded.uid) {
             former_fields::add_cells(context, &original, &recorded.baseline, cells, empty);
+            written_dates::restore(context, &original, &recorded.baseline, cells);
         }
     }
 
