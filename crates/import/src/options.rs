@@ -45,7 +45,10 @@ impl Options {
     ///
     /// In a network that `has_resources`, any event may name or invite one that is taken.
     pub fn may_need_confirmation(&self, has_resources: bool) -> bool {
-        has_resources || self.subject == Subject::Policies || self.overwrites || self.cancels_missing
+        has_resources
+            || self.subject == Subject::Policies
+            || self.overwrites
+            || self.cancels_missing
     }
 
     /// The defaults: UTC, and archives of up to 32 MiB.

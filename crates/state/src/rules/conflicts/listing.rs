@@ -103,7 +103,8 @@ pub fn displaced_claims(register: ResourceBookings<'_>, key: Key, now: i64) -> V
         return vec![key];
     }
     let booked = register.book(key.book);
-    let mut keys: Vec<Key> = register.live(&booked.uid, |author| *author == booked.author).collect();
+    let mut keys: Vec<Key> =
+        register.live(&booked.uid, |author| *author == booked.author).collect();
     keys.retain(|other| register.is_displaced(*other, displaced_since(now)));
     sort_by_time(register, &mut keys);
     keys

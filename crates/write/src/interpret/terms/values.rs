@@ -119,7 +119,12 @@ fn offices(log: &Replica, path: &str, list: &Value) -> Result<Option<Leaf>, Comm
 
 /// Returns the stored form of a policy's meeting, with its room's ID and name. The value is a list of one meeting, and an
 /// empty list gives `None`.
-fn meeting(state: State<'_>, path: &str, list: &Value, old: Option<&Leaf>) -> Result<Option<Leaf>, CommandError> {
+fn meeting(
+    state: State<'_>,
+    path: &str,
+    list: &Value,
+    old: Option<&Leaf>,
+) -> Result<Option<Leaf>, CommandError> {
     let mut meeting = match list.as_array().map(Vec::as_slice) {
         Some([]) => return Ok(None),
         Some([meeting @ Value::Object(_)]) => meeting.clone(),
