@@ -74,3 +74,58 @@ fn pages_list_each_policy_once_as_of_the_first_page() {
         assert!(got.status == 400 && got.text.contains(word), "{query}: {}", got.text);
     }
 }
+
+/// A row's course at the office with this name.
+fn course_at<'a>(page: &'a Value, row: &'a Value, name: &str) -> Option<&'a Value> {
+    let offices = page["offices"].as_array().unwrap();
+    let index = json!(offices.iter().position(|office| office["name"] == name)?);
+    let mut courses = row["office_courses"].as_array().unwrap().iter();
+    courses.find(|course| course["offices"].as_array().unwrap().contains(&index))
+}
+
+/// Such as `2020-04-01 in_force`.
+fn standings(course: &Value) -> Vec<String> {
+    let describe = |period: &Value| format!("{} {}", period["from"], period["standing"]);
+    let periods = course["periods"].as_array().unwrap().iter();
+    periods.map(|period| describe(period).replace('"', "")).collect()
+}
+
+#[test]
+fn a_row_has_each_offices_standings_over_time_and_the_deadlines_that_apply() {
+    let node = TestNode::start();
+    send(&node, "PUT /v1/four-eyes", &json!({ "on": false }));
+    let deadlines = json!({ "Audit": "2090-03-15", "Budget": "2091-03-01" });
+    publish(&node, "A", json!({ "fasti:deadlines": deadlines }));
+    for (day, stay) in [("2090-03-01", json!(["Boston"])), ("2090-04-01", json!(false))] {
+        let payload = json!({ "policy_id": "A", "fasti:from": day, "fasti:suspended": stay });
+        let update = json!({ "type": "policy_update", "payload": payload });
+        send(&node, "POST /v1/publish?confirm=true", &update);
+    }
+    send(&node, "POST /v1/policies/A/approve?confirm=true", &json!({}));
+    let payload = json!({ "policy_id": "B", "start_date": "2091-01-01" });
+    send(&node, "POST /v1/publish", &json!({ "type": "policy_start", "payload": payload }));
+    send(&node, "POST /v1/policies/B/approve?confirm=true", &json!({ "supersedes": ["A"] }));
+
+    let page = overview(&node, "");
+    let row = &page["policies"][0];
+    let boston = course_at(&page, row, "Boston").unwrap();
+    assert_eq!(
+        standings(boston),
+        [
+            "2020-04-01 in_force",
+            "2090-03-01 suspended",
+            "2090-04-01 in_force",
+            "2091-01-01 superseded"
+        ]
+    );
+    assert_eq!(boston["periods"][3]["superseded_by"], "B");
+    assert_eq!(boston["deadlines"], json!({}));
+
+    let denver = course_at(&page, row, "Denver").unwrap();
+    assert_eq!(standings(denver)[1], "2090-03-01 in_force");
+    assert_eq!(denver["deadlines"], json!({ "Audit": "2090-03-15" }));
+    assert_eq!(standings(&row["course"]), standings(denver));
+
+    let successor = &page["policies"][1];
+    assert_eq!(successor["office_courses"].as_array().unwrap().len(), 1);
+}

@@ -112,6 +112,26 @@ fn the_user_who_takes_over_stays_an_author_however_the_proposal_ends() {
 }
 
 #[test]
+fn the_report_says_who_took_over_an_approvers_edit() {
+    let node = TestNode::start();
+    let [ana, ben] = sent_back(&node);
+    take_over(&ana);
+    ben.ok("POST /v1/policies/P/approve?confirm=true", json!({}));
+
+    let report = ben.get("/v1/report?policy=P")["policies"][0].take();
+    let edits = report["written"].as_array().unwrap();
+    for edit in edits {
+        let taken_by = &report["compliance"]["taken_over"][edit["entry"].as_str().unwrap()];
+        let expected = if edit["person"] == "ben" { json!("ana") } else { Value::Null };
+        assert_eq!(taken_by["person"], expected, "{edit}");
+    }
+    assert!(edits.iter().any(|edit| edit["person"] == "ben"));
+
+    let html = ben.request("GET /v1/report?policy=P&format=html", &[], "").text;
+    assert!(html.contains("fine; taken over by ana (Denver)"), "{html}");
+}
+
+#[test]
 fn a_retracted_take_over_frees_no_author() {
     let node = TestNode::start();
     let [ana, ben] = sent_back(&node);

@@ -60,6 +60,8 @@ pub struct ReportRules {
     pub has_office_notes: bool,
     /// After 0.8: a policy's state can be `published`, and is `superseded` only once a successor has started.
     pub has_adopted_states: bool,
+    /// After 0.8: the report names the users who took over others' edits.
+    pub has_take_overs: bool,
 }
 
 /// The differences between two contents that do not make a new version.
@@ -89,6 +91,7 @@ impl ReportRules {
         omits_events: true,
         has_office_notes: true,
         has_adopted_states: true,
+        has_take_overs: true,
     };
 
     /// The rules for a bundle with this version.
@@ -116,6 +119,7 @@ impl ReportRules {
             omits_events: has_tag(POLICIES_TAG),
             has_office_notes: has_tag(POLICIES_TAG),
             has_adopted_states: has_tag(POLICIES_TAG),
+            has_take_overs: has_tag(POLICIES_TAG),
         }
     }
 }

@@ -421,6 +421,9 @@ pub struct Compliance {
     /// The days of the adopted amendments.
     #[serde(skip)]
     pub amendments: Vec<String>,
+    /// The course with the most binding standing among the offices. Empty unless this is an overview.
+    #[serde(skip)]
+    pub course: Course,
     /// The terms in which the working copy differs from the approved version. Empty in an overview.
     #[serde(skip)]
     pub changed_terms: Vec<ChangedTerm>,
@@ -463,6 +466,11 @@ pub struct Compliance {
     /// The approvals that were given while the four-eyes rule was off, oldest first. Absent in an overview, and if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub without_four_eyes: Vec<UncheckedApproval>,
+    /// The proposals by which users took over others' rejected edits as their own, by each edit's hash. The four-eyes rule then
+    /// lets the edit's writer approve. Absent in an overview, and if there are none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(with = "BTreeMap<String, SignatureView>")]
+    pub taken_over: BTreeMap<EntryHash, SignatureView>,
     /// All withdrawals and rejections by approvers, oldest first. Absent in an overview, and if there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub refusals: Vec<PolicyRefusal>,
@@ -470,6 +478,30 @@ pub struct Compliance {
     /// there are none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub reasons: Vec<ReasonView>,
+}
+
+/// A policy's standings over time, and the deadlines that apply.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct Course {
+    /// From the policy's first day on. An amendment also begins a period.
+    pub periods: Vec<StandingPeriod>,
+    /// The days of the deadlines that calendars show, by name. A stay, a successor or a cancellation removes some.
+    pub deadlines: BTreeMap<String, String>,
+}
+
+/// Consecutive days with the same standing and terms, without those terms.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct StandingPeriod {
+    /// The first day.
+    pub from: String,
+    /// The last day. Null for the last period.
+    pub until: Option<String>,
+    /// The standing on these days.
+    pub standing: Standing,
+    /// The successor that applies instead, if the standing is `superseded`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub superseded_by: Option<String>,
 }
 
 /// How a policy's terms were adopted.
@@ -537,6 +569,9 @@ pub struct OfficeDuties {
     pub standing: Standing,
     /// Its own periods, without `changes`, if they differ from the policy's. Empty in an overview.
     pub timeline: Vec<PeriodView>,
+    /// Its own course, if that may differ from the policy's. Only in an overview.
+    #[serde(skip)]
+    pub course: Option<Course>,
     /// One item for each sign-off request. Empty for an auditor.
     pub duties: Vec<DutyView>,
     /// The earliest due date of its unanswered requests.

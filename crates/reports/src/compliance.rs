@@ -7,10 +7,12 @@
 //! | Part | Overview | Schedule | Full |
 //! |---|---|---|---|
 //! | Standing, conflicts, and the current offices' [`duties`] | yes | yes | yes |
+//! | The [`course`] of standings | yes | | |
 //! | Periods, the day's terms, and former offices | | yes | yes |
 //! | The other [`warnings`] | yes | | yes |
 //! | History: each version's terms, the reasons, and the [`decisions`] to audit | | | yes |
 
+mod course;
 mod decisions;
 mod duties;
 mod warnings;
@@ -19,7 +21,7 @@ use std::collections::BTreeMap;
 
 use fasti_base::error::Object;
 use fasti_events::policy_terms::Policy;
-use fasti_model::{ChangedTerm, Compliance, ReportDetail};
+use fasti_model::{ChangedTerm, Compliance, Course, ReportDetail};
 use fasti_policy::fields::{AMENDMENTS, DEADLINES, END, MEETING, START, TITLE, Term};
 use fasti_policy::{amendments, text};
 use fasti_query::views::{reasons, terms};
@@ -73,6 +75,7 @@ pub(crate) fn of(
         always_counts_sign_offs: !scope.rules.has_office_notes,
 
         // Set below, if the detail includes them.
+        course: Course::default(),
         fields: Vec::new(),
         timeline: Vec::new(),
         version_numbers: Vec::new(),
@@ -83,6 +86,7 @@ pub(crate) fn of(
         refusals: Vec::new(),
         reasons: Vec::new(),
         without_four_eyes: Vec::new(),
+        taken_over: BTreeMap::new(),
 
         // Set by the caller.
         basis: None,
@@ -94,7 +98,9 @@ pub(crate) fn of(
         evidence_keys: BTreeMap::new(),
     };
 
-    if detail != ReportDetail::Overview {
+    if detail == ReportDetail::Overview {
+        compliance.course = course::among(record, &members);
+    } else {
         compliance.fields = terms::fields_on(record, day, &terms::payload(record, day));
         compliance.timeline = terms::timeline(record, &members);
         compliance.version_numbers = record.versions().numbers(scope);
@@ -126,6 +132,9 @@ fn add_history(compliance: &mut Compliance, record: &PolicyRecord<'_>, day: Date
     compliance.refusals = decisions::refusals(record);
     compliance.reasons = reasons::all(record);
     compliance.without_four_eyes = decisions::without_four_eyes(record);
+    if record.scope.rules.has_take_overs {
+        compliance.taken_over = decisions::taken_over(record);
+    }
 }
 
 /// A version's title, days, meeting and deadlines on a day, in the form of an event.

@@ -1,14 +1,19 @@
-//! Lists the decisions on a policy that a full report shows to an auditor: refusals, and approvals without the four-eyes rule.
+//! Lists the decisions on a policy that a full report shows to an auditor: refusals, take-overs, and approvals without the
+//! four-eyes rule.
 //!
 //! An admin turns that rule on and off with a log entry.
 
+use std::collections::BTreeMap;
+
+use fasti_base::ids::EntryHash;
 use fasti_model::decisions::StatementKind;
-use fasti_model::{PolicyRefusal, UncheckedApproval};
+use fasti_model::{PolicyRefusal, SignatureView, UncheckedApproval};
 use fasti_policy::effects::Effects;
 use fasti_replication::log::graph::Index;
 use fasti_replication::log::row::{Rejection, Verdict};
 use fasti_replication::replica::Replica;
 use fasti_state::rules::adoption::approvals_in;
+use fasti_state::rules::four_eyes::take_over;
 use fasti_state::rules::history::signature;
 use fasti_state::rules::record::PolicyRecord;
 
@@ -28,6 +33,13 @@ pub(super) fn refusals(record: &PolicyRecord<'_>) -> Vec<PolicyRefusal> {
     }
     all.sort_by_key(|refusal| (refusal.by.time, refusal.by.entry));
     all
+}
+
+/// The proposals that took over other users' edits, by each edit's hash.
+pub(super) fn taken_over(record: &PolicyRecord<'_>) -> BTreeMap<EntryHash, SignatureView> {
+    let log = record.scope.state.log;
+    let all = take_over::of_edits(record).into_iter();
+    all.map(|(edit, proposal)| (log.graph().node(edit).hash, signature(log, proposal))).collect()
 }
 
 /// The approvals that were given while the four-eyes rule was off, oldest first.

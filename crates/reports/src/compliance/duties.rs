@@ -13,6 +13,7 @@ use fasti_state::rules::record::PolicyRecord;
 use fasti_state::rules::record::sign_offs::Signed;
 use jiff::civil::Date;
 
+use super::course;
 use crate::offices::{Office, Offices};
 
 /// A row for each office that the policy concerns.
@@ -86,6 +87,10 @@ impl<'a, 'r> Builder<'a, 'r> {
             joined_later: record.scope.rules.has_periods && office.joined(record.scope) > day,
             standing: timeline.standing(&office.origin, day),
             timeline: self.own_periods(office),
+            course: match self.detail {
+                ReportDetail::Overview => course::own(record, office.origin),
+                ReportDetail::Full | ReportDetail::Schedule => None,
+            },
             next_due,
             duties,
             sign_offs: self.sign_offs(&signed),

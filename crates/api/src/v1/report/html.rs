@@ -17,8 +17,8 @@ use super::live::Live;
 use super::office_notes::{self, Source};
 use super::schedule;
 use super::wording::{
-    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, field_names,
-    missing, pending, proposals, rejections, signer, sorted_sections, utc,
+    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, missing, pending,
+    proposals, rejections, signer, sorted_sections, utc, writers,
 };
 
 /// The page's content security policy: it may load nothing.
@@ -165,10 +165,8 @@ fn decisions(section: Section<'_>) -> Html {
             p { "Rejected " (rejection) } "\n"
         }
 
-        @for written in &policy.written {
-            @if let Some(fields) = field_names(written.fields.iter().map(String::as_str)) {
-                p { "Written by " (signer(&written.by)) " at " (dated(&written.by)) ": " (fields) } "\n"
-            }
+        @for line in writers(section) {
+            p { "Written " (line) } "\n"
         }
     }
 }

@@ -16,8 +16,8 @@ use fasti_calendar::Zone;
 use fasti_events::policy_terms::Policy;
 use fasti_events::status::Status;
 use fasti_model::command::{
-    AsOf, ConfirmationState, DraftSummary, OfficeDuties, PolicyRange, PolicyStage, PolicyState,
-    ReadScope, ReportDetail, Viewpoint,
+    AsOf, ConfirmationState, Course, DraftSummary, OfficeDuties, PolicyRange, PolicyStage,
+    PolicyState, ReadScope, ReportDetail, Viewpoint,
 };
 use fasti_policy::{DutyState, Standing};
 use fasti_query::reader::plain;
@@ -64,7 +64,7 @@ pub(crate) struct OverviewQuery {
 
 #[derive(Default, Serialize, JsonSchema)]
 pub(crate) struct Overview {
-    /// The offices that this page's policies apply to.
+    /// The offices that this page's policies apply to on any day.
     offices: Vec<OverviewOffice>,
     /// Only for the past: the names of the offices that the node has not heard from since then. Their entries could still
     /// change the rows. Absent if there are none.
@@ -124,6 +124,10 @@ pub(crate) struct OverviewPolicy {
     amendments: Vec<String>,
     /// The due dates of all sign-off requests at the listed offices.
     sign_off_days: BTreeSet<String>,
+    /// The most binding standing among all offices over time, and the deadlines that apply at any.
+    course: Course,
+    /// The same at each office that the policy applies to on any day. Offices with the same dates share an item.
+    office_courses: Vec<OfficeCourse>,
     applies_to: Vec<usize>,
     /// The offices that had the adopted version, or its revocation, by the report's day. See `adopted_later` for the exception.
     received: Vec<usize>,
@@ -158,6 +162,17 @@ pub(crate) struct OverviewPolicy {
     flags: usize,
     /// The number of fields whose concurrent values await a decision.
     conflicts: usize,
+}
+
+/// A policy's course at some offices.
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct OfficeCourse {
+    /// Indexes into the page's `offices`.
+    offices: Vec<usize>,
+    #[serde(flatten)]
+    course: Course,
+    /// The due dates of their sign-off requests.
+    sign_off_days: BTreeSet<String>,
 }
 
 pub(crate) const OVERVIEW: Doc = Doc::new(
@@ -290,6 +305,10 @@ impl Overview {
             members.iter().filter(|(_, office)| has(office)).map(|(index, _)| *index).collect()
         };
 
+        let known =
+            compliance.offices.iter().filter(|office| !hindsight::omits(section, office, on));
+        let office_courses = self.courses(known, &compliance.course);
+
         let days = on.map(|day| day..=day);
         let progress = Progress::of(section, compliance.standing, days.as_ref());
         let has_confirmed = |office: &OfficeDuties| {
@@ -318,10 +337,9 @@ impl Overview {
             adopted_later: hindsight::later_adoption(section, compliance)
                 .map(|day| day.to_string()),
             amendments: compliance.amendments.clone(),
-            sign_off_days: (members.iter().flat_map(|(_, office)| &office.duties))
-                .filter(|duty| duty.state != DutyState::NotRequired)
-                .map(|duty| duty.due.clone())
-                .collect(),
+            sign_off_days: members.iter().flat_map(|(_, office)| sign_off_days(office)).collect(),
+            course: compliance.course.clone(),
+            office_courses,
             applies_to: indexes_where(&|_| true),
             received: indexes_where(&|office| progress.received.contains(&office.office)),
             confirmed: indexes_where(&has_confirmed),
@@ -342,6 +360,33 @@ impl Overview {
             flags: compliance.flags.len(),
             conflicts: compliance.conflicts.len(),
         });
+    }
+
+    /// Groups offices by their course and their due dates. `common` is the course of an office without its own.
+    fn courses<'a>(
+        &mut self,
+        offices: impl Iterator<Item = &'a OfficeDuties>,
+        common: &Course,
+    ) -> Vec<OfficeCourse> {
+        let mut groups: Vec<OfficeCourse> = Vec::new();
+        for office in offices {
+            let index = self.index_of(office);
+            let course = office.course.as_ref().unwrap_or(common);
+            let days = sign_off_days(office);
+
+            let same = groups
+                .iter()
+                .position(|group| group.course == *course && group.sign_off_days == days);
+            match same {
+                Some(position) => groups[position].offices.push(index),
+                None => groups.push(OfficeCourse {
+                    offices: vec![index],
+                    course: course.clone(),
+                    sign_off_days: days,
+                }),
+            }
+        }
+        groups
     }
 
     /// Stops counting the offices that once confirmed a policy, but have a system that lacks it now.
@@ -370,6 +415,12 @@ impl Overview {
             self.offices.len() - 1
         })
     }
+}
+
+/// The due dates of the sign-off requests that bind an office.
+fn sign_off_days(office: &OfficeDuties) -> BTreeSet<String> {
+    let required = office.duties.iter().filter(|duty| duty.state != DutyState::NotRequired);
+    required.map(|duty| duty.due.clone()).collect()
 }
 
 /// The day of an office's last sign-off that was not retracted.

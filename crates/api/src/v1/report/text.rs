@@ -16,8 +16,8 @@ use super::compliance::{
 use super::evidence::{describe, heading, office_name, omitted, summary};
 use super::office_notes::{self, Source};
 use super::wording::{
-    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, field_names,
-    missing, pending, proposals, rejections, signer, sorted_sections, utc,
+    NO_POLICY, Section, as_of_words, changes, clean, content, dated, day, erased, missing, pending,
+    proposals, rejections, signer, sorted_sections, utc, writers,
 };
 
 /// The width of the narrowest common terminal.
@@ -131,12 +131,7 @@ fn decisions(out: &mut String, section @ Section { policy, compliance }: Section
         wrap(out, "  rejected  ", &rejection);
     }
 
-    for written in &policy.written {
-        let Some(fields) = field_names(written.fields.iter().map(String::as_str)) else {
-            continue;
-        };
-        let by = &written.by;
-        let line = format!("by {} at {}: {fields}", signer(by), dated(by));
+    for line in writers(section) {
         wrap(out, "  written   ", &line);
     }
 }

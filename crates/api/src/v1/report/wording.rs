@@ -208,8 +208,23 @@ fn field_name(path: &str) -> Option<String> {
     (!is_internal).then(|| path_label(path).unwrap_or_else(|| other.to_owned()))
 }
 
+/// The edits that wrote the reported version, such as "by Ana (Denver) at ...: Title".
+pub(super) fn writers(Section { policy, compliance }: Section<'_>) -> Vec<String> {
+    let mut lines = Vec::new();
+    for edit in &policy.written {
+        let Some(fields) = field_names(edit.fields.iter().map(String::as_str)) else { continue };
+        let written = format!("by {} at {}: {fields}", signer(&edit.by), dated(&edit.by));
+        let take_over = compliance.and_then(|compliance| compliance.taken_over.get(&edit.by.entry));
+        lines.push(match take_over {
+            Some(by) => format!("{written}; taken over by {} at {}", signer(by), dated(by)),
+            None => written,
+        });
+    }
+    lines
+}
+
 /// The labels of some fields. `None` if all are internal, as after an edit that removed terms.
-pub(super) fn field_names<'a>(paths: impl Iterator<Item = &'a str>) -> Option<String> {
+fn field_names<'a>(paths: impl Iterator<Item = &'a str>) -> Option<String> {
     let names: BTreeSet<String> = paths.filter_map(field_name).collect();
     (!names.is_empty()).then(|| Vec::from_iter(names).join(", "))
 }

@@ -9,7 +9,7 @@
 //!
 //! The log has one kind of proposal, so a take-over is marked in its entry's salt.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::actor::{Actor, is_user_name};
 use fasti_base::person::PersonRole;
@@ -18,7 +18,7 @@ use fasti_model::decisions::StatementKind;
 use fasti_replication::log::graph::Index;
 
 use super::{applies, authors, is_among, unreviewed};
-use crate::rules::adoption::{matching, proposals_in, rejections_in};
+use crate::rules::adoption::{approvals_in, matching, proposals_in, rejections_in};
 use crate::rules::record::PolicyRecord;
 
 /// The start of a take-over's salt. The other 96 bits stay random.
@@ -54,6 +54,31 @@ pub fn offered(record: &PolicyRecord<'_>, actor: &Actor) -> BTreeSet<Index> {
         offered.extend(written.into_iter().filter(is_offered));
     }
     offered
+}
+
+/// The edits that another user has taken over, each with that user's proposal. After several rounds, the last one counts.
+pub fn of_edits(record: &PolicyRecord<'_>) -> BTreeMap<Index, Index> {
+    let scope = record.scope;
+    let graph = scope.state.log.graph();
+    let mut take_overs = Vec::from_iter(proposals_in(&record.statements));
+    take_overs.retain(|proposal| is_take_over(record, *proposal));
+    // The order of arrival differs between nodes.
+    take_overs.sort_by_key(|at| (graph.node(*at).counter, graph.node(*at).hash));
+
+    let mut found = BTreeMap::new();
+    for proposal in take_overs {
+        let is_earlier = |at: &Index| scope.precedes(*at, proposal);
+        let rejections = Vec::from_iter(rejections_in(&record.statements).filter(is_earlier));
+        let approvals = Vec::from_iter(approvals_in(&record.statements).filter(is_earlier));
+        for edit in scope.edits(&record.uid) {
+            if graph.is_ancestor(edit, &rejections) && !graph.is_ancestor(edit, &approvals) {
+                found.insert(edit, proposal);
+            }
+        }
+    }
+
+    found.retain(|edit, proposal| authors(scope, [*edit, *proposal].into()).len() > 1);
+    found
 }
 
 /// Replaces the entries that were taken over with the proposals that took them over.
