@@ -115,6 +115,43 @@ fn results_follow_a_policys_effective_version() {
 }
 
 #[test]
+fn a_rooms_name_finds_its_bookings_until_they_are_released() {
+    let node = node_with_lunches();
+    write(&node, "POST /v1/resources", &json!({ "name": "Aspen" }));
+    let mut review = event("review", "Review", 2100);
+    review["duration"] = json!("PT1H");
+    review["timeZone"] = json!("UTC");
+    write(&node, "POST /v1/events", &review);
+    assert_eq!(uids(&node, "aspen"), [""; 0]);
+
+    write(&node, "POST /v1/bookings", &json!({ "resource": "Aspen", "uid": "review" }));
+    assert_eq!(uids(&node, "aspen+review"), ["review"]);
+    write(&node, "PATCH /v1/resources/Aspen", &json!({ "name": "Birch" }));
+    assert_eq!(uids(&node, "birch"), ["review"]);
+    assert_eq!(send(&node, "DELETE /v1/bookings/review?resource=Birch", &[], "").status, 200);
+    assert_eq!(uids(&node, "birch"), [""; 0]);
+}
+
+#[test]
+fn a_result_has_its_next_date_in_the_readers_zone() {
+    let node = TestNode::start();
+    let mut call = event("call", "Tokyo call", 2100);
+    call["timeZone"] = json!("Asia/Tokyo");
+    let mut series = event("series", "Tokyo day", 2001);
+    series["showWithoutTime"] = json!(true);
+    series["start"] = json!("2001-04-01T00:00:00");
+    series["duration"] = json!("P1D");
+    series["recurrenceRules"] = json!([{ "frequency": "yearly", "interval": 100 }]);
+    write(&node, "POST /v1/events", &json!([call, series, event("past", "Tokyo trip", 2002)]));
+
+    let page = send(&node, "GET /v1/search?words=tokyo&zone=America/Phoenix", &[], "").json();
+    let occurrences = page["occurrences"].as_array().unwrap();
+    let starts = Vec::from_iter(occurrences.iter().map(|one| one["start"].as_str().unwrap()));
+    assert_eq!(starts, ["2101-04-01T00:00:00", "2100-03-31T17:00:00", "2002-04-01T09:00:00"]);
+    assert_eq!(send(&node, "GET /v1/search?words=tokyo&zone=Mars", &[], "").status, 422);
+}
+
+#[test]
 fn composed_and_decomposed_letters_match_each_other() {
     let node = TestNode::start();
     let events = json!([event("a", "M\u{fc}ller", 2100), event("b", "Mu\u{308}ller", 2101)]);

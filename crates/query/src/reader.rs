@@ -44,7 +44,7 @@ pub use documents::DocumentReference;
 pub use ownership::Commitments;
 pub use preview::present;
 pub use records::{PersonMatches, RECORDS_MAX, RecordsIndex, Subject};
-pub use search::{SearchIndex, SearchQuery, plain};
+pub use search::{SearchIndex, SearchQuery, next_occurrence, plain};
 pub use users::Snapshot;
 
 /// The number of rows that a scan reads at a time.

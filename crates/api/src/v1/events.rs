@@ -11,13 +11,15 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::{Extension, Json};
 use fasti_base::error::{CommandError, Condition};
 use fasti_base::person::PersonRole;
+use fasti_calendar::Zone;
 use fasti_events::parsed;
 use fasti_model::command::{
     AgendaQuery, AgendaView, Cancel, Collision, EventText, EventView, EventsQuery, HistoryEntry,
-    Patch, Put, ReadScope, Restore, Version, WriteOptions,
+    OccurrenceView, Patch, Put, ReadScope, Restore, Version, WriteOptions,
 };
 use fasti_model::lists::Page;
 use fasti_query::Reader;
+use fasti_query::reader::next_occurrence;
 use fasti_reports::earlier;
 use jiff::Timestamp;
 use jiff::civil::{Date, DateTime, Time};
@@ -285,6 +287,8 @@ const WORDS_MAX: usize = 200;
 pub(crate) struct SearchQuery {
     /// The search terms, at most 200 bytes.
     words: String,
+    /// Also list each event's next occurrence, in this time zone.
+    zone: Option<String>,
     /// The version of policies. The default is the effective version.
     version: Option<Version>,
     /// With the node's token: show the text of users' private and confidential events.
@@ -301,20 +305,27 @@ pub(crate) struct SearchQuery {
 pub(crate) struct SearchResults {
     /// Title matches come first, and among them upcoming events.
     events: Vec<EventView<EventText>>,
+    /// Only with `zone`: each event's next occurrence, or its first if all are over. They have no `event`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    occurrences: Vec<OccurrenceView>,
     #[serde(flatten)]
     next: Next,
 }
 
 pub(crate) const SEARCH: Doc = Doc::new("searchEvents", "Search events")
-    .details("Finds events that contain every word in their title, description, locations, participants, policy ID or payload, including overrides.");
+    .details("Finds events that contain every word in their title, description, locations, participants, policy ID or payload, including overrides. In the effective version, a booked room counts as the location of an event without one.")
+    .errors(&[422]);
 
 pub(crate) async fn search(
     app: AppState,
-    Query(SearchQuery { words, version, include_private, limit, after }): Query<SearchQuery>,
+    Query(SearchQuery { words, zone, version, include_private, limit, after }): Query<SearchQuery>,
 ) -> Result<(Option<Extension<Did>>, Json<SearchResults>), Problem> {
     if words.len() > WORDS_MAX {
         return Err(Problem::malformed(format!("words must be at most {WORDS_MAX} bytes")));
     }
+
+    let unknown_zone = || invalid("zone", "expected an IANA time zone such as America/Denver");
+    let zone = zone.map(|name| Zone::iana(&name).ok_or_else(unknown_zone)).transpose()?;
 
     let now = Timestamp::now().strftime("%Y-%m-%dT%H:%M:%S").to_string();
     let paging = Paging::new(limit, after);
@@ -329,10 +340,15 @@ pub(crate) async fn search(
         let query = fasti_query::SearchQuery { words: &words, now: &now, skip, limit, version };
         let page = reader.with_users_private(include_private).search(&mut index, query)?;
         let action = private_read(&reader, &page.items, is_audited)?;
-        Ok::<_, Problem>((action, page))
+
+        let next_of =
+            |view: &EventView<EventText>| next_occurrence(view, zone.as_ref()?, Timestamp::now());
+        let occurrences = page.items.iter().filter_map(next_of).collect();
+        let results = SearchResults { events: page.items, occurrences, next: Next::at(page.next) };
+        Ok::<_, Problem>((action, results))
     };
-    let (action, Page { items: events, next }) = app.handle.read(read).await?;
-    Ok((action.map(audit::did), Json(SearchResults { events, next: Next::at(next) })))
+    let (action, results) = app.handle.read(read).await?;
+    Ok((action.map(audit::did), Json(results)))
 }
 
 responses! {

@@ -7,6 +7,7 @@
 //! 3. `text` searches the event as the viewer sees it, so another user's private details never match.
 
 mod index;
+mod next_occurrence;
 mod prefilter;
 mod signature;
 mod text;
@@ -20,6 +21,7 @@ use fasti_state::calendars::rows::{EffectiveRow, Stored, effective_key};
 
 use self::index::Candidate;
 pub use self::index::SearchIndex;
+pub use self::next_occurrence::next_occurrence;
 use self::prefilter::Prefilter;
 pub use self::text::plain;
 use self::text::{Match, Searchable};
@@ -108,7 +110,8 @@ impl Reader<'_> {
         };
         let effective_text = effective.as_deref().and_then(EffectiveRow::text_in);
         let text = effective_text.or_else(|| Stored::text_in(&row));
-        if text.is_some_and(|text| !filter.may_match(text)) {
+        // A word may be in the name of a booked room, which the text lacks.
+        if text.is_some_and(|text| !filter.may_match(text)) && Stored::rooms_in(&row).is_none() {
             return Ok(None);
         }
         self.view(uid, decoded(Table::Views, &row)?, version)

@@ -77,7 +77,7 @@ struct StoredVersion {
 
 /// An event's working copy, as a row in [`Table::Views`], by UID. A calendar's properties are stored in the same form.
 ///
-/// `Self::text_in` repeats the order and the types of the fields up to `event`.
+/// `Self::split_at_rsvps` repeats the order and the types of the fields up to `event`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Stored {
     /// The number of its last change: see [`Table::Changes`].
@@ -166,6 +166,19 @@ impl EffectiveRow {
 impl Stored {
     /// The JSCalendar text in an encoded row, without copying anything.
     pub fn text_in(row: &[u8]) -> Option<&str> {
+        Self::split_at_rsvps(row).map(|(text, _)| text)
+    }
+
+    /// The names of the rooms that calendars show as the location of the event in an encoded row, in place of its own.
+    pub fn rooms_in(row: &[u8]) -> Option<String> {
+        let (_, rest) = Self::split_at_rsvps(row)?;
+        let (rsvps, _) = postcard::take_from_bytes::<Vec<Rsvp>>(rest).ok()?;
+        let notes = RoomNotes::among(&rsvps);
+        notes.location.or(notes.booked)
+    }
+
+    /// An encoded row's JSCalendar text, and the bytes after it.
+    fn split_at_rsvps(row: &[u8]) -> Option<(&str, &[u8])> {
         // The fields of `Stored`, up to `event`.
         type Start<'a> = (
             u64,
@@ -175,7 +188,7 @@ impl Stored {
             Option<StoredSpan>,
             &'a str,
         );
-        postcard::take_from_bytes::<Start<'_>>(row).ok().map(|(start, _)| start.5)
+        postcard::take_from_bytes::<Start<'_>>(row).ok().map(|(start, rest)| (start.5, rest))
     }
 
     /// The ETag for calendar apps: the effective version's, then a dash and a hash of the resources' responses, if there are any.

@@ -110,7 +110,7 @@ impl SearchIndex {
         reader.disk.range(Table::Meta, &prefix, &mut |key, row| {
             let Some(uid) = key.strip_prefix(&prefix[..]) else { return false };
             if let Some(text) = EffectiveRow::text_in(row) {
-                self.add(&String::from_utf8_lossy(uid), Some(Version::Effective), text);
+                self.add(&String::from_utf8_lossy(uid), Some(Version::Effective), text, None);
                 with_two_versions.insert(uid.to_vec());
             }
             true
@@ -143,7 +143,7 @@ impl SearchIndex {
             let effective = reader.disk.get(Table::Meta, &effective_key(&uid))?;
             let effective = effective.as_deref().and_then(EffectiveRow::text_in);
             if let Some(text) = effective {
-                self.add(&uid, Some(Version::Effective), text);
+                self.add(&uid, Some(Version::Effective), text, None);
             }
             self.add_row(&uid, effective.is_some().then_some(Version::Working), &row);
         }
@@ -157,14 +157,15 @@ impl SearchIndex {
     }
 
     fn add_row(&mut self, uid: &str, version: Option<Version>, row: &[u8]) {
-        self.add(uid, version, Stored::text_in(row).unwrap_or_default());
+        self.add(uid, version, Stored::text_in(row).unwrap_or_default(), Stored::rooms_in(row));
     }
 
-    fn add(&mut self, uid: &str, version: Option<Version>, json: &str) {
+    fn add(&mut self, uid: &str, version: Option<Version>, json: &str, rooms: Option<String>) {
         if is_calendar(uid) {
             return;
         }
-        let text = Searchable::parse(json);
+        let mut text = Searchable::parse(json);
+        text.rooms = rooms;
         self.entries.push(Entry {
             uid: uid.into(),
             version,

@@ -23,6 +23,9 @@ pub(super) struct Searchable {
     rules: Vec<IgnoredAny>,
     #[serde(rename = "recurrenceOverrides")]
     overrides: Option<BTreeMap<String, Value>>,
+    /// The booked rooms that calendars show as its location. The stored event lacks them.
+    #[serde(skip)]
+    pub(super) rooms: Option<String>,
 }
 
 /// A location, which has a `name`, or a policy's terms, which have an `id` and a `payload`.
@@ -53,6 +56,7 @@ impl Searchable {
     /// The texts other than the title.
     pub(super) fn details(&self) -> impl Iterator<Item = &str> {
         let places = self.locations.values().map(|place| &*place.name);
+        let places = places.chain(self.rooms.as_deref());
         let people = members(&self.participants).flat_map(identifiers);
         let overrides = self.overrides.iter().flat_map(BTreeMap::values);
         let overridden = overrides.flat_map(|patch| [&patch["title"], &patch["description"]]);
