@@ -31,6 +31,10 @@ pub struct ConflictCard {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
     pub amendment: Option<String>,
+    /// The recurrence ID of the occurrence that has the conflict. Omitted if it concerns the whole event.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub recurrence_id: Option<String>,
     /// A one-sentence explanation.
     pub problem: String,
     /// Whether an approval that includes the subject is refused until the conflict is resolved.

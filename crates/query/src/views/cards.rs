@@ -11,6 +11,7 @@ mod of_versions;
 pub mod omitted;
 pub mod shown;
 
+use fasti_events::overrides;
 use fasti_model::{
     CardChoice, ChoiceView, Conflict, ConflictCard, ConflictKind, ConflictValue, ConflictView,
     SignatureView,
@@ -41,7 +42,12 @@ pub fn describe(cx: Context<'_>, view: &ConflictView) -> Option<ConflictCard> {
     };
 
     match view.kind {
-        ConflictKind::Booking => of_times::free_times(view, &mut card.choices),
+        ConflictKind::Booking => {
+            // The displaced claim is the last value.
+            let id = view.values.last().and_then(|side| side.value["recurrence_id"].as_str());
+            card.recurrence_id = id.map(str::to_owned);
+            of_times::free_times(view, &mut card.choices);
+        }
         ConflictKind::Fork => card.label = "History".into(),
         ConflictKind::Dispute => of_versions::describe(scope, view, &mut card),
         ConflictKind::Approval => {
@@ -76,6 +82,7 @@ fn within_event(
     if card.label.is_empty() {
         card.label = labels::of(conflict);
     }
+    card.recurrence_id = recurrence_id(conflict).map(str::to_owned);
     // A recurrence ID is a time in the event's zone, which need not be the reader's. So the card names only the day.
     if let Conflict::Time { id, .. } | Conflict::Dropped { id, .. } | Conflict::Orphan { id, .. } =
         conflict
@@ -100,6 +107,19 @@ fn within_event(
         Conflict::Orphan { id, .. } => of_times::orphan(scope, view, id, choices),
         Conflict::Moved { .. } => of_times::moved(scope, view, choices),
         Conflict::Policy { .. } | Conflict::Booking { .. } | Conflict::Fork { .. } => {}
+    }
+}
+
+/// The occurrence that a conflict between edits is about. `None` for the whole event.
+fn recurrence_id(conflict: &Conflict) -> Option<&str> {
+    match conflict {
+        Conflict::Field { path, .. } | Conflict::Guest { path, .. } => {
+            overrides::recurrence_id(path)
+        }
+        Conflict::Time { id, .. } | Conflict::Dropped { id, .. } | Conflict::Orphan { id, .. } => {
+            (!id.is_empty()).then_some(id.as_str())
+        }
+        _ => None,
     }
 }
 

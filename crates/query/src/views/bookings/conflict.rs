@@ -64,10 +64,14 @@ fn side(
     let Context { state, actor, .. } = cx;
     let booked = register.book(claim.book);
     let span = register.span(claim);
-    let value = json!({
+    let mut value = json!({
         "title": listed_title(state, actor, &booked.uid), "uid": booked.uid,
         "start": utc(span.start), "end": utc(span.end),
     });
+    let slot = register.slot(claim);
+    if !slot.occurrence.is_empty() {
+        value["recurrence_id"] = json!(slot.occurrence);
+    }
     let label = if claim == displaced { "displaced" } else { "has the booking" };
     let mut side = conflict_value(state.log, booked.at, value, label);
 

@@ -2,6 +2,8 @@
 //!
 //! Each view has the `values` that clash, with their entries, and the `choices` that a user has.
 
+use std::collections::BTreeSet;
+
 use fasti_base::error::Object;
 use fasti_events::event::{self, Flat};
 use fasti_events::overrides::{self, OVERRIDES};
@@ -13,7 +15,7 @@ use fasti_model::{ConflictKind, ConflictValue, ConflictView};
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 use fasti_state::State;
-use fasti_state::rules::conflicts::{TAKES_PLACE, schedules, splits};
+use fasti_state::rules::conflicts::{TAKES_PLACE, labels, schedules, splits};
 use serde_json::{Value, json};
 
 use super::of_events::base;
@@ -55,7 +57,8 @@ pub(super) fn split(state: State<'_>, uid: &str) -> ConflictView {
     for outcome in splits::choices(state, uid) {
         // The choice that combines both sides has no writer.
         let Some(at) = outcome.time.writer else {
-            let fields = listed(outcome.missed.into_iter());
+            let names = outcome.missed.iter().map(|path| labels::of_field(uid, path));
+            let fields = listed(BTreeSet::from_iter(names).into_iter());
             let effect =
                 format!("it stays split, and the edits of {fields} also apply after the split");
             choices.push(choice(outcome.time.name, effect));
