@@ -290,6 +290,12 @@ fn tasks_that_need_a_confirmation() {
     tell_from_the_past("confirmations", &["Core"]);
 }
 
+#[test]
+#[ignore = "needs Node.js, Chromium and libfaketime: .ci/test installs them"]
+fn tasks_that_compare_views_with_the_api() {
+    tell_from_the_past("agreement", &["Core", "Denver", "Boston", "Austin"]);
+}
+
 /// Runs a file's tests with nodes whose clocks are two days behind, until a test changes the file `FASTI_CLOCK`.
 fn tell_from_the_past(file: &str, offices: &[&str]) {
     let home = tempfile::tempdir().unwrap();

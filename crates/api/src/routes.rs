@@ -165,6 +165,7 @@ routes! {
     EDITOR   post   "/v1/resources"                    bookings::{add, ADD};
     EDITOR   patch  "/v1/resources/{id}"               bookings::{edit, EDIT};
     READER   get    "/v1/resources/{id}/free"          bookings::{free, FREE};
+    READER   post   "/v1/availability"                 bookings::{availability, AVAILABILITY};
     READER   get    "/v1/bookings"                     bookings::{list, LIST};
     STAFF    post   "/v1/bookings"                     bookings::{book, BOOK};
     STAFF    delete "/v1/bookings/{uid}"               bookings::{cancel, CANCEL};

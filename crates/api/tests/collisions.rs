@@ -55,6 +55,43 @@ fn confirmed(user: &User<'_>, request: &str, body: Value) -> Value {
 }
 
 #[test]
+fn availability_predicts_the_refusal_for_every_date_of_a_series() {
+    let node = TestNode::start();
+    let office = office(&node);
+    let hall = |body: Value| office.ok("POST /v1/availability", body)["resources"][0].take();
+
+    // The Board has the Hall on the 28th, and the policy's meeting on Mondays, without a claim.
+    for (start, frequency, taken) in [
+        ("21T09:30", None, 0),
+        ("21T09:30", Some("weekly"), 1),
+        ("21T10:00", Some("daily"), 0),
+        ("19T08:30", Some("daily"), 3),
+        ("27T09:00", None, 1),
+    ] {
+        let mut event = hour("A", start);
+        if let Some(frequency) = frequency {
+            event["recurrenceRules"] = json!([{ "frequency": frequency, "count": 20 }]);
+        }
+        assert_eq!(hall(json!({ "event": event }))["taken_count"], taken, "{event}");
+        let write = office.send("PUT /v1/events/a?dry_run=true", in_hall(event));
+        assert_eq!(write.status == 409, taken > 0, "{}", write.text);
+    }
+
+    let other = hall(json!({ "event": hour("A", "28T09:30") }));
+    let taken =
+        json!({ "start": "2090-03-28T15:30:00Z", "by": "Denver", "until": "2090-03-28T16:00:00Z" });
+    assert_eq!(other["taken"], json!([taken]));
+    assert_eq!(other["next_free"], "2090-03-28T16:00:00Z");
+
+    let own = hall(json!({ "event": hour("Board", "28T09:00"), "uid": "board" }));
+    assert_eq!(own["booked"], true);
+    assert_eq!(own["taken_count"], 0);
+
+    let undated = office.send("POST /v1/availability", json!({ "event": { "start": "soon" } }));
+    assert_eq!(undated.status, 422, "{}", undated.text);
+}
+
+#[test]
 fn each_write_of_an_event_or_a_booking_names_its_collisions() {
     let node = TestNode::start();
     let office = office(&node);

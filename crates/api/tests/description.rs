@@ -259,6 +259,8 @@ fn bookings(tour: &mut Tour) {
     }
     tour.get("/v1/bookings");
     tour.get("/v1/resources/Room%201/free?from=2124-04-01T00:00:00Z&to=2124-04-02T00:00:00Z");
+    let wanted = json!({ "start": "2124-04-01T09:00:00", "duration": "PT1H", "timeZone": "UTC" });
+    tour.ask("POST /v1/availability", json!({ "event": wanted }));
     tour.ask("DELETE /v1/bookings/one", Value::Null);
 }
 

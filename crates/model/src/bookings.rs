@@ -54,6 +54,15 @@ requests! {
         /// The end of the range.
         to: i64,
     } for Anyone, query = true;
+    /// The occurrences of an event for which a resource is taken.
+    Availability {
+        /// Its name or id.
+        resource: String,
+        /// The event's UID, if it exists. Its own use of the resource is no obstacle.
+        uid: Option<String>,
+        /// The event with the wanted times.
+        event: Object,
+    } for Anyone, query = true;
 }
 
 /// Adds a bookable resource, such as a room.
@@ -114,6 +123,8 @@ pub struct BookingsQuery {
     pub to: Option<i64>,
     /// Only those in this state.
     pub state: Option<BookingState>,
+    /// Whether to omit the rooms in which only other offices hold a policy's meeting.
+    pub here: bool,
     /// The maximum number of bookings.
     pub limit: usize,
     /// Continue after the booking with this [`BookingView::cursor`].
@@ -234,6 +245,35 @@ pub struct FreeView {
     /// The end in UTC.
     #[schemars(extend("format" = "date-time"))]
     pub end: String,
+}
+
+/// Whether an event can have a resource.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+#[schemars(rename = "Availability")]
+pub struct AvailabilityView {
+    /// The resource's ID.
+    pub resource: ResourceId,
+    /// Whether the event has already booked it for its next occurrence.
+    pub booked: bool,
+    /// The number of upcoming occurrences for which it is taken.
+    pub taken_count: usize,
+    /// The first five of those.
+    pub taken: Vec<TakenTime>,
+    /// The next start in UTC at which the first of those would fit. Null if there is none within three months.
+    pub next_free: Option<String>,
+}
+
+/// An occurrence for which a resource is taken.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, JsonSchema)]
+pub struct TakenTime {
+    /// The occurrence's start in UTC.
+    #[schemars(extend("format" = "date-time"))]
+    pub start: String,
+    /// The name of the office whose booking ends last. Null if no booking is in the way, but a location or a series that is not
+    /// yet booked that far ahead.
+    pub by: Option<String>,
+    /// The end of that booking in UTC.
+    pub until: Option<String>,
 }
 
 /// A resource's response to an invitation. It is derived from the bookings, and cannot be edited.

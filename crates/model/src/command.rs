@@ -214,6 +214,8 @@ commands! {
     Bookings((Vec<BookingView>, bool)) for Bookings(BookingsQuery);
     /// The resource, and the periods in which a booking fits with its buffer times, in order.
     Free((ResourceId, Vec<FreeView>)) for Free;
+    /// The occurrences that would lack the resource.
+    Availability(AvailabilityView) for Availability;
     /// One for each room.
     RoomClashes(Vec<String>) for RoomClashes;
     /// IANA names.

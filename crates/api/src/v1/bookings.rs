@@ -9,9 +9,9 @@ use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_base::warning::{Warning, WarningListsIfAny};
 use fasti_booking::BookingState;
 use fasti_model::command::{
-    BookRequest, BookingView, BookingsQuery, CancelBooking, EditResource, EventText, Free,
-    FreeView, NewResource, Outcome, OwnKeys, ResourceEdit, ResourceView, ResourceZones,
-    WriteOptions,
+    Availability, AvailabilityView, BookRequest, BookingView, BookingsQuery, CancelBooking,
+    EditResource, EventText, Free, FreeView, NewResource, Outcome, OwnKeys, ResourceEdit,
+    ResourceView, ResourceZones, WriteOptions,
 };
 use fasti_model::lists::{ListBookings, Page};
 use fasti_replication::bodies::resource::{
@@ -113,6 +113,9 @@ pub(crate) struct ListQuery {
     to: Option<String>,
     /// Only bookings in this state.
     state: Option<BookingState>,
+    /// Omit the rooms in which only other offices hold a policy's meeting, as this office's calendars do.
+    #[serde(default)]
+    here: bool,
     /// The maximum number of bookings.
     #[schemars(range(min = 1, max = BOOKINGS), extend("default" = BOOKINGS))]
     limit: Option<usize>,
@@ -335,6 +338,52 @@ pub(crate) async fn free(
     Ok(Json(FreeTimes { resource, free, next }))
 }
 
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct AvailabilityBody {
+    /// The event. Only its times and its recurrence matter.
+    #[schemars(with = "EventText")]
+    event: Object,
+    /// Its UID, if it exists. Its own use of a resource is then no obstacle.
+    uid: Option<String>,
+    /// Only this resource, by name or ID. The default is all.
+    resource: Option<String>,
+}
+
+#[derive(Serialize, JsonSchema)]
+pub(crate) struct AvailabilityList {
+    /// This office's first, and then by owner and name.
+    resources: Vec<AvailabilityView>,
+}
+
+pub(crate) const AVAILABILITY: Doc = Doc::new(
+    "checkAvailability",
+    "Find the occurrences of an event for which resources are taken",
+)
+.details("Writes nothing. Like a booking, it checks up to 4,000 upcoming occurrences in 20 years.")
+.errors(&[404, 409, 422]);
+
+pub(crate) async fn availability(
+    app: AppState,
+    JsonObject(AvailabilityBody { event, uid, resource }): JsonObject<AvailabilityBody>,
+) -> Result<Json<AvailabilityList>, Problem> {
+    let wanted = match resource {
+        Some(resource) => vec![resource],
+        None => {
+            let all = crate::resources::all(&app.handle).await?;
+            all.iter().map(|listed| listed.view.id.to_string()).collect()
+        }
+    };
+
+    // Writes can run between two resources.
+    let mut resources = Vec::new();
+    for resource in wanted {
+        let query = Availability { resource, uid: uid.clone(), event: event.clone() };
+        resources.push(app.handle.ask(query).await?);
+    }
+    Ok(Json(AvailabilityList { resources }))
+}
+
 pub(crate) const LIST: Doc = Doc::new("listBookings", "List bookings").errors(&[404, 409, 422]);
 
 pub(crate) async fn list(
@@ -352,6 +401,7 @@ pub(crate) async fn list(
         from: params.from.map(|text| moment("from", &text)).transpose()?,
         to: params.to.map(|text| moment("to", &text)).transpose()?,
         state: params.state,
+        here: params.here,
         limit,
         after: params.after,
     };

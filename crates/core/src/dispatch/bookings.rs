@@ -5,8 +5,8 @@ use fasti_booking::BookingState;
 use fasti_model::OfficeSchedules;
 use fasti_model::bookings::{ResourceZones, ShiftedBookings};
 use fasti_model::command::{
-    BookRequest, CancelBooking, CollisionQuery, EditResource, Free, Handled, Handler, NewResource,
-    PendingCollisions, Resources, RoomClashes,
+    Availability, BookRequest, CancelBooking, CollisionQuery, EditResource, Free, Handled, Handler,
+    NewResource, PendingCollisions, Resources, RoomClashes,
 };
 use fasti_model::lists::ListBookings;
 use fasti_query::views;
@@ -68,6 +68,12 @@ impl Handler<ListBookings> for Dispatcher<'_> {
 impl Handler<Free> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, query: Free) -> Handled<Free> {
         views::bookings::free(self.state(), &query)
+    }
+}
+
+impl Handler<Availability> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, query: Availability) -> Handled<Availability> {
+        views::bookings::availability(self.context(actor), query)
     }
 }
 

@@ -17,7 +17,8 @@ use fasti_base::person::PersonRole;
 use fasti_booking::{
     BookingState, ClaimState, Key, OPEN_MAX, ResourceBookings, Span, Why, booking_state,
 };
-use fasti_model::command::Free;
+use fasti_events::parsed::Event;
+use fasti_model::command::{Availability, AvailabilityView, Free};
 use fasti_model::lists::{Batch, ListBookings};
 use fasti_model::systems::RoomTaken;
 use fasti_model::{Act, BookingView, BookingsQuery, FreeView, OwnerView, WinnerView, conflict_id};
@@ -25,7 +26,7 @@ use fasti_replication::bodies::resource::Slot;
 use fasti_replication::replica::Replica;
 use fasti_state::State;
 use fasti_state::rules::collisions::meetings::booked_uids;
-use fasti_state::rules::collisions::{occupancy, warnings};
+use fasti_state::rules::collisions::{self, occupancy, warnings};
 use fasti_state::rules::record::PolicyRecord;
 use fasti_state::rules::{bookings, meetings, permissions, staff};
 use jiff::Timestamp;
@@ -73,6 +74,22 @@ pub fn free(state: State<'_>, query: &Free) -> Result<(ResourceId, Vec<FreeView>
     let register = bookings::register(state.calendars, &id)?;
     let spans = occupancy::free(state, register, Span { start, end });
     Ok((id, spans.iter().map(free_view).collect()))
+}
+
+/// The occurrences of an event for which a resource is taken.
+pub fn availability(
+    cx: Context<'_>,
+    query: Availability,
+) -> Result<AvailabilityView, CommandError> {
+    let id = bookings::find(cx.state.calendars, &query.resource)?;
+    let register = bookings::register(cx.state.calendars, &id)?;
+    let event = Event::new(query.event);
+    if event.series().is_err() {
+        return Err(invalid("event", "expected an event with a start such as 2024-04-01T09:00:00"));
+    }
+
+    let uid = query.uid.unwrap_or_default();
+    Ok(collisions::availability::of(cx.state, register, &uid, &event, cx.now))
 }
 
 /// An event's bookings of one resource, except canceled ones.

@@ -12,6 +12,7 @@
 //! with the meeting of a policy that it replaces or that replaces it.
 
 pub mod added;
+pub mod availability;
 pub(crate) mod contests;
 pub mod earlier;
 pub mod meetings;

@@ -11,7 +11,7 @@
 
 mod shortage;
 
-use fasti_base::ids::ResourceId;
+use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_booking::ResourceBookings;
 use fasti_events::overrides;
 use fasti_events::parsed::Event;
@@ -88,6 +88,29 @@ pub fn notes(state: State<'_>, uid: &str, event: &Event, only: Option<ResourceId
 
     let label = shortages.into_iter().reduce(Shortage::join).map(Shortage::label);
     RoomNotes { is_typed: is_typed && label.is_some(), label, location, booked }
+}
+
+/// Whether an office's booking of a resource is for a policy's meeting that this office holds somewhere else.
+pub fn is_for_other_offices(
+    state: State<'_>,
+    uid: &str,
+    resource: ResourceId,
+    booker: OfficeId,
+) -> bool {
+    if !parts::is_meeting(uid) {
+        return false;
+    }
+    let office = state.log.origin().first_key();
+    if meeting_rooms::chosen(state, &meeting_rooms::base_uid(uid), &office).contains(&resource) {
+        return false;
+    }
+
+    let of_policy = state.event(uid).and_then(|copy| parts::room(copy.event.object()));
+    if of_policy == Some(resource) {
+        return !chosen_rooms(state, uid).is_empty();
+    }
+    // Past meetings keep a room that this office has since given up.
+    booker != office
 }
 
 /// Whether a policy's meeting lacks its room at this office, today or on a later day.

@@ -14,8 +14,8 @@ use fasti_booking::{BookingState, Key, ResourceBookings, Span, booking_state};
 use fasti_model::lists::{Batch, ListBookings, Page};
 use fasti_model::{BookingView, BookingsQuery};
 use fasti_state::State;
-use fasti_state::rules::bookings;
 use fasti_state::rules::collisions::meetings::booked_uids;
+use fasti_state::rules::{bookings, room_status};
 
 use super::{BOOKINGS_MAX, BookedEvents, booking, id};
 use crate::viewer::Context;
@@ -60,6 +60,12 @@ pub fn list(
 
         let last = after.filter(|after| after.resource == register.id).map(|after| after.claim);
         for key in matching(register, &query, uids.as_deref(), last) {
+            let book = register.book(key.book);
+            if query.here
+                && room_status::is_for_other_offices(state, &book.uid, register.id, book.author)
+            {
+                continue;
+            }
             if items.len() == limit {
                 let next = Some(cursor(&items).unwrap_or_default());
                 return Ok(Batch::Last(Page { items, next }));
