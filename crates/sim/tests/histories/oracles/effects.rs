@@ -85,7 +85,7 @@ pub(crate) fn check(
             findings.compare_sets(fault("a standing"), &subject, &(&old ^ &new), &listed);
         }
         let mut adopted = [before, after].map(|side| side.was_adopted(policy).then_some(side));
-        // A first proposal takes a published policy out of force, but removes no term (effects.md, "Surprising effects").
+        // A first proposal takes a published policy out of force, but removes no term (effects.md, "Confirmations").
         let is_proposal = |report: &Value| report["compliance"]["basis"] == "proposed";
         if before.was_adopted(policy) && after.policies.get(policy).is_some_and(is_proposal) {
             adopted[1] = Some(after);
