@@ -171,9 +171,9 @@ class SyncEngine:
         With a delivery's `base`, here or as "fasti:base" in the payload, only the fields
         that differ from that delivery are written.
 
-        `time` says when the change was made, in the local zone if it is naive. A change
-        that is older than another one to the same field gets a warning instead of
-        overwriting it. The result's `outcomes` say what happened to each field.
+        `time` says when the change was made. Without a time zone, it raises ValueError.
+        A change that is older than another one to the same field gets a warning instead
+        of overwriting it. The result's `outcomes` say what happened to each field.
 
         Without a time or a base, a value that repeats this token's last one does not undo
         a later change. Its outcome is "not_applied".
@@ -202,7 +202,7 @@ class SyncEngine:
         given = {name: value for name, value in terms.items() if value is not None}
         body = {"type": event_type, "payload": {**payload, **given}, "base": base}
         if time is not None:
-            body["time"] = time.astimezone(UTC).isoformat()
+            body["time"] = _instant(time)
         if reason is not None:
             body["reason"] = reason
         path = _write_path("/v1/publish", dry_run, confirm)
@@ -624,6 +624,16 @@ def _write_path(path: str, dry_run: bool, confirm: bool, reason: str | None = No
         reason=reason,
     )
     return f"{path}?{query}" if query else path
+
+
+def _instant(moment: datetime) -> str:
+    """Returns RFC 3339 text. A server's own zone is often UTC, so it is no default."""
+    if moment.utcoffset() is None:
+        raise ValueError(
+            f"the time {moment} has no time zone; give it one, as in "
+            'datetime.now(UTC) or .replace(tzinfo=ZoneInfo("America/Denver"))'
+        )
+    return moment.astimezone(UTC).isoformat()
 
 
 def _query(**parameters: str | date | None) -> str:

@@ -10,7 +10,7 @@ import threading
 import unittest
 import warnings
 from concurrent.futures import ThreadPoolExecutor
-from datetime import UTC, date, datetime, time, timedelta
+from datetime import UTC, date, datetime, time, timedelta, timezone
 from functools import partial
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
@@ -103,8 +103,8 @@ class ClientTest(NodeTest):
     def test_an_older_publication_does_not_overwrite_a_newer_one(self):
         engine, now = SyncEngine(), datetime.now(UTC)
         engine.publish_event("policy_start", start("LATE") | {"budget": 2}, time=now)
-        # A naive time is local.
-        earlier = datetime.now() - timedelta(minutes=5)
+        # Its clock shows a later hour.
+        earlier = (now - timedelta(minutes=5)).astimezone(timezone(timedelta(hours=10)))
         late = {"policy_id": "LATE", "budget": 1, "note": "a"}
         with self.assertWarnsRegex(PublishWarning, "later time"):
             result = engine.publish_event("policy_update", late, time=earlier)
@@ -113,6 +113,13 @@ class ClientTest(NodeTest):
         self.assertEqual(result.warning_codes, ("not_applied",))
         terms = engine.policy("LATE").content["fasti:policy"]
         self.assertEqual(terms["payload"], {"budget": 2, "note": "a"})
+
+    def test_a_time_without_a_zone_is_refused_before_anything_is_sent(self):
+        engine = SyncEngine()
+        with self.assertRaisesRegex(ValueError, "has no time zone"):
+            engine.publish_event("policy_start", start("NAIVE"), time=datetime.now())
+        with self.assertRaisesRegex(RequestError, "404"):
+            engine.policy("NAIVE")
 
     def test_a_resend_keeps_a_later_change(self):
         engine = SyncEngine()
