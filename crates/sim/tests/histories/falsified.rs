@@ -11,7 +11,7 @@ use super::oracles::erasure::Texts;
 use super::oracles::evidence::{self, Audits};
 use super::oracles::invitations::{self, InviteeEdit, Responses};
 use super::oracles::network_document::Served;
-use super::oracles::occupancy::{self, RoomRequest, Shown};
+use super::oracles::occupancy::{self, Consent, RoomRequest, Shown};
 use super::oracles::outcomes::{self, Sent, SentTimes};
 use super::oracles::refusals::{self, Untouched};
 use super::oracles::resends::Publication;
@@ -60,19 +60,64 @@ fn a_label_that_a_refusal_could_have_prevented_is_found() {
     });
 
     // The oracle is told whether the second booking was confirmed, and which one came first.
-    for (fault, falsified) in
-        [(occupancy::NOT_REFUSED, (false, "first")), (occupancy::ROOM_LOST, (true, "later"))]
-    {
-        assert_finds(fault, [(true, "first"), falsified], |(is_confirmed, earlier), findings| {
+    let real = (Consent::Confirmed, "first");
+    for (fault, falsified) in [
+        (occupancy::NOT_REFUSED, (Consent::Missing, "first")),
+        (occupancy::ROOM_LOST, (Consent::Confirmed, "later")),
+        (occupancy::ROOM_LOST, (Consent::Needless, "later")),
+    ] {
+        assert_finds(fault, [real, falsified], |(consent, earlier), findings| {
             let request = RoomRequest {
                 moves: None,
-                is_confirmed,
+                frees_time: true,
+                consent,
                 is_public: true,
                 is_earlier_booking: &|object| object.uid() == earlier,
             };
             occupancy::check_request(&request, &before, &after, findings);
         });
     }
+}
+
+#[test]
+fn a_label_elsewhere_excuses_no_move_into_a_taken_time() {
+    let mut world = World::new();
+    world.add_room(Core);
+    let start = |hour: &str| format!("{}T{hour}:00", FIRST_DAY.last_of_month());
+    for (uid, hour) in [("morning", "09:00"), ("noon", "12:00"), ("waiting", "09:00")] {
+        let event =
+            json!({ "title": uid, "start": start(hour), "duration": "PT1H", "timeZone": ZONE });
+        let body = json!({ "resource": ROOM, "uid": uid, "event": event });
+        world.expect(BOB, "POST /v1/bookings?confirm=true", &body);
+    }
+    world.settle();
+    let before = [Shown::read(&mut world, Core)];
+
+    assert_finds(occupancy::NOT_REFUSED, ["09:30", "12:00"], |hour, findings| {
+        let patch = json!({ "start": start(hour) });
+        world.expect(BOB, "PATCH /v1/events/waiting?confirm=true", &patch);
+        world.settle();
+        let request = RoomRequest {
+            moves: Some("waiting"),
+            frees_time: true,
+            consent: Consent::Missing,
+            is_public: false,
+            is_earlier_booking: &|_| false,
+        };
+        occupancy::check_request(&request, &before, &[Shown::read(&mut world, Core)], findings);
+    });
+}
+
+#[test]
+fn an_outcome_for_one_member_excuses_no_other() {
+    let fields = Fields::from_iter([("rates".to_owned(), json!({ "lunch": 1, "dinner": 2 }))]);
+    let response =
+        success(json!({ "outcomes": [{ "field": "rates/lunch", "outcome": "not_applied" }] }));
+    assert_finds(read_back::fault("a publication"), [2, 3], |dinner, findings| {
+        let terms = json!({ "payload": { "rates": { "lunch": 9, "dinner": dinner } } });
+        let applied = read_back::applied(&fields, &response);
+        read_back::terms("a publication", &applied, &terms, findings);
+    });
 }
 
 #[test]

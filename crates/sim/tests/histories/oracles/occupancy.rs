@@ -34,6 +34,7 @@ pub(crate) const WRONG_BUSY_TIME: Fault =
 
 /// Busy times can be asked for a year at most.
 const YEAR_DAYS: i32 = 364;
+const TAKEN: &str = "[Room taken";
 
 #[derive(Clone, Copy)]
 pub(crate) struct Room {
@@ -42,16 +43,27 @@ pub(crate) struct Room {
     pub(crate) capacity: usize,
 }
 
-/// A successful write that asks for the room, or for a time in it.
+/// A successful write, or a step that only lets time pass.
 pub(crate) struct RoomRequest<'a> {
-    /// The event that it moves. `None` if it only adds to the room.
+    /// The event that it moves.
     pub(crate) moves: Option<&'a str>,
-    /// Whether its author confirmed that the room is taken.
-    pub(crate) is_confirmed: bool,
+    /// Whether it may end an event's use of the room.
+    pub(crate) frees_time: bool,
+    pub(crate) consent: Consent,
     /// Whether the readers' apps show its label.
     pub(crate) is_public: bool,
     /// The events that had booked the room before.
     pub(crate) is_earlier_booking: &'a dyn Fn(&Calendar) -> bool,
+}
+
+/// Whether a step may leave an occurrence without its room.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Consent {
+    Missing,
+    /// Its author confirmed that the room is taken.
+    Confirmed,
+    /// It changes when or where a policy binds, which always applies.
+    Needless,
 }
 
 /// The calendars of an office's reader.
@@ -104,16 +116,37 @@ impl Shown {
     }
 
     /// The rest of each label that says that the room is taken, by its event's UID.
-    fn taken_labels(&self) -> BTreeMap<&str, (&Calendar, String)> {
+    fn taken_labels(&self) -> BTreeMap<&str, String> {
         let mut labels = BTreeMap::new();
         for object in &self.objects {
             if let Some(first) = self.upcoming(object).first()
-                && let Some(days) = label_days(first, "[Room taken")
+                && let Some(days) = label_days(first, TAKEN)
             {
-                labels.insert(object.uid(), (object, days.to_owned()));
+                labels.insert(object.uid(), days.to_owned());
             }
         }
         labels
+    }
+
+    /// An occurrence for which the room is certainly taken, at a time for which its event did not lack the room `before`.
+    ///
+    /// So a meeting that waits can move within the time that it waited for.
+    fn newly_taken(&self, object: &Calendar, before: &Self) -> Option<Occurrence> {
+        let old_objects = before.objects.iter().filter(|old| old.uid() == object.uid());
+        let mut waited: Vec<Occurrence> = old_objects.flat_map(|old| self.upcoming(old)).collect();
+        waited.retain(is_labeled);
+
+        let occurrences = self.upcoming(object);
+        let is_series = occurrences.len() > 1;
+        let booked_until = self.first_day + YEAR_DAYS.days();
+        let is_taken = |one: &Occurrence| match label_days(one, TAKEN) {
+            None => false,
+            // Without days, a series' label says nothing about the occurrences that it has not booked yet.
+            Some("") => !is_series || one.start.date() < booked_until,
+            Some(days) => is_listed(one, days),
+        };
+        let mut taken = occurrences.into_iter().filter(is_taken);
+        taken.find(|one| !waited.iter().any(|old| overlaps(one, old)))
     }
 
     fn in_room(&self, room: Room) -> Vec<Occurrence> {
@@ -160,46 +193,57 @@ pub(crate) fn check_labels(offices: &[Shown], room: Room, findings: &mut Finding
     for shown in offices {
         all.extend(shown.objects.iter().flat_map(|object| shown.at_room_time(object, room)));
     }
+    let has_rival = |one: &Occurrence| all.iter().any(|other| is_rival(one, other));
 
-    for labeled in offices.iter().flat_map(|shown| shown.in_room(room)) {
-        let Some(days) = label_days(&labeled, "[Room taken") else { continue };
-        let is_named = days.is_empty() || days.contains(&labeled.start.date().to_string());
-        let is_rival = |other: &Occurrence| {
-            other.uid != labeled.uid && other.start < labeled.end && labeled.start < other.end
-        };
-        // A series can be labeled as a whole for all the days that it has booked so far.
-        let is_series = all.iter().filter(|other| other.uid == labeled.uid).nth(1).is_some();
-        if is_named && !is_series && !all.iter().any(is_rival) {
-            findings.add(NEEDLESS_LABEL, format!("{labeled:?}"));
+    for shown in offices {
+        for object in shown.objects.iter().filter(|object| object.location() == Some(room.name)) {
+            let occurrences = shown.at_room_time(object, room);
+            let Some(first) = occurrences.first() else { continue };
+            let Some(days) = label_days(first, TAKEN) else { continue };
+
+            let mut named = occurrences.iter().filter(|one| is_listed(one, days));
+            // A series is labeled as a whole for the days that it has booked so far, and its later ones may be free.
+            let is_needed = if days.is_empty() {
+                occurrences.iter().any(has_rival)
+            } else {
+                named.all(has_rival)
+            };
+            if !is_needed {
+                findings.add(NEEDLESS_LABEL, format!("{first:?}"));
+            }
         }
     }
 }
 
-/// Compares the labels at each office before and after a request. Needs a network that was connected and settled at both times.
+/// Compares the labels at each office before and after a step. Needs a network that was connected and settled at both times.
 pub(crate) fn check_request(
     request: &RoomRequest<'_>,
     before: &[Shown],
     after: &[Shown],
     findings: &mut Findings,
 ) {
+    let mut has_changed_label = false;
     for (before, after) in before.iter().zip(after) {
         let old_labels = before.taken_labels();
-        for (uid, (object, days)) in after.taken_labels() {
-            let old_days = old_labels.get(uid).map(|(_, days)| days.as_str());
-            if !names_new_day(old_days, &days) {
-                continue;
-            }
+        let new_labels = after.taken_labels();
+        has_changed_label |= old_labels != new_labels;
 
-            // The time that a move frees may go to an earlier request that waited for it, and so cost a third event its room.
+        for object in &after.objects {
+            let uid = object.uid();
+            let Some(lost) = after.newly_taken(object, before) else { continue };
+
+            // The time that a step frees may go to an earlier request that waited for it, and so cost a third event its room.
             let is_moved = request.moves == Some(uid);
-            if request.moves.is_some() && !is_moved && !old_labels.is_empty() {
+            let has_got_time = |(other, days): (&&str, &String)| {
+                let is_third = *other != uid && request.moves != Some(*other);
+                is_third && new_labels.get(*other) != Some(days)
+            };
+            if request.frees_time && !is_moved && old_labels.iter().any(has_got_time) {
                 continue;
             }
 
-            let subject = format!("{} shows {uid} as [Room taken{days}]", after.office);
-            // A meeting that waits can move within the time that it waited for.
-            let was_waiting = is_moved && old_days.is_some();
-            if !request.is_confirmed && !was_waiting {
+            let subject = format!("{} shows {lost:?}", after.office);
+            if request.consent == Consent::Missing {
                 findings.add(NOT_REFUSED, subject);
             } else if !is_moved && (request.is_earlier_booking)(object) {
                 findings.add(ROOM_LOST, subject);
@@ -207,17 +251,21 @@ pub(crate) fn check_request(
         }
     }
 
-    let has_label = after.iter().any(|shown| !shown.taken_labels().is_empty());
-    if request.is_confirmed && request.is_public && !has_label {
-        findings.add(NEEDLESS_REFUSAL, "No event is labeled".to_owned());
+    if request.consent == Consent::Confirmed && request.is_public && !has_changed_label {
+        findings.add(NEEDLESS_REFUSAL, "No label has changed".to_owned());
     }
 }
 
-/// Whether a label certainly covers a day that the earlier one did not. One without days covers all, and a long one omits some.
-fn names_new_day(before: Option<&str>, after: &str) -> bool {
-    let Some(before) = before else { return true };
-    let is_complete = !before.is_empty() && !before.ends_with(" more");
-    is_complete && listed_days(after).iter().any(|day| !listed_days(before).contains(day))
+fn is_rival(one: &Occurrence, other: &Occurrence) -> bool {
+    one.uid != other.uid && overlaps(one, other)
+}
+
+fn overlaps(one: &Occurrence, other: &Occurrence) -> bool {
+    other.start < one.end && one.start < other.end
+}
+
+fn is_listed(occurrence: &Occurrence, label: &str) -> bool {
+    listed_days(label).contains(&occurrence.start.date())
 }
 
 fn listed_days(label: &str) -> Vec<Date> {

@@ -22,20 +22,42 @@ pub(crate) const fn fault(input: &'static str) -> Fault {
 /// The fields of a publication that are no terms of a day.
 const OPTIONS: [&str; 4] = ["fasti:from", "fasti:review", "fasti:amendments", "fasti:replaces"];
 
-/// The fields that must read back.
+/// The values that must read back. An outcome for `rates/lunch` does not excuse `rates/dinner`.
 pub(crate) fn applied(fields: &Fields, response: &Response) -> Fields {
     let mut fields = fields.clone();
-    fields.retain(|name, _| !is_held_back(name, response));
+    for outcome in items(&response.json["outcomes"]) {
+        if holds_back(text(&outcome["outcome"]), response) {
+            remove(&mut fields, text(&outcome["field"]));
+        }
+    }
     fields
+}
+
+/// Removes the value at a path, and each object that this leaves empty.
+fn remove(fields: &mut Fields, path: &str) {
+    let (name, rest) = path.split_once('/').unwrap_or((path, ""));
+    if !rest.is_empty()
+        && let Some(Value::Object(members)) = fields.get_mut(name)
+    {
+        remove(members, rest);
+        if !members.is_empty() {
+            return;
+        }
+    }
+    fields.shift_remove(name);
 }
 
 /// Whether an outcome says that a field or one of its members was not written, or awaits approval although the write does not.
 pub(crate) fn is_held_back(name: &str, response: &Response) -> bool {
-    outcomes_of(name, response).any(|outcome| match outcome {
+    outcomes_of(name, response).any(|outcome| holds_back(outcome, response))
+}
+
+fn holds_back(outcome: &str, response: &Response) -> bool {
+    match outcome {
         "not_applied" => true,
         "pending" => !response.is_pending(),
         _ => false,
-    })
+    }
 }
 
 /// The outcomes of a field and of its members.

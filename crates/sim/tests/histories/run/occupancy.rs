@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::Run;
 use crate::histories::icalendar::Calendar;
-use crate::histories::oracles::occupancy::{self, Room, RoomRequest, Shown};
+use crate::histories::oracles::occupancy::{self, Consent, Room, RoomRequest, Shown};
 use crate::histories::step::{OccupancyStep, Office, SUITE, Step};
 use crate::histories::world::{Response, items, text};
 
@@ -36,48 +36,71 @@ impl Run {
             self.settle();
             let offices = self.check_occupancy(owner);
 
-            if let Some(response) = response.filter(Response::is_success) {
-                if let Some(before) = &connected {
-                    self.check_request(step, &response, &booked, [before, &offices]);
-                }
+            let success = response.filter(Response::is_success);
+            if let Some(before) = &connected
+                && self.world.network.is_connected()
+            {
+                self.check_request(step, success.as_ref(), &booked, [before, &offices]);
+            }
+            if success.is_some() {
                 note_booking(step, &mut booked);
             }
             connected = self.world.network.is_connected().then_some(offices);
         }
     }
 
-    /// Checks a successful write, if it asks for the room or for a time in it.
+    /// Checks the labels that a step has added. `response` is `None` unless the step is a successful write.
     fn check_request(
         &mut self,
         step: &OccupancyStep,
-        response: &Response,
+        response: Option<&Response>,
         booked: &BTreeSet<String>,
         [before, after]: [&[Shown; 3]; 2],
     ) {
-        let (moves, is_public) = match step {
-            OccupancyStep::Create { event, .. } => (None, event["privacy"].is_null()),
-            OccupancyStep::Request { line, body, .. } if !body["start"].is_null() => {
-                (line.strip_prefix("PATCH /v1/events/"), false)
-            }
-            OccupancyStep::Request { line, body, .. }
-                if line == "POST /v1/bookings" || body["type"] == "policy_start" =>
-            {
-                (None, false)
-            }
-            _ => return,
+        let mut confirmed = response.into_iter().flat_map(|response| &response.confirmed);
+        let is_confirmed = confirmed.any(|code| code == "room_taken");
+        let mut request = RoomRequest {
+            moves: None,
+            frees_time: false,
+            consent: if is_confirmed { Consent::Confirmed } else { Consent::Missing },
+            is_public: false,
+            is_earlier_booking: &|object| booked.contains(object.uid()),
         };
-
-        // An office that books the room for a policy's meeting is a later request, although the meeting is older.
-        let books_meeting =
-            matches!(step, OccupancyStep::Request { line, .. } if line == "POST /v1/bookings");
-        let is_earlier_booking = |object: &Calendar| {
+        let with_meetings = |object: &Calendar| {
             let is_meeting = object.description().contains("Required by policy");
             let was_shown = before.iter().any(|shown| shown.has(object.uid()));
-            booked.contains(object.uid()) || (is_meeting && was_shown && !books_meeting)
+            let is_earlier_meeting = is_meeting && was_shown;
+            booked.contains(object.uid()) || is_earlier_meeting
         };
-        let is_confirmed = response.confirmed.iter().any(|code| code == "room_taken");
-        let request =
-            RoomRequest { moves, is_confirmed, is_public, is_earlier_booking: &is_earlier_booking };
+
+        match step {
+            // A lower capacity has a check of its own.
+            OccupancyStep::SetCapacity(_) => return,
+            _ if response.is_none() => {}
+            OccupancyStep::Create { event, .. } => {
+                request.is_public = event["privacy"].is_null();
+                request.is_earlier_booking = &with_meetings;
+            }
+            OccupancyStep::Request { line, body, .. } if !body["start"].is_null() => {
+                request.moves = line.strip_prefix("PATCH /v1/events/");
+                request.frees_time = true;
+                request.is_earlier_booking = &with_meetings;
+            }
+            OccupancyStep::Request { body, .. } if body["type"] == "policy_start" => {
+                request.is_earlier_booking = &with_meetings;
+            }
+            OccupancyStep::Request { line, .. } if line.starts_with("DELETE ") => {
+                request.frees_time = true;
+            }
+            OccupancyStep::Request { line, body, .. }
+                if line.ends_with("/approve") || body["type"] == "policy_update" =>
+            {
+                request.frees_time = true;
+                request.consent = Consent::Needless;
+            }
+            // An office that books the room for a policy's meeting is a later request, although the meeting is older.
+            _ => {}
+        }
         occupancy::check_request(&request, before, after, &mut self.findings);
     }
 

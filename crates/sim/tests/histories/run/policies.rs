@@ -664,7 +664,7 @@ impl Run {
                 named.entry(name).or_insert(payload[name].clone());
             }
         }
-        let named = read_back::applied(&named, &response);
+        named.retain(|name, _| !read_back::is_held_back(name, &response));
         let act =
             Act { policy, yesterday: self.yesterday.get(&office), before: &before, after: &after };
         surprises::unless_confirmed(&response, &mut self.findings, |found| {
