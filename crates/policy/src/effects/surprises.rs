@@ -35,9 +35,10 @@ const DATE_IT: &str = "to keep them, make the change apply from a day";
 /// running policy's new text, limit, first day or last day.
 pub fn may_need_confirmation(before: &Object, after: &Object, named: &Named) -> bool {
     let changes_deadlines = DEADLINES.value(before) != DEADLINES.value(after);
-    changes_binding_terms(before, after)
-        || (named.from.is_some() && changes_deadlines)
-        || (Status::has_cancellation(before) && changes_days(before, after))
+    let dates_deadlines = named.from.is_some() && changes_deadlines;
+    let moves_canceled_policy = Status::has_cancellation(before) && changes_days(before, after);
+
+    changes_binding_terms(before, after) || dates_deadlines || moves_canceled_policy
 }
 
 /// Whether two versions differ in their first day, last day or amendments.

@@ -71,7 +71,8 @@ pub(crate) fn call(
                 }
             };
             let text = written(&client()?.post(&path, &event)?, json)?;
-            Ok(office_zone::with_line(text, zone.as_ref().filter(|_| needs_zone), json))
+            let used_zone = if needs_zone { zone.as_ref() } else { None };
+            Ok(office_zone::with_line(text, used_zone, json))
         }
         EventCall::Show { uid, as_of } => {
             let needs_caveat = as_of.is_none() && !json;

@@ -150,9 +150,11 @@ impl Detector<'_> {
             is_term || is_in_amendment(path) || Shape::of(path).is_some()
         };
         let documents = calendars.documents();
-        let may_have_clears = || documents.may_have_replaced_values(log.graph(), uid);
-        let may_collide = (changed.is_concurrent && self.may_have_changed(is_relevant))
-            || ((changed.is_concurrent || changed.has_privacy()) && may_have_clears());
+        let writes_concurrently = changed.is_concurrent && self.may_have_changed(is_relevant);
+        let can_reveal_clear = changed.is_concurrent || changed.has_privacy();
+        let may_have_clears =
+            || can_reveal_clear && documents.may_have_replaced_values(log.graph(), uid);
+        let may_collide = writes_concurrently || may_have_clears();
         if old.is_empty() && !changed.overwrites && !may_collide {
             return Vec::new();
         }

@@ -97,7 +97,8 @@ fn is_default(path: &str, value: &Leaf) -> bool {
 
 fn has_own_rule(edits: &Edits<'_>, path: &str, value: &Leaf) -> bool {
     let is_schedule = time_fields::is_of_series(path) || time_fields::is_exception(path);
-    let is_term = edits.is_policy && (marks::is_clearable(path) || path == text::COPY_PATH);
+    let has_path_of_term = marks::is_clearable(path) || path == text::COPY_PATH;
+    let is_term = edits.is_policy && has_path_of_term;
     let name = overrides::field_of(path).unwrap_or(path);
     let cancels = Status::FIELDS.contains(&name) && value.as_str() == Some(Status::CANCELED);
     let makes_private = path == Privacy::FIELD && Privacy::is_restricted(Some(value));

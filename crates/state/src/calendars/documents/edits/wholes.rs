@@ -273,7 +273,8 @@ fn removes_whole(edits: &Edits<'_>, root: &str, writes: &[FieldWrite<'_>], edit:
         let had_details = before.keys().any(|path| !time_fields::is_exception(path));
         let is_edited =
             |write: &FieldWrite<'_>| write.leaf.is_some() && before.contains_key(write.path);
-        return was_added || (had_details && writes.iter().any(is_edited));
+        let removes_edited_details = had_details && writes.iter().any(is_edited);
+        return was_added || removes_edited_details;
     }
 
     // Other objects merge member by member, so their removal competes only with a change of form.
