@@ -208,14 +208,12 @@ fn is_abbreviation(stem: &str) -> bool {
 
 /// Whether a word could be an unlisted abbreviation. Many whole words could too, as in "by June" and "at the desk".
 fn looks_abbreviated(word: &str, follows_article: bool) -> bool {
-    let is_vowel = |byte: &u8| b"aeiouy".contains(byte);
-    let is_consonant = |byte: &u8| byte.is_ascii_lowercase() && !is_vowel(byte);
     let letters = word.chars().count();
 
-    match word.as_bytes() {
-        bytes if bytes.iter().any(u8::is_ascii_digit) => false,
+    match *word.as_bytes() {
+        _ if word.bytes().any(|byte| byte.is_ascii_digit()) => false,
         // An acronym, such as "HR".
-        bytes if letters <= 3 && bytes.iter().all(u8::is_ascii_uppercase) => false,
+        _ if letters <= 3 && word.bytes().all(|byte| byte.is_ascii_uppercase()) => false,
         // As in "May" and "Friday".
         [.., before, b'y'] if is_vowel(before) => false,
         // Few whole words end like "misc", "intl" or the German "entspr". Many end like "payroll".
@@ -223,12 +221,25 @@ fn looks_abbreviated(word: &str, follows_article: bool) -> bool {
         // As in "govt".
         [.., b'v', last] if is_consonant(last) => true,
         _ if can_start(word) => letters <= CAPITALIZED_LETTERS_MAX,
-        // Most sentences end with a lowercase word, so that needs more evidence: "the admin. Office", but not "each year."
-        // The endings above say nothing about other alphabets.
-        _ => {
-            let has_other_ending = !word.ends_with(|last: char| last.is_ascii());
-            letters <= LOWERCASE_LETTERS_MAX && (follows_article || has_other_ending)
-        }
+        _ if letters > LOWERCASE_LETTERS_MAX => false,
+        // As in "the regs. Office".
+        _ if follows_article => true,
+        _ => !ends_like_whole_word(word),
+    }
+}
+
+/// Whether a short lowercase word has an ending that abbreviations seldom have. In other alphabets, none has.
+fn ends_like_whole_word(word: &str) -> bool {
+    match *word.as_bytes() {
+        // As in "time" and "daily".
+        [.., b'e' | b'y'] => true,
+        // As in "days" and "weeks", but not "depts".
+        [.., first, second, b's'] => is_vowel(first) || is_vowel(second),
+        // The "u" of "equip" is no vowel.
+        [.., b'q', b'u', _, _] => false,
+        // As in "year" and "week", but not "temp" or "admin".
+        [.., first, second, _] => is_vowel(first) && is_vowel(second),
+        _ => false,
     }
 }
 
@@ -246,9 +257,16 @@ fn is_initials(stem: &str) -> bool {
 
 /// As in "Mr." and "bzw.", but not the acronym "HR".
 fn lacks_vowels(stem: &str) -> bool {
-    let is_consonant = |byte: &u8| byte.is_ascii_lowercase() && !b"aeiouy".contains(byte);
     let [first, rest @ ..] = stem.as_bytes() else { return false };
-    is_consonant(&first.to_ascii_lowercase()) && rest.iter().all(is_consonant)
+    is_consonant(first.to_ascii_lowercase()) && rest.iter().copied().all(is_consonant)
+}
+
+fn is_vowel(byte: u8) -> bool {
+    b"aeiouy".contains(&byte)
+}
+
+fn is_consonant(byte: u8) -> bool {
+    byte.is_ascii_lowercase() && !is_vowel(byte)
 }
 
 fn is_listed(sorted: &[&str], word: &str) -> bool {

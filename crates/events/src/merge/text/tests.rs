@@ -135,6 +135,22 @@ fn no_abbreviation_or_wrap_lets_two_edits_of_a_sentence_mix() {
 }
 
 #[test]
+fn a_lowercase_abbreviation_needs_no_article_to_keep_its_sentence_whole() {
+    let merged = |word: &str| {
+        let base = format!("Pay 5 for {word}. Badges cost 5.");
+        let sides = [base.replace("Pay 5", "Pay 6"), base.replace("cost 5", "cost 7")];
+        values_at(Level::NEWEST, &base, &sides)
+    };
+
+    for abbreviation in ["temp", "admin", "info", "equip", "depts", "avg", "req", "ext", "orig"] {
+        assert_eq!(merged(abbreviation).len(), 2, "{abbreviation}");
+    }
+    for word in ["leave", "meals", "food", "entry", "taxes", "parking"] {
+        assert_eq!(merged(word), [format!("Pay 6 for {word}. Badges cost 7.")]);
+    }
+}
+
+#[test]
 fn a_text_with_too_many_sentences_clashes_whole() {
     for (count, expected) in [(8192, 1), (8193, 2)] {
         let base = String::from_iter((0..count).map(|n| format!("- Item {n}\n")));

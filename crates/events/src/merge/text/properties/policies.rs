@@ -10,7 +10,7 @@ const SUBJECTS: [[&str; 3]; 4] = [
     ["Laptops", "encrypt", "laptops"],
 ];
 /// The merge lists none of these.
-const ABBREVIATIONS: [&str; 18] = [
+const ABBREVIATIONS: [&str; 23] = [
     "Natl.",
     "Calif.",
     "Admin.",
@@ -25,22 +25,28 @@ const ABBREVIATIONS: [&str; 18] = [
     "misc.",
     "govt.",
     "equip.",
+    "temp.",
+    "admin.",
+    "info.",
+    "est.",
+    "ref.",
     "monatl.",
     "einschl.",
     "depts.",
     "руб.",
 ];
 /// Both an `AMOUNT` and a `PAYEE` can be edited.
-const PATTERNS: [&str; 6] = [
+const PATTERNS: [&str; 7] = [
     "Staff must VERB all NOUN within AMOUNT days.",
     "Managers VERB any NOUN over AMOUNT dollars.",
     "Pay $AMOUNT to VERB NOUN to the SHORT PAYEE by May.",
     "Interns VERB their AMOUNT oldest NOUN at the SHORT PAYEE on Friday.",
+    "Guests VERB AMOUNT NOUN using SHORT PAYEE forms instead.",
     "Clubs may VERB up to AMOUNT NOUN at this office:\nPAYEE of the district.",
     "Every AMOUNT weeks, drivers VERB NOUN through the SHORT\nPAYEE in person.",
 ];
 /// The patterns before this one have no line break, and so fit into a table.
-const FIRST_WRAPPED_PATTERN: usize = 4;
+const FIRST_WRAPPED_PATTERN: usize = 5;
 const PAYEES: [&str; 3] = ["Fund", "Bank", "Trust"];
 /// Each side adds its own sentence.
 const ADDITIONS: [&str; 2] = ["Keep a copy of NOUN for audits.", "Late NOUN need a signature."];
