@@ -59,6 +59,8 @@ pub struct WriteBack {
     pub publication: PolicyEvent,
     /// The subset of those fields that also changed in Fasti, to another value.
     pub collisions: PolicyEvent,
+    /// The paths of the plain values that were cleared in Fasti, and that the system has made objects.
+    pub cleared_parents: BTreeSet<String>,
     /// The amendments that supplied the changed fields in the delivery.
     pub periods: Periods,
     /// Whether the system has changed this delivery before.
@@ -115,7 +117,9 @@ pub fn merge(
         let problem = "this delivery had no terms to compare with, because the policy does not apply to this office; publish the change without a base";
         return Err(invalid(BASE, problem));
     }
-    plan.take_both_days_if_crossed(&record, working_copy);
+    // A record without an end may omit its last day.
+    let is_open_ended = held.knows(salt, END.name, None);
+    plan.take_both_days_if_crossed(&record, working_copy, is_open_ended);
     let malformed = plan.drop_mistakes(&record)?;
     // As in a publication without a base, a malformed value is an error even if a newer one would hold it back.
     request.with_fields(plan.kind, &plan.changes)?;
@@ -171,6 +175,7 @@ pub fn merge(
     let write = WriteBack {
         publication: request.with_fields(plan.kind, &plan.changes)?,
         collisions: request.with_fields(PolicyKind::Update, &collisions)?,
+        cleared_parents: plan.cleared_parents,
         periods,
         is_repeat,
         merges: plan.merges,
@@ -186,6 +191,8 @@ struct PlannedWrite {
     changes: Flat,
     /// The changes that replace another change in Fasti.
     collisions: Flat,
+    /// See [`WriteBack::cleared_parents`].
+    cleared_parents: BTreeSet<String>,
     /// The collisions with a value that the author has seen, which are no conflict.
     seen: Vec<String>,
     /// The changes that return to the delivered value, and so undo the system's own earlier write-back.
@@ -224,6 +231,7 @@ impl PlannedWrite {
             kind,
             changes,
             collisions: Flat::new(),
+            cleared_parents: BTreeSet::new(),
             seen: Vec::new(),
             undone,
             partly_outdated: Vec::new(),
@@ -240,12 +248,20 @@ impl PlannedWrite {
     }
 
     /// If a changed day crosses one that changed in Fasti, the system's first and last day both win.
-    fn take_both_days_if_crossed(&mut self, record: &Flat, working_copy: &Object) {
+    fn take_both_days_if_crossed(
+        &mut self,
+        record: &Flat,
+        working_copy: &Object,
+        is_open_ended: bool,
+    ) {
         if !paths::crosses_days(&self.changes, working_copy) {
             return;
         }
-        for name in [START.name, END.name] {
-            let Some(day) = record.get(name) else { continue };
+
+        let no_end = is_open_ended.then(|| Leaf::Text(String::new()));
+        let last_day = record.get(END.name).or(no_end.as_ref());
+        for (name, day) in [(START.name, record.get(START.name)), (END.name, last_day)] {
+            let Some(day) = day else { continue };
             let was_edited = self.changes.insert(name.to_owned(), day.clone()).is_some();
             if !was_edited {
                 self.unedited_day = Some(name);

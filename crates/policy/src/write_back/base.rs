@@ -162,6 +162,16 @@ impl Base {
         self.has(salt, &self.schedule, path, value)
     }
 
+    /// Whether the system has seen or written a value at this path that is no object.
+    pub(super) fn knows_plain_value(&self, salt: Salt, path: &str) -> bool {
+        match paths::split(path) {
+            (None, _) => self.fields.has_plain_value(salt, path),
+            (Some(day), rest) => {
+                self.schedule.get(day).is_some_and(|fields| fields.has_plain_value(salt, rest))
+            }
+        }
+    }
+
     /// Whether this is one of the other values that the author has seen, whole or member by member.
     pub(super) fn has_seen(&self, path: &str, value: Option<&Value>) -> bool {
         let is_value = |seen: &Value| normalized(seen) == normalized(value.unwrap_or(&Value::Null));

@@ -61,6 +61,11 @@ impl Fingerprint {
         [normalized(value), other_form].iter().any(|form| Member::of(salt, form) == known)
     }
 
+    /// Whether a path has a value that is no object.
+    pub(super) fn has_plain_value(&self, salt: Salt, path: &str) -> bool {
+        matches!(self.get(salt, path), Some(Member::Value(_)))
+    }
+
     /// Sets or removes the value at a path, which must not be empty.
     pub(super) fn set(&mut self, salt: Salt, path: &str, value: Option<&Value>) {
         let key = salt.digest(event::keys(path).next().unwrap_or_default());

@@ -142,23 +142,41 @@ impl Merger<'_> {
         }
     }
 
-    /// Notes the members that replace a plain value which the record lacks, as `budget/amount` replaces a user's new `budget`.
+    /// Compares each changed member with an unseen change to the whole value, as `budget/amount` with a user's new `budget`.
     pub(super) fn find_replaced_parents(&self, plan: &mut PlannedWrite) {
-        let is_unseen_plain_value = |parent: &str| {
-            let Some(current) = self.current(parent) else { return false };
-            let is_plain = !current.is_object() && !current.is_null();
-            is_plain
-                && !self.held.knows(self.salt, parent, Some(current))
-                && !self.held.has_seen(parent, Some(current))
-        };
+        for (path, leaf) in plan.changes.clone() {
+            let target = self.target(&path);
+            let mut parents = sender_time::parents(&target);
+            let Some(parent) = parents.find(|parent| self.is_replaced_unseen(parent)) else {
+                continue;
+            };
 
-        for (path, leaf) in &plan.changes {
-            let target = self.target(path);
-            let sets_member = *leaf != amendments::null();
-            if sets_member && sender_time::parents(&target).any(is_unseen_plain_value) {
-                plan.collisions.insert(path.clone(), leaf.clone());
+            // The member is gone already, and removing it again would remove the plain value too.
+            if value(&target, &leaf).is_none() {
+                plan.changes.remove(&path);
+                plan.outcomes.push(Applied.of(&path, None));
+                continue;
             }
+
+            if self.current(parent).is_none() {
+                plan.cleared_parents.insert(parent.to_owned());
+            }
+            plan.collisions.insert(path, leaf);
         }
+    }
+
+    /// Whether Fasti has set or cleared a plain value, and the record lacks that change.
+    fn is_replaced_unseen(&self, target: &str) -> bool {
+        let current = self.current(target);
+        let is_plain_change = match current {
+            Some(Value::Object(_)) => false,
+            // An object's members are cleared one by one, so each has its own collision.
+            None | Some(Value::Null) => self.held.knows_plain_value(self.salt, target),
+            Some(_) => true,
+        };
+        is_plain_change
+            && !self.held.knows(self.salt, target, current)
+            && !self.held.has_seen(target, current)
     }
 
     /// Whether a sent value equals the current one once it is stored. A payload can name offices and rooms, which are

@@ -13,7 +13,7 @@ use fasti_events::event::{FieldEdits, Flat, Leaf, LeafExt as _};
 use fasti_events::overwrite;
 use fasti_events::time_fields::{FIRST_DAY, LAST_DAY};
 use fasti_policy::write_back::{MergedValue, WriteBack};
-use fasti_policy::{amendments, marks};
+use fasti_policy::{amendments, marks, paths};
 use fasti_replication::statement::annotation::{FieldNote, FieldNotes};
 use fasti_state::State;
 use fasti_state::calendars::conflicts::ConflictHint;
@@ -30,7 +30,8 @@ pub(super) fn edits(
     target: &EditTarget<'_>,
     write_back: &WriteBack,
 ) -> Result<(FieldEdits, FieldNotes), CommandError> {
-    let WriteBack { publication, collisions, periods, is_repeat, merges } = write_back;
+    let WriteBack { publication, collisions, cleared_parents, periods, is_repeat, merges } =
+        write_back;
     let uid = target.uid();
     let periods = target.current().map(|current| periods.select(current.event.object()));
     let edits_of = |fields| publication::edits(state, target, fields, periods.as_ref());
@@ -73,6 +74,7 @@ pub(super) fn edits(
     }
 
     colliding.retain(|path| edits.contains_key(path) && !seen::is_derived(path, &edits));
+    collide_with_clears(cleared_parents, &mut edits, &mut colliding);
     let stored = state.calendars.local_fields(state.log.graph(), uid);
     collide_with_removals(&stored, target, &edits, &mut colliding);
 
@@ -97,6 +99,24 @@ fn has_open_conflict(state: State<'_>, uid: &str, path: &str) -> bool {
     let conflicts = state.calendars.conflicts();
     conflicts.has(uid, &ConflictHint::Field(path.to_owned()))
         || conflicts.has(uid, &ConflictHint::Overwritten(path.to_owned()))
+}
+
+/// Makes a new object collide with the clear of the plain value that it replaces. That clear wrote `budget`, and not
+/// `budget/amount`, so the edit removes `budget` again.
+fn collide_with_clears(
+    cleared: &BTreeSet<String>,
+    edits: &mut FieldEdits,
+    colliding: &mut BTreeSet<String>,
+) {
+    for member in colliding.clone() {
+        let mut parents = member.match_indices('/').map(|(end, _)| &member[..end]);
+        let is_cleared =
+            |parent: &&str| paths::of_stored(parent).is_some_and(|name| cleared.contains(&name));
+        if let Some(parent) = parents.find(is_cleared) {
+            edits.insert(parent.to_owned(), None);
+            colliding.insert(parent.to_owned());
+        }
+    }
 }
 
 /// Makes an edit of a removed amendment collide with the removal itself. `stored` includes the records of removals.

@@ -143,17 +143,27 @@ impl<'a> Edits<'a> {
     pub fn open_writes(&self) -> BTreeMap<String, Vec<Side>> {
         let graph = self.rules.graph;
         let mut open: BTreeMap<String, Vec<Side>> = BTreeMap::new();
+        let mut marked = BTreeSet::new();
         for at in self.set.live_or_overwritten() {
             let fields = self.set.read(at).into_iter().flat_map(|edit| edit.fields);
             let (marks, fields): (FieldEdits, FieldEdits) =
                 fields.partition(|(path, _)| overwrite::is_mark(path));
             for (path, leaf) in fields {
                 let is_marked = !marks.is_empty() && marks.contains_key(&overwrite::mark(&path));
+                if is_marked {
+                    marked.insert(path.clone());
+                }
                 let writes = open.entry(path).or_default();
                 if !is_marked {
                     writes.retain(|(old, _)| !graph.is_ancestor(*old, &[at]));
                 }
                 writes.push((at, leaf));
+            }
+        }
+
+        for path in marked {
+            if let Some(removal) = clears::of_overwritten_object(self, &open, &path) {
+                open.entry(path).or_default().insert(0, (removal, None));
             }
         }
         open

@@ -19,7 +19,7 @@ use super::private_details;
 use crate::calendars::conflicts::ConflictHint;
 use crate::calendars::documents::edits::wholes::{Form, Whole};
 pub use crate::calendars::documents::edits::wholes::{is_entry, whole_value};
-use crate::calendars::documents::edits::{Edits, Side};
+use crate::calendars::documents::edits::{Edits, Side, clears};
 use crate::calendars::documents::reconcile::HiddenDetails;
 use crate::calendars::documents::{Changed, edit_of};
 use crate::rules::adoption::Scope;
@@ -57,7 +57,7 @@ enum Versions {
 /// Plain values and an object, from edits below level 6 or from one that replaced the other unseen. The live members show.
 struct ValueAndObject {
     path: String,
-    /// Newest first.
+    /// Newest first. One is a removal if the object replaced a clear unseen.
     values: Vec<Side>,
     /// The newest edit of the object.
     object_writer: Index,
@@ -129,6 +129,7 @@ impl Nested {
     pub fn reason(&self) -> Reason {
         match &self.versions {
             Versions::Ranked(whole) if whole.has_form(Form::Removed) => Reason::Removal,
+            Versions::Unranked(versions) if versions.has_removal() => Reason::Removal,
             Versions::Ranked(_) | Versions::Unranked(_) => Reason::ValueAndObject,
             Versions::Private(_) => Reason::Privacy,
         }
@@ -166,6 +167,10 @@ fn members<T>(fields: &BTreeMap<String, T>, path: &str) -> Vec<String> {
 }
 
 impl ValueAndObject {
+    fn has_removal(&self) -> bool {
+        self.values.iter().any(|(_, leaf)| leaf.is_none())
+    }
+
     fn sides(&self, scope: Scope<'_>, uid: &str) -> Vec<Side> {
         let with_object = scope.fields(uid, |at| !self.replaces_object(scope, at));
         let object = whole_value(&with_object.unwrap_or_default(), &self.path);
@@ -173,7 +178,8 @@ impl ValueAndObject {
         let merged = scope.fields(uid, |_| true).unwrap_or_default();
         let shown = whole_value(&merged, &self.path);
 
-        let is_shown = |(_, leaf): &Side| leaf.as_ref().is_some_and(|leaf| leaf.to_json() == shown);
+        let is_shown =
+            |(_, leaf): &Side| leaf.as_ref().map(Leaf::to_json).unwrap_or_default() == shown;
         let mut sides = self.values.clone();
         sides.sort_by_key(|side| !is_shown(side));
 
@@ -197,9 +203,12 @@ impl ValueAndObject {
             return None;
         }
 
-        // Neither a removal nor an empty object is a plain value.
         let mut values = writes[path].clone();
-        values.retain(|(_, leaf)| leaf.as_ref().is_some_and(|leaf| leaf.to_json() != json!({})));
+        values.retain(|(at, leaf)| match leaf {
+            // An empty object is no plain value.
+            Some(leaf) => leaf.to_json() != json!({}),
+            None => clears::is_overwritten_by_object(edits, path, *at, &writes[path]),
+        });
         values.sort_by_cached_key(|(at, _)| std::cmp::Reverse(scope.rank(*at)));
 
         // A member competes if its edit and a plain value's were made without knowledge of each other.

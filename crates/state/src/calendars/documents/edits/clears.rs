@@ -6,7 +6,7 @@
 //!
 //! Below level 6, the value wins without a conflict, except in a policy's terms and in a schedule.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_events::event::{self, Leaf};
 use fasti_events::place::{CALENDAR, DEFAULT_CALENDAR, REMOVED};
@@ -18,7 +18,7 @@ use fasti_policy::selection::covers;
 use fasti_policy::{marks, text};
 use fasti_replication::log::graph::Index;
 
-use super::{Edits, Write, Writes};
+use super::{Edits, Side, Write, Writes};
 
 /// The extension properties that users set. Fasti writes the others.
 const USERS_EXTENSIONS: [&str; 2] = [CALENDAR, "fasti:order"];
@@ -66,6 +66,50 @@ pub(crate) fn conflicts(
     (writer, value): (Index, &Leaf),
 ) -> bool {
     !is_default(path, value) && competes(edits, path, removal, (writer, value))
+}
+
+/// The edit that cleared an object, if a write-back that had not seen this has set a plain value there. `open` has the open writes.
+///
+/// That clear removed only members, such as `budget/amount`, but it counts as a removal of `budget`.
+pub(super) fn of_overwritten_object(
+    edits: &Edits<'_>,
+    open: &BTreeMap<String, Vec<Side>>,
+    path: &str,
+) -> Option<Index> {
+    let &(writer, Some(_)) = open.get(path)?.first()? else { return None };
+    if !edits.rules.is_level_6(writer) || !edits.has_overwrite_mark(writer, path) {
+        return None;
+    }
+
+    let prefix = format!("{path}/");
+    let members = open.range(prefix.clone()..).take_while(|(other, _)| other.starts_with(&prefix));
+    let mut removals = Vec::new();
+    for (at, leaf) in members.flat_map(|(_, writes)| writes) {
+        if leaf.is_some() || *at == writer {
+            return None;
+        }
+        if edits.rules.graph.is_ancestor(*at, &[writer]) {
+            removals.push(*at);
+        }
+    }
+    edits.rules.heads(removals).first().copied()
+}
+
+/// Whether a removal is the clear of a plain value, which a write-back has made an object unseen. `open` has the path's open writes.
+pub(crate) fn is_overwritten_by_object(
+    edits: &Edits<'_>,
+    path: &str,
+    removal: Index,
+    open: &[Side],
+) -> bool {
+    // An edit that sets a member removes the path itself, and only a mark leaves the earlier removal open.
+    let sets_object = |(at, leaf): &Side| {
+        leaf.is_none()
+            && edits.rules.is_level_6(*at)
+            && edits.rules.graph.is_ancestor(removal, &[*at])
+            && !is_clear(edits, *at, path)
+    };
+    open.len() > 1 && is_clear(edits, removal, path) && open.iter().any(sets_object)
 }
 
 /// Whether this rule applies to a removal of a field and another edit's value.
