@@ -240,10 +240,27 @@ impl Edit {
     }
 
     /// Moves an edit of a policy's earlier version, from `Transaction::predict`, to the branch that has that version.
-    pub(crate) fn move_to_branch(&mut self, state: State<'_>, branch: Branch) {
+    ///
+    /// `winning` is an edit of the `current` version with only the values that will show, if there are any. The effect and the
+    /// warnings are those of that edit.
+    pub(crate) fn move_to_branch(
+        &mut self,
+        state: State<'_>,
+        branch: Branch,
+        current: Event,
+        winning: Option<Self>,
+    ) {
         let Self(parts) = self;
         review::hold_back_branch_if_needed(state, &parts.uid, &mut parts.shared);
         parts.branch = Some(branch);
+
+        let shown = match winning {
+            Some(Self(winning)) => winning.effect,
+            None => EditImpact::new(None, current.clone(), None),
+        };
+        parts.effect.before = Some(current);
+        parts.effect.after = shown.after;
+        parts.effect.warnings = shown.warnings;
         parts.effect.etag = None;
     }
 

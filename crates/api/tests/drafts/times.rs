@@ -241,3 +241,103 @@ fn a_draft_that_loses_a_value_still_awaits_approval() {
         assert!(on_offer(&office).contains("987654"), "{}", on_offer(&office));
     }
 }
+
+/// Checks that one conflict offers exactly these values, the shown one first, and chooses one.
+#[track_caller]
+fn choose(office: &User<'_>, values: [&Value; 2], keep: &Value) {
+    let conflicts = office.get("/v1/conflicts")["conflicts"].take();
+    let [conflict] = &conflicts.as_array().unwrap()[..] else { panic!("{conflicts}") };
+    let choices = conflict["choices"].as_array().unwrap();
+    assert_eq!(choices.iter().map(|choice| &choice["keep"]).collect::<Vec<_>>(), values);
+
+    let id = conflict["id"].as_str().unwrap();
+    office.ok(&format!("POST /v1/conflicts/{id}/resolve"), json!({ "keep": keep }));
+    assert_eq!(on_offer(office), "[]");
+}
+
+#[test]
+fn a_value_in_another_form_clashes_with_a_colleagues_clear() {
+    let cases = [
+        ("limit", json!({ "amount": 90 }), "terms/limit/amount"),
+        ("limits", json!(90), "terms/limits"),
+    ];
+    for (name, value, field) in cases {
+        for (age, [shown, other]) in [(3, [&Value::Null, &value]), (1, [&value, &Value::Null])] {
+            let node = TestNode::start_yesterday();
+            let office = office(&node);
+            let mut draft = offline_draft(&node, &office);
+            draft.at(hours_ago(age)).set(json!({ format!("A/terms/{name}"): value }));
+            publish_at(&office, hours_ago(2), json!({ name: null }));
+
+            assert_eq!(draft.submit(), json!({ field: "conflict" }), "{age} hours ago");
+
+            assert_eq!(terms(&office, "")[name], *shown);
+            choose(&office, [shown, other], other);
+            assert_eq!(terms(&office, "")[name], *other);
+        }
+    }
+}
+
+#[test]
+fn a_first_day_without_an_end_clashes_with_a_colleagues_earlier_last_day() {
+    let drafted = json!(["2080-01-01", null]);
+    let published = json!(["2020-04-01", "2070-01-31"]);
+    for (age, shown, other) in [(3, &published, "2080-01-01"), (1, &drafted, "2070-01-31")] {
+        let node = TestNode::start_yesterday();
+        let office = User::office(&node);
+        office.publish("A", json!({ "start_date": "2020-04-01" }));
+        let mut draft = offline_draft(&node, &office);
+        draft.at(hours_ago(age)).set(json!({ "A/terms/start_date": "2080-01-01" }));
+        draft.set(json!({ "A/terms/title": "Tours" }));
+        publish_at(&office, hours_ago(2), json!({ "end_date": "2070-01-31" }));
+
+        assert_eq!(draft.submit()["terms/title"], "applied", "{age} hours ago");
+
+        let now = terms(&office, "");
+        assert_eq!(json!([now["start_date"], now["end_date"]]), *shown);
+        assert!(on_offer(&office).contains(other), "{}", on_offer(&office));
+    }
+}
+
+#[test]
+fn only_the_values_that_show_get_advice() {
+    const DEADLINE: &str = "still applies";
+    const AMENDMENT: &str = "overrides this change";
+    let cases = [
+        (json!({ "end_date": "2095-01-01" }), [false, true]),
+        (json!({ "start_date": "2075-01-01" }), [false, true]),
+        (json!({ "limit": 150 }), [true, false]),
+    ];
+    for (newer, expected) in cases {
+        let node = TestNode::start_yesterday();
+        let office = office(&node);
+        let later = json!({
+            "fasti:deadlines": { "Audit": "2085-01-01" }, "fasti:amendments": { "2076-01-01": { "limit": 5 } },
+        });
+        office.publish("A", later);
+        let mut draft = offline_draft(&node, &office);
+        let edits = json!({ "A/terms/end_date": "2070-01-31", "A/terms/limit": 200 });
+        draft.at(hours_ago(2)).set(edits);
+        publish_at(&office, hours_ago(1), newer.clone());
+
+        let warnings = draft.send().json()["warnings"].to_string();
+
+        let found = [DEADLINE, AMENDMENT].map(|advice| warnings.contains(advice));
+        assert_eq!(found, expected, "{newer}: {warnings}");
+    }
+}
+
+#[test]
+fn a_losing_draft_needs_no_confirmation_of_either_sides_effects() {
+    let node = TestNode::start_yesterday();
+    let office = office(&node);
+    office.publish("A", json!({ "fasti:implement_by": "2021-01-01" }));
+    let mut draft = offline_draft(&node, &office);
+    draft.at(hours_ago(2)).set(json!({ "A/terms/fasti:implement_by": "2085-01-01" }));
+    // The colleague confirms that this clears the overdue mark.
+    office.publish_again("A", json!({ "fasti:implement_by": "2080-01-01" }));
+
+    assert_eq!(draft.submit(), json!({ "terms/fasti:implement_by": "conflict" }));
+
+    assert_eq!(terms(&office, "")["fasti:implement_by"], "2080-01-01");
+}

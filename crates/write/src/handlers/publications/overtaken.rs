@@ -27,8 +27,10 @@ use super::write_back::StartingRecord;
 use crate::authorship::{ValueTimes, overlap};
 use crate::handlers::adoption::submission;
 use crate::handlers::events;
-use crate::interpret::{Change, Interpretation, branch};
+use crate::interpret::{Change, Edit, Interpretation, branch};
 use crate::transaction::Transaction;
+
+const DAYS: [&str; 2] = [START.name, END.name];
 
 const ON_OFFER: &str =
     "another change to this field is newer than this edit, which is listed as a conflict";
@@ -86,10 +88,8 @@ impl Overtaken {
             }
         }
 
-        // A policy shows one side's whole schedule, so the draft's other day shares the conflict.
-        let days = [START.name, END.name];
-        if days.iter().any(|day| lost.contains(*day)) {
-            clashing.extend(days.map(String::from));
+        if loses_schedule(&lost) {
+            clashing.extend(DAYS.map(String::from));
         }
 
         let Some(&first_winner) = winners.first() else { return Ok(None) };
@@ -110,7 +110,8 @@ impl Overtaken {
         let fields = history::fields_at(tx.state(), &uid, was_seen).unwrap_or_default();
         let version = event::unflatten(&fields);
 
-        let Merged { write, mut outcomes, .. } = merge_into(tx, publication, origin, &version)?;
+        let Merged { write, mut outcomes, .. } =
+            merge_into(tx, publication, origin, &version, BTreeSet::new())?;
         let is_proposal =
             write.as_ref().is_some_and(|changes| dating::is_proposal(&changes.publication));
         let predicted =
@@ -120,7 +121,9 @@ impl Overtaken {
         let written = if let Some(Interpretation::Edit(mut edit)) = predicted.transpose()? {
             let unused_log = unused_log(tx);
             let position = branch::position(tx.state(), &uid, &self.seen, unused_log);
-            edit.move_to_branch(tx.state(), position);
+            let current = tx.event(&uid)?.event;
+            let winning = self.winning_edit(tx, publication, origin, current.object());
+            edit.move_to_branch(tx.state(), position, current, winning);
 
             let written = events::apply(tx, &uid, Interpretation::Edit(edit))?;
             written_paths = stored_paths(tx, &written);
@@ -136,6 +139,27 @@ impl Overtaken {
 
         self.correct(&mut outcomes, &written_paths);
         Ok((written, outcomes))
+    }
+
+    /// The draft without the values that lose, as an edit of the `current` version. It is never written.
+    fn winning_edit(
+        &self,
+        tx: &Transaction<'_>,
+        publication: &PolicyEvent,
+        origin: &StartingRecord<'_>,
+        current: &Object,
+    ) -> Option<Edit> {
+        let mut publication = publication.clone();
+        if loses_schedule(&self.lost) {
+            publication.data.retain(|name, _| !DAYS.contains(&name.as_str()));
+        }
+
+        let merged = merge_into(tx, &publication, origin, current, self.lost.clone()).ok()?;
+        let changes = merged.write?;
+        match tx.predict(&publication.uid(), Change::WriteBack(&changes), current).ok()? {
+            Interpretation::Edit(edit) => Some(*edit),
+            Interpretation::Unchanged(_) | Interpretation::Outdated(_) => None,
+        }
     }
 
     /// Adds the clashes to the outcomes of the merge into the earlier version.
@@ -166,7 +190,8 @@ fn clashes(
     origin: &StartingRecord<'_>,
 ) -> Result<Vec<String>, CommandError> {
     let current = tx.event(&publication.uid())?.event.into_object();
-    let outcomes = merge_into(tx, publication, origin, &current)?.outcomes.into_iter();
+    let merged = merge_into(tx, publication, origin, &current, BTreeSet::new())?;
+    let outcomes = merged.outcomes.into_iter();
     let conflicts = outcomes.filter(|outcome| outcome.outcome == Conflict);
     let mut fields: Vec<String> = conflicts.map(|outcome| outcome.field).collect();
 
@@ -183,17 +208,24 @@ fn clashes(
     Ok(fields)
 }
 
-/// Merges the draft into a version of the policy, as if it were the newer side of every clash.
+/// A policy shows one side's whole schedule, so a draft's other day loses with one that clashes.
+fn loses_schedule(lost: &BTreeSet<String>) -> bool {
+    DAYS.iter().any(|day| lost.contains(*day))
+}
+
+/// Merges the draft into a version of the policy. It wins every clash outside the `lost` fields.
 fn merge_into(
     tx: &Transaction<'_>,
     publication: &PolicyEvent,
     origin: &StartingRecord<'_>,
     version: &Object,
+    lost: BTreeSet<String>,
 ) -> Result<Merged, CommandError> {
     let bases = [origin.delivered, origin.latest];
     let history = Earlier::new(tx, publication, origin.values);
     let today = tx.calendars().today();
-    merge(origin.salt, bases, publication, (version, today), &mut Sender::default(), &history)
+    let mut sender = Sender { newer: lost, ..Sender::default() };
+    merge(origin.salt, bases, publication, (version, today), &mut sender, &history)
 }
 
 /// The field whose edit causes a clash. A first day that the draft leaves alone clashes if its new last day precedes a colleague's
