@@ -118,7 +118,9 @@ fn the_rules_hold_with_drafts() {
     sweep.assert_no_faults();
     if setting("FASTI_SEEDS").is_none() {
         let outcomes = Vec::from_iter(sweep.edit_outcomes.keys());
-        assert_eq!(outcomes, ["already_written", "applied", "conflict", "not_applied", "pending"]);
+        let timings = ["Newer", "Older", "Untimed"];
+        let answers = ["already_written", "applied", "conflict", "not_applied", "pending"];
+        assert_eq!(outcomes, [&timings[..], &answers[..]].concat());
     }
 }
 
@@ -181,7 +183,7 @@ struct Sweep {
     /// The kinds of step that sent a request, and those whose request succeeded.
     requested: BTreeSet<String>,
     accepted: BTreeSet<String>,
-    /// How often drafts got each outcome.
+    /// How often drafts got each outcome, and clashed with each timing.
     edit_outcomes: BTreeMap<String, usize>,
 }
 

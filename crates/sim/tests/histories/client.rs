@@ -17,8 +17,11 @@ pub(crate) struct Content {
     pub(crate) immutable: Vec<String>,
 }
 
-/// Makes one change of a policy's terms in a draft. It only adds a policy that the draft lacks.
-pub(crate) fn edit_terms(copy: &mut AutoCommit, policy: &str, operations: &[Operation]) {
+/// The time of a change that states none.
+pub(crate) const NO_TIME: i64 = 0;
+
+/// Makes one change of a policy's terms in a draft, at a Unix time in seconds. It only adds a policy that the draft lacks.
+pub(crate) fn edit_terms(copy: &mut AutoCommit, policy: &str, operations: &[Operation], time: i64) {
     let mut editor = Editor { copy, splices: true };
     for operation in operations {
         let terms = Content::of(editor.copy).json["policies"][policy]["terms"].take();
@@ -35,13 +38,13 @@ pub(crate) fn edit_terms(copy: &mut AutoCommit, policy: &str, operations: &[Oper
             }
         }
     }
-    copy.commit_with(CommitOptions::default().with_time(0));
+    copy.commit_with(CommitOptions::default().with_time(time));
 }
 
 /// Assigns a value to a path in a draft, and never splices it.
 pub(crate) fn assign(copy: &mut AutoCommit, path: &str, value: &Value) {
     Editor { copy, splices: false }.set(path, value);
-    copy.commit_with(CommitOptions::default().with_time(0));
+    copy.commit_with(CommitOptions::default().with_time(NO_TIME));
 }
 
 impl Content {

@@ -16,7 +16,7 @@ pub(crate) use self::calendars::{
     BookingRoute, Connection, Crash, DayBooking, Fidelity, GATHERINGS, Invitation, ROOM,
     ROOM_ADDRESS,
 };
-pub(crate) use self::drafts::{DraftStep, Operation};
+pub(crate) use self::drafts::{Clash, DraftStep, Operation, Timing};
 pub(crate) use self::naive::{Condition, NaiveStep, Symptom};
 pub(crate) use self::occupancy::{OccupancyStep, SUITE};
 

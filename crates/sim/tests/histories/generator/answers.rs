@@ -37,7 +37,7 @@ fn may_surprise(step: &Step) -> bool {
         step,
         Step::Publish { .. }
             | Step::WriteBack { .. }
-            | Step::Draft(DraftStep::Submit(_))
+            | Step::Draft(DraftStep::Submit(_) | DraftStep::Clash(_))
             | Step::Timed(..)
             | Step::WithReason(..)
             | Step::Revise { .. }

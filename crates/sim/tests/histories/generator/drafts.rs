@@ -1,10 +1,12 @@
 //! Histories in which users submit drafts of the network's Automerge document.
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{Activity, Generator};
 use crate::histories::passages::{LIST, TEXT};
-use crate::histories::step::{Actor, DraftStep, Operation, POLICIES, Step, User, Writer};
+use crate::histories::step::{
+    Actor, Clash, DraftStep, Fields, Operation, POLICIES, Step, Timing, User, Writer,
+};
 use crate::histories::stored::REVIEW;
 
 const ACTIVITIES: &[(u64, Activity)] = &[
@@ -41,7 +43,43 @@ impl Generator {
         while self.steps.len() < 2 * length {
             self.pick(&enabled)(&mut self);
         }
+
+        for timing in [Timing::Older, Timing::Newer, Timing::Untimed, Timing::Older] {
+            self.clash_with_draft(timing);
+            self.pick(&enabled)(&mut self);
+        }
         self.steps
+    }
+
+    /// A title, or a budget that is a number, an object or absent in each of the three versions.
+    fn clash_with_draft(&mut self, timing: Timing) {
+        let policy = self.policy();
+        let name = self.pick(&["title", "budget", "budget"]);
+        let [base, drafted, published] = [(); 3].map(|()| self.clashing_value(name));
+
+        // A draft starts from the adopted terms.
+        let fields = Fields::from_iter([(name.to_owned(), base)]);
+        let by = self.approver();
+        self.steps.push(Step::Check);
+        self.steps.push(Step::Publish { by, policy, kind: "policy_update", fields });
+        if self.rng.chance(0.5) {
+            self.steps.push(Step::Decide { by, policy, action: "approve", body: json!({}) });
+        }
+
+        let author = self.draft_author();
+        let colleague = self.editor();
+        let is_partitioned = self.rng.chance(0.3);
+        let clash =
+            Clash { policy, name, author, drafted, timing, colleague, published, is_partitioned };
+        self.steps.push(Step::Draft(DraftStep::Clash(Box::new(clash))));
+    }
+
+    fn clashing_value(&mut self, name: &str) -> Value {
+        if name == "title" {
+            return self.value(name);
+        }
+        let amount = self.value("limit");
+        self.pick(&[json!({ "amount": amount }), amount, Value::Null])
     }
 
     /// A colleague often edits the same policy meanwhile, and the user often submits at another office.

@@ -1,6 +1,7 @@
 //! Steps of drafts of the network's Automerge document. [`answers`] has the rules for their answers.
 
 mod answers;
+mod clashes;
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use serde_json::Value;
 
 use self::answers::Part;
 use super::{ANSWERED, Run};
-use crate::histories::client::{self, Content};
+use crate::histories::client::{self, Content, NO_TIME};
 use crate::histories::oracles::{Fault, Rule};
 use crate::histories::passages::WorkingCopies;
 use crate::histories::step::{Actor, DraftStep, Operation, POLICIES, User, policy_uid};
@@ -56,7 +57,8 @@ impl Draft {
 
     fn revert(&mut self, policy: &str, name: &str) {
         let forked = self.versions[0][policy]["terms"][name].clone();
-        self.edit(|copy| client::edit_terms(copy, policy, &[Operation::set(name, forked)]));
+        let operations = [Operation::set(name, forked)];
+        self.edit(|copy| client::edit_terms(copy, policy, &operations, NO_TIME));
     }
 
     fn keep(&mut self, policy: &'static str, path: &'static str) {
@@ -74,10 +76,7 @@ impl Run {
         match step {
             DraftStep::Fork(by) => self.fork(*by),
             DraftStep::Edit { user, policy, operations } => {
-                let Some(draft) = self.drafts.get_mut(user) else { return };
-                let old = draft.versions.last().unwrap().clone();
-                draft.edit(|copy| client::edit_terms(copy, policy, operations));
-                self.unadopted.add(policy, &old, draft.versions.last().unwrap());
+                self.edit_draft(*user, policy, operations, NO_TIME);
             }
             DraftStep::Revert { user, policy, name } => {
                 self.with_draft(*user, |draft| draft.revert(policy, name));
@@ -90,7 +89,21 @@ impl Run {
                 self.submit(*by, &mut draft);
                 self.drafts.insert(by.1, draft);
             }
+            DraftStep::Clash(clash) => self.clash(clash),
         }
+    }
+
+    fn edit_draft(
+        &mut self,
+        user: User,
+        policy: &'static str,
+        operations: &[Operation],
+        time: i64,
+    ) {
+        let Some(draft) = self.drafts.get_mut(&user) else { return };
+        let old = draft.versions.last().unwrap().clone();
+        draft.edit(|copy| client::edit_terms(copy, policy, operations, time));
+        self.unadopted.add(policy, &old, draft.versions.last().unwrap());
     }
 
     /// The office's copy of the network's document, with its URL. `None` while the office serves none.

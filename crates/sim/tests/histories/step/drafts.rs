@@ -29,6 +29,30 @@ pub(crate) enum DraftStep {
     },
     /// The user keeps the draft, so a later submit can be a retry.
     Submit(Actor),
+    Clash(Box<Clash>),
+}
+
+/// A user edits a term in a new draft, and a colleague publishes another value before that draft is submitted.
+#[derive(Clone, Debug)]
+pub(crate) struct Clash {
+    pub(crate) policy: &'static str,
+    pub(crate) name: &'static str,
+    pub(crate) author: Actor,
+    pub(crate) drafted: Value,
+    pub(crate) timing: Timing,
+    pub(crate) colleague: Actor,
+    pub(crate) published: Value,
+    /// Whether the colleague's office is offline until after the submit.
+    pub(crate) is_partitioned: bool,
+}
+
+/// When a draft's change is made, compared with a colleague's.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Timing {
+    Older,
+    Newer,
+    /// It is made earlier, but has the time 0, which means its arrival.
+    Untimed,
 }
 
 /// An edit of one policy in a draft.
@@ -61,6 +85,7 @@ impl fmt::Display for DraftStep {
                 write!(f, "{user:?} keeps the shown {path} of {policy} in their draft")
             }
             Self::Submit(by) => write!(f, "{by} submits their draft"),
+            Self::Clash(clash) => write!(f, "A draft clashes with a publication: {clash:?}"),
         }
     }
 }
