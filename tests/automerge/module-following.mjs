@@ -120,6 +120,39 @@ async function editsAfterRestore(ohio) {
   deepStrictEqual([calendar.replacedDrafts, (await ohio.get('/v1/conflicts')).conflicts], [[], []]);
 }
 
+async function draftsThatNeedLostChanges(ohio) {
+  await ohio.create('A', { budget: 1 });
+  const [url] = await editorUrls('A', ohio);
+  let calendar = await open(url);
+  await hasPolicies(calendar, 'A');
+  ohio.cli('backup', resolve('ohio.backup'));
+  await ohio.update('A', { budget: 2 });
+  await ohio.create('NEW', { title: 'Parking' });
+  await becomes(() => [calendar.policies.A.terms.budget, calendar.policies.NEW.terms.title], [2, 'Parking']);
+  await ohio.restore(resolve('ohio.backup'));
+
+  // One draft edits the lost policy, and one undoes the lost change. The third needs neither.
+  const ofLostPolicy = draftOf(calendar, 'NEW', ({ terms }) => (terms.fee = 5));
+  const undo = draftOf(calendar, 'A', ({ terms }) => (terms.budget = 1));
+  const unrelated = draftOf(calendar, 'A', ({ terms }) => (terms.owner = 'Ann'));
+  await Promise.all([ofLostPolicy, undo].map((draft) => rejects(draft.submit('Act 12'), { code: 'replaced' })));
+  deepStrictEqual(summary(await unrelated.submit()), ['terms/owner: applied']);
+
+  await calendar.close();
+  calendar = await open(url);
+  const offers = calendar.replacedDrafts;
+  deepStrictEqual(offers.map(({ isLost }) => isLost), [true, true, false, false]);
+  deepStrictEqual(new Set(offers.slice(2).flatMap(({ unsent }) => unsent)), new Set([
+    { policy: 'NEW', path: ['terms', 'fee'], value: 5 },
+    { policy: 'A', path: ['terms', 'budget'], value: 1 },
+  ]));
+
+  // Restoring all offers in their order gives the result that the users meant.
+  for (const offer of offers) await offer.restore().submit(offer.reason);
+  const { title, fee } = await ohio.terms('NEW');
+  deepStrictEqual([title, fee, (await ohio.terms('A')).budget], ['Parking', 5, 1]);
+}
+
 /** The office that has the change is only unreachable, so the offer ends by itself. */
 async function resetInPartition(ohio, texas) {
   await ohio.create('A', { budget: 1 });
@@ -351,6 +384,7 @@ await main({
   unknownOrder,
   restoredOffice,
   editsAfterRestore,
+  draftsThatNeedLostChanges,
   resetInPartition,
   restoredBeforeErasure,
   restoredToUnknownDocument,

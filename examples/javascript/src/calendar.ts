@@ -103,9 +103,13 @@ export class Calendar extends Observable {
     return this.#drafts.filter(({ state }) => state === 'open' || state === 'submitting');
   }
 
-  /** The unsent values from before an erasure, and the values that the offices have lost. Show them, and let the user restore or discard each. */
+  /**
+   * The values that the offices have lost, and then the unsent values of drafts that cannot continue, which may need those. Show them in
+   * this order, and let the user restore or discard each.
+   */
   get replacedDrafts(): ReplacedDraft[] {
-    return this.#replacedDrafts.filter(({ unsent }) => unsent.length > 0);
+    const offered = this.#replacedDrafts.filter(({ unsent }) => unsent.length > 0);
+    return offered.sort((a, b) => Number(b.isLost) - Number(a.isLost));
   }
 
   /** Whether the storage has everything. */
@@ -193,7 +197,7 @@ export class Calendar extends Observable {
     }
     copy.store(this.#store);
 
-    const cause = new FastiError('replaced', "the draft's document was replaced; its unsent values are in calendar.replacedDrafts");
+    const cause = new FastiError('replaced', "the draft's document was replaced, or has lost changes that it needs; its unsent values are in calendar.replacedDrafts");
     for (const draft of stranded) draft.end(cause);
   }
 

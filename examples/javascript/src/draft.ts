@@ -11,7 +11,7 @@ import { editable } from './editing.js';
 import { FastiError } from './error.js';
 import { entriesOf, originOf } from './history.js';
 import type { Edit, EditableDocument, Policies } from './model.js';
-import { apply, baseInCopy, baseWithout, hasPlace, type TimedEdit } from './moving.js';
+import { apply, baseInCopy, baseWithout, hasPlace, hasValue, type TimedEdit } from './moving.js';
 import { Observable } from './observable.js';
 import { afterCheck, afterSubmit, approvedEntries, asApproved, isPending, isRefused, isRepeatable } from './outcomes.js';
 import { policiesOf, valueAt } from './reading.js';
@@ -28,7 +28,7 @@ const REVIEW = ['terms', 'fasti:review'];
  * - `open`: it can be edited and submitted.
  * - `submitting`: it is being sent, and can still be edited.
  * - `closed`: all of it is written and none awaits approval, or it was discarded, or its calendar was closed.
- * - `replaced`: it cannot continue in a new document, as after an erasure. Its unsent values are in `Calendar.replacedDrafts`.
+ * - `replaced`: it cannot continue in a fresh copy, as after an erasure. Its unsent values are in `Calendar.replacedDrafts`.
  */
 export type DraftState = 'open' | 'submitting' | 'closed' | 'replaced';
 
@@ -192,7 +192,10 @@ export class Draft extends Observable {
     const isAllSent = wasAnswered && edits.length === 0;
     if (isAllSent || !edits.every((edit) => hasPlace(copy.policies, edit))) return false;
 
-    this.#moveTo(copy, baseInCopy(copy, { edits, entries: entriesOf(this.#doc), wasAnswered }));
+    const base = baseInCopy(copy, { edits, entries: entriesOf(this.#doc), wasAnswered });
+    if (this.#undoesLostChange(copy, base, edits)) return false;
+
+    this.#moveTo(copy, base);
     return true;
   }
 
@@ -282,11 +285,28 @@ export class Draft extends Observable {
     }
   }
 
-  /** Lets a submit proceed although the offices have lost changes that its base has. */
+  /**
+   * Lets a submit proceed although the offices have lost changes that its base has. If its values need those changes, the calendar
+   * takes a fresh copy, and so offers both.
+   */
   #leaveLostBase(): void {
     const { base, submission } = this.#record;
     const lost = this.#host.replica.divergence?.changes ?? [];
-    if (submission && lost.some(({ hash }) => base.includes(hash))) this.#moveWithout(lost);
+    if (!submission || !lost.some(({ hash }) => base.includes(hash))) return;
+
+    const hasMoved = this.#moveWithout(lost);
+    if (!hasMoved) this.#host.replica.downloadAgain();
+  }
+
+  /**
+   * Whether a value would be no edit on a new base. For example, an office loses a limit's change from 1 to 2, and Ann sets it back to 1.
+   * If another office still has that change, her edit must not have vanished when it returns. A replaced document's changes never do.
+   */
+  #undoesLostChange(copy: Copy, base: Automerge.Heads, edits: Edit[]): boolean {
+    if (copy.url !== this.#record.document) return false;
+    const cloned = Automerge.view(this.#doc, this.#record.base).policies;
+    const fresh = Automerge.view(copy.readOnly, base).policies;
+    return edits.some((edit) => hasValue(fresh, edit) && !hasValue(cloned, edit));
   }
 
   /** Lets a submit proceed although its base has changes from both sides of a partition. A policy that they change waits for the merge. */
@@ -296,11 +316,13 @@ export class Draft extends Observable {
     if (changes.length > 0 && !this.#unsentPaths.some(isAffected)) this.#moveWithout(changes);
   }
 
-  #moveWithout(changes: Automerge.ChangeMetadata[]): void {
+  /** Returns `false` if a value needs one of the changes. */
+  #moveWithout(changes: Automerge.ChangeMetadata[]): boolean {
     const copy = this.#host.replica.copy!;
     const { base, wasAnswered } = this.#record;
     const heads = baseWithout(copy, base, changes, { edits: this.unsent, wasAnswered });
     if (heads) this.#moveTo(copy, heads);
+    return heads !== undefined;
   }
 
   /** Starts again from another base under a new name, with the same unsent values. A submit continues. */

@@ -39,7 +39,7 @@ export function baseInCopy(copy: Copy, { edits, entries, wasAnswered }: Unsent):
 
 /**
  * A draft's base without the changes that the offices have lost. `undefined` if a value needs one of them: it is in a policy or an
- * amendment that such a change has added, or it undoes one. Such a change may still return, so that draft must wait.
+ * amendment that such a change has added, or it undoes one.
  */
 export function baseWithout(copy: Copy, base: Heads, lost: readonly ChangeMetadata[], { edits, wasAnswered }: Omit<Unsent, 'entries'>): Heads | undefined {
   const heads = headsWithout(copy.readOnly, base, lost);

@@ -1,6 +1,7 @@
 // Values that no office has, and that return to a draft only when the user asks for that.
 //
-// They are a draft's unsent values after an erasure, which can contain erased text. Or they are values that the offices have lost.
+// They are a draft's unsent values after an erasure, which can contain erased text. Or they are values that the offices have lost, or that
+// depend on those.
 
 import type { Heads } from '@automerge/automerge';
 import type { Copy } from './copy.js';

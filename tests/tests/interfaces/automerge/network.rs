@@ -60,6 +60,12 @@ fn the_client_keeps_editing_after_a_restore_and_offers_the_lost_values() {
 
 #[test]
 #[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_offers_the_drafts_that_need_lost_changes() {
+    run("module-following.mjs", "draftsThatNeedLostChanges", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
 fn the_client_withdraws_an_offer_of_values_that_were_only_delayed() {
     run("module-following.mjs", "resetInPartition", &["Ohio", "Texas"]);
 }
