@@ -250,6 +250,12 @@ fn a_request_is_sent_back_or_withdrawn() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_with_interrupted_policy_acts() {
+    tell("chromium", "policy-acts", &["Core"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn a_policy_is_changed_approved_and_reverted() {
     run_fast_tests("change", &["Core", "Denver"]);
 }

@@ -29,9 +29,9 @@ use crate::v1::{
     attempts, backup, bookings, calendars, change_password, changes, compare, conflicts,
     credentials, deliveries, doctor, documents, drafts, duties, erasures, events, faults, feeds,
     hand_over, idempotency, level, login, me, members, merge, offices, passwords, peer_addresses,
-    people, person_erasures, plans, policies, policy_spans, privacy, probes, publish, records,
-    report, retention, rsvp, sign_off, sign_on, split, stream, subscriptions, systems, tickets,
-    timeline, tokens, undo, users,
+    people, person_erasures, plans, policies, policy_edits, policy_spans, privacy, probes, publish,
+    records, report, retention, rsvp, sign_off, sign_on, split, stream, subscriptions, systems,
+    tickets, timeline, tokens, undo, users,
 };
 #[cfg(feature = "add-ons")]
 use crate::{caldav, v1::export, v1::import};
@@ -136,6 +136,8 @@ routes! {
     READER   get    "/v1/policies/{id}/versions/{number}" timeline::{version, VERSION};
     READER   get    "/v1/policies/{id}/review"         timeline::{review, REVIEW};
     READER   get    "/v1/policies/{id}/compare"        compare::{compare, COMPARE};
+    EDITOR   post   "/v1/policies/{id}/save"           policy_edits::{save, SAVE};
+    EDITOR   post   "/v1/policies/{id}/discard"        policy_edits::{discard, DISCARD};
     EDITOR   post   "/v1/policies/{id}/propose"        policies::{propose, PROPOSE};
     APPROVER post   "/v1/policies/{id}/approve"        policies::{approve, APPROVE};
     APPROVER post   "/v1/policies/{id}/reject"         policies::{reject, REJECT};

@@ -48,6 +48,7 @@ pub(crate) mod people;
 pub(crate) mod person_erasures;
 pub(crate) mod plans;
 pub(crate) mod policies;
+pub(crate) mod policy_edits;
 pub(crate) mod policy_spans;
 pub(crate) mod privacy;
 pub(crate) mod probes;

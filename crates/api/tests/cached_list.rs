@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::common::user::User;
 
 /// A single policy is never cached, and only it has these members.
-const UNLISTED: [&str; 3] = ["reasons", "created_by", "collisions"];
+const UNLISTED: [&str; 5] = ["reasons", "created_by", "collisions", "revision", "rights"];
 
 #[track_caller]
 fn assert_lists_agree(users: &[&User<'_>]) {

@@ -221,6 +221,9 @@ fn evidence(tour: &mut Tour) {
     tour.ask("POST /v1/policies/YSP-2025/sign-off", json!({ "note": "Posted at the front desk" }));
     tour.ask("PATCH /v1/events/policy-YSP-2025", json!({ "title": "Youth" }));
     tour.ask("POST /v1/policies/YSP-2025/reject", json!({ "reason": "The title is too vague" }));
+    let save = json!({ "terms": { "title": "Youth sports" }, "then": "propose" });
+    tour.ask("POST /v1/policies/YSP-2025/save", save);
+    tour.ask("POST /v1/policies/YSP-2025/discard", Value::Null);
     tour.get("/v1/report?policy=YSP-2025");
     tour.get("/v1/report/overview");
 }

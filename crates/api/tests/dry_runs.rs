@@ -8,7 +8,7 @@ use crate::common::{agent, json, send};
 const JSON: (&str, &str) = ("content-type", "application/json");
 
 /// The places in which the manual offers a flag.
-const SUPPORTED: [(&str, &str, &str); 30] = [
+const SUPPORTED: [(&str, &str, &str); 32] = [
     ("/v1/publish", "query", "dry_run"),
     ("/v1/events", "query", "dry_run"),
     ("/v1/events/{uid}", "query", "dry_run"),
@@ -16,6 +16,8 @@ const SUPPORTED: [(&str, &str, &str); 30] = [
     ("/v1/bookings", "query", "dry_run"),
     ("/v1/conflicts/{id}/resolve", "query", "dry_run"),
     ("/v1/conflicts/{id}/approve", "query", "dry_run"),
+    ("/v1/policies/{id}/save", "query", "dry_run"),
+    ("/v1/policies/{id}/discard", "query", "dry_run"),
     ("/v1/policies/{id}/propose", "query", "dry_run"),
     ("/v1/policies/{id}/approve", "query", "dry_run"),
     ("/v1/policies/{id}/reject", "query", "dry_run"),

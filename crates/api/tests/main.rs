@@ -37,6 +37,7 @@ mod paging;
 mod partial_terms;
 mod people;
 mod plans;
+mod policy_acts;
 mod policy_meetings;
 mod reasons;
 mod refusals;

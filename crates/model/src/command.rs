@@ -55,6 +55,7 @@ pub use crate::merges::MergedValues;
 pub use crate::network_document::{JoinEntries, NetworkPlan, PlanNetworkDocument};
 pub use crate::plans::*;
 pub use crate::policies::*;
+pub use crate::policy_acts::*;
 pub use crate::read_plan::{
     EndedWork, PLANNED_POLICIES_MAX, PlanPolicyCalendar, PlanRead, PolicyCalendarPlan,
     PolicyOutline, PolicyRange, ReadPlan, ReadScope, SeparateRejection,
@@ -122,7 +123,7 @@ commands! {
 
     /// The event was written, or already had the requested content.
     Written(Written) for Publish(PolicyEvent), Put, Patch, Restore, Cancel, Save, Discard,
-        PutObject, DeleteObject, MoveObject, Respond, EditCalendar, Resolve, EditTerms;
+        PutObject, DeleteObject, MoveObject, Respond, EditCalendar, Resolve, EditTerms, SavePolicy;
     /// Whether the edit was handled. False while the node is catching up, or while a delivery of the event is in
     /// flight, which may change the system's copy.
     TakenOver(bool) for ImportEdit;
@@ -190,7 +191,7 @@ commands! {
 
     /// The policy's current state.
     Policy(PolicyView) for Propose, Approve, Reject, Policy, RetractProposal, Revoke,
-        ApproveChanges, RejectChanges, Reinstate;
+        ApproveChanges, RejectChanges, DiscardChanges, Reinstate;
     /// The entries, and the number of erasures.
     DraftEntries(DraftEntries) for FindDraftEntries;
     /// What was approved.
@@ -389,7 +390,7 @@ impl Command {
         match self {
             // The edited policy may be too large for the proposal or the approval that follows.
             Self::Publish(publication) => fasti_policy::dating::is_proposal(publication),
-            Self::Reinstate(_) | Self::ApproveSide(_) => true,
+            Self::SavePolicy(_) | Self::Reinstate(_) | Self::ApproveSide(_) => true,
             // The actor may not be allowed to write one of several events.
             Self::Resolve(_) | Self::Split(_) => true,
             Self::EditCalendar(edit) => {
@@ -415,6 +416,7 @@ impl Command {
             | Self::Split(_)
             | Self::Book(_)
             | Self::EditTerms(_)
+            | Self::SavePolicy(_)
             | Self::ItemImport(_)
             | Self::Propose(_)
             | Self::Approve(_)

@@ -15,7 +15,7 @@
 //! |---|---|
 //! | Requests in general | [`command`], `request`, `lists`, `schemas` |
 //! | Events | `events`, `history`, `caldav`, `file_import`, `copies` |
-//! | Policies | `policies`, `term_edits`, `stage`, `timeline`, `versions`, `decisions`, `approver_duties`, `status_words` |
+//! | Policies | `policies`, `policy_acts`, `term_edits`, `stage`, `timeline`, `versions`, `decisions`, `approver_duties`, `status_words` |
 //! | Conflicts | `conflicts`, `cards`, `merges` |
 //! | Rooms | `bookings`, `collisions` |
 //! | Reports and proofs | `report`, `report_rules`, `evidence`, `confirmations`, `receipt_proof` |
@@ -51,6 +51,7 @@ mod merges;
 pub mod network_document;
 mod plans;
 mod policies;
+mod policy_acts;
 pub mod policy_index;
 pub mod read_cache;
 pub mod read_plan;
@@ -82,6 +83,7 @@ pub use history::*;
 pub use members::*;
 pub use plans::*;
 pub use policies::*;
+pub use policy_acts::*;
 pub use report::*;
 pub use request::{Act, Right};
 pub use retention::*;

@@ -286,6 +286,15 @@ pub struct DatedPolicy {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "TakeOver")]
     pub take_over: Option<TakeOver>,
+    /// Like `etag`, but it also changes with each proposal and decision. The routes under this policy accept it in `If-Match`.
+    /// Absent in a list of policies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub revision: Option<String>,
+    /// What the caller may do. Absent in a list of policies, and if the request has no user.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "crate::RightsView")]
+    pub rights: Option<crate::RightsView>,
 }
 
 /// Other users' work on a rejected policy. The user who takes it over replaces them as its author, so they can approve it.

@@ -261,7 +261,7 @@ fn policies_in_scope<T>(
     }
 }
 
-/// Only a single public policy gets its reasons, its creator and a take-over, which take further reads of the log.
+/// Only a single public policy gets its reasons, its creator, a take-over and rights, which take further reads of the log.
 fn dated_policy(
     plan: &ReadPlan,
     record: PolicyRecord<'_>,
@@ -278,8 +278,10 @@ fn dated_policy(
     let creator = record.scope.creator(&record.uid);
     let created_by = creator.map(|creator| log.current_name(&creator.first_key()));
     let take_over = views::terms::take_over(&record, &plan.actor);
+    let revision = Some(policies::revision(calendars, record.working()));
+    let rights = views::policies::rights(&record, &plan.actor);
     let dated = views::terms::dated(record, &plan.actor, office, day);
-    DatedPolicy { reasons, created_by, take_over, ..dated }
+    DatedPolicy { reasons, created_by, take_over, revision, rights, ..dated }
 }
 
 fn resolve_terms_request(

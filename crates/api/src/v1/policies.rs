@@ -14,11 +14,12 @@
 mod in_range;
 
 use axum::{Extension, Json};
+use fasti_base::error::Condition;
 use fasti_base::warning::{Warning, WarningListsIfAny};
 use fasti_model::command::{
     Approve, ApproveChanges, DatedPolicy, Outcome, PendingCollisions, PolicyRange, PolicyState,
     PolicyView, Propose, ReadScope, Reason, ReasonOutcome, Reinstate, Reject, RejectChanges,
-    Request, RetractProposal, Revoke,
+    Request, RetractProposal, Revoke, SeenPolicy, WriteOptions,
 };
 use fasti_model::lists::Page;
 use fasti_policy::Effects;
@@ -155,14 +156,14 @@ pub(crate) struct DecidedPolicy {
 
 /// Sends a decision to the core, and returns the policy with the decision's effects. The result's ETag stays that of the
 /// decided version, even if an edit has followed.
-async fn decide(
+pub(super) async fn decide(
     app: &AppState,
     mode: Mode,
     request: impl Request<Answer = PolicyView>,
-    reason: Reason,
+    options: impl Into<WriteOptions>,
 ) -> Result<Json<DecidedPolicy>, Problem> {
     let Outcome { answer: view, effects, mut warnings, reason, .. } =
-        mode.write(app, request, reason.into()).await?;
+        mode.write(app, request, options.into()).await?;
     warnings.extend(reason.and_then(ReasonOutcome::warning));
 
     let mut policy = dated(app, view.policy.clone()).await?;
@@ -170,6 +171,12 @@ async fn decide(
         policy.policy = view;
     }
     Ok(Json(DecidedPolicy { policy, effects, warnings, dry_run: mode.dry_run }))
+}
+
+/// The options of a request that has no precondition of its own.
+fn conditional(policy: &str, condition: Condition, reason: Reason) -> WriteOptions {
+    let seen = Some(SeenPolicy { policy: policy.to_owned(), condition });
+    WriteOptions { reason, seen, ..WriteOptions::default() }
 }
 
 pub(crate) const READ: Doc =
@@ -289,9 +296,11 @@ pub(crate) async fn retract(
     app: AppState,
     Explained(mode, reason): Explained,
     Id(policy): Id,
+    Precondition(condition): Precondition,
 ) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
     let done = mode.did(format!("retracted the proposal of policy {policy:?}"));
-    Ok((done, decide(&app, mode, RetractProposal { policy }, reason).await?))
+    let options = conditional(&policy, condition, reason);
+    Ok((done, decide(&app, mode, RetractProposal { policy }, options).await?))
 }
 
 pub(crate) const REINSTATE: Doc =
@@ -304,9 +313,11 @@ pub(crate) async fn reinstate(
     app: AppState,
     Explained(mode, reason): Explained,
     Id(policy): Id,
+    Precondition(condition): Precondition,
 ) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
     let done = mode.did(format!("reinstated the ended work on policy {policy:?}"));
-    Ok((done, decide(&app, mode, Reinstate { policy }, reason).await?))
+    let options = conditional(&policy, condition, reason);
+    Ok((done, decide(&app, mode, Reinstate { policy }, options).await?))
 }
 
 pub(crate) const REVOKE: Doc = Doc::new("revokePolicy", "Revoke a policy from today on")
@@ -318,7 +329,9 @@ pub(crate) async fn revoke(
     app: AppState,
     Explained(mode, reason): Explained,
     Id(policy): Id,
+    Precondition(condition): Precondition,
 ) -> Result<(Extension<Did>, Json<DecidedPolicy>), Problem> {
     let done = mode.did(format!("revoked policy {policy:?}"));
-    Ok((done, decide(&app, mode, Revoke { policy }, reason).await?))
+    let options = conditional(&policy, condition, reason);
+    Ok((done, decide(&app, mode, Revoke { policy }, options).await?))
 }

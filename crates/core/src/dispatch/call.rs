@@ -21,6 +21,7 @@ use fasti_model::command::{
     ReasonOutcome, ReleaseKey, Reply, Task, Work, WriteOptions,
 };
 use fasti_query::views;
+use fasti_write::handlers::policies::approvals;
 use fasti_write::reason::PendingReason;
 use fasti_write::watch::Watch;
 
@@ -118,7 +119,7 @@ impl Dispatcher<'_> {
     /// For example, a sender repeats a CloudEvent under a new `Idempotency-Key`. The event's own key has the result, and the new
     /// key is recorded with it.
     fn run_once(&mut self, actor: &Actor, task: Task) -> Reply {
-        let WriteOptions { key, event_key, reason, .. } = task.options;
+        let WriteOptions { key, event_key, reason, seen, .. } = task.options;
 
         let mut new_keys = Vec::new();
         let mut replayed = None;
@@ -133,7 +134,12 @@ impl Dispatcher<'_> {
 
         let mut answer = match replayed {
             Some(answer) => answer,
-            None => self.run_with_reason(actor, task.command, reason)?,
+            None => {
+                if let Some(seen) = &seen {
+                    approvals::check_seen(&self.transaction(actor), seen)?;
+                }
+                self.run_with_reason(actor, task.command, reason)?
+            }
         };
 
         // The caller's key comes last, so that its record has the warning about a reused event ID.

@@ -4,16 +4,16 @@ use fasti_base::actor::Actor;
 use fasti_model::FindDraftEntries;
 use fasti_model::approver_duties::{IsDeadlocked, MayApprove, RetractedBy};
 use fasti_model::command::{
-    AnswerRequests, Approve, ApproveChanges, AwaitsApproval, EditPolicySettings, EditTerms,
-    Handled, Handler, Policy, PolicySettings, Propose, Reinstate, Reject, RejectChanges,
-    RetractProposal, RetractSignOff, Revoke, SignOff,
+    AnswerRequests, Approve, ApproveChanges, AwaitsApproval, DiscardChanges, EditPolicySettings,
+    EditTerms, Handled, Handler, Policy, PolicySettings, Propose, Reinstate, Reject, RejectChanges,
+    RetractProposal, RetractSignOff, Revoke, SavePolicy, SignOff,
 };
 use fasti_outbox::skipped;
 use fasti_policy::PolicyEvent;
 use fasti_query::views;
 use fasti_replication::bodies::approval::FourEyes;
 use fasti_state::rules;
-use fasti_write::handlers::policies::{approvals, reinstate, settings, sign_off};
+use fasti_write::handlers::policies::{approvals, discard, reinstate, save, settings, sign_off};
 use fasti_write::handlers::publications::drafts;
 use fasti_write::transaction::Transaction;
 
@@ -30,6 +30,21 @@ impl Handler<PolicyEvent> for Dispatcher<'_> {
 
         written.warnings.extend(skipped::warning(self.step_context(), self.outbox, &written.uid));
         Ok(written)
+    }
+}
+
+impl Handler<SavePolicy> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: SavePolicy) -> Handled<SavePolicy> {
+        let mut written = save::save(&mut self.transaction(actor), request)?;
+        written.warnings.extend(skipped::warning(self.step_context(), self.outbox, &written.uid));
+        Ok(written)
+    }
+}
+
+impl Handler<DiscardChanges> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: DiscardChanges) -> Handled<DiscardChanges> {
+        discard::discard(&mut self.transaction(actor), &request)?;
+        views::policies::one(self.state(), actor, &request.policy)
     }
 }
 

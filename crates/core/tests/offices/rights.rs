@@ -137,6 +137,21 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         Erase { uids: BTreeSet::from(["a".into()]), keep: false }.into(),
         Propose { policy: policy.clone(), condition: condition.clone() }.into(),
         Approve { policy, supersedes: Vec::new(), condition }.into(),
+        fasti_model::command::SavePolicy {
+            policy: none(),
+            kind: None,
+            terms: None,
+            patch: None,
+            next: fasti_model::command::AfterSave::Nothing,
+            condition: Condition::Always,
+        }
+        .into(),
+        fasti_model::command::DiscardChanges {
+            policy: none(),
+            all: false,
+            condition: Condition::Always,
+        }
+        .into(),
         RetractProposal { policy: none() }.into(),
         fasti_model::command::Reinstate { policy: none() }.into(),
         Revoke { policy: none() }.into(),

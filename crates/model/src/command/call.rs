@@ -58,6 +58,8 @@ pub struct WriteOptions {
     /// Accepts the effects for which the write would otherwise fail with
     /// [`NeedsConfirmation`](fasti_base::error::CommandError::NeedsConfirmation).
     pub confirm: bool,
+    /// A precondition on a policy, for a request that has none of its own.
+    pub seen: Option<crate::SeenPolicy>,
 }
 
 impl Call {

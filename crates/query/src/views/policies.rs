@@ -12,14 +12,15 @@ use fasti_base::person::PersonRole;
 use fasti_events::parsed::Event;
 use fasti_events::policy_terms::Policy;
 use fasti_model::read_cache::{Openings, Review};
-use fasti_model::{Act, EventView, PolicyState, PolicyView};
+use fasti_model::{Act, EventView, MissingRole, PolicyState, PolicyView, RightsView};
 use fasti_policy::duties::may_sign;
+use fasti_replication::statement::Role;
 use fasti_state::State;
 use fasti_state::calendars::working_copy::WorkingCopy;
 use fasti_state::present::{Access, Outlet, present};
 use fasti_state::rules::adoption::Scope;
 use fasti_state::rules::conflicts::{outdated, rejected};
-use fasti_state::rules::record::PolicyRecord;
+use fasti_state::rules::record::{PolicyRecord, own_changes};
 use fasti_state::rules::{four_eyes, meetings, permissions, policies};
 
 /// The policy with this ID, if the actor may see it.
@@ -116,6 +117,43 @@ pub fn actions(
         (Act::SignOff, is_editor && openings.can_be_signed_off),
     ];
     Some(actions.into_iter().filter_map(|(act, is_allowed)| is_allowed.then_some(act)).collect())
+}
+
+/// What an actor may do beyond their [`actions`], which takes further reads of the log. `None` for the node itself.
+pub fn rights(record: &PolicyRecord<'_>, actor: &Actor) -> Option<RightsView> {
+    if actor.is_node() {
+        return None;
+    }
+    let state = record.scope.state;
+    let is_editor = state.log.may_write() && actor.has_role(PersonRole::Editor);
+    let is_approver = permissions::may_approve(state.log, actor);
+
+    let missing_role = match (is_approver, state.log.has_role(Role::Approver)) {
+        (true, _) => None,
+        (false, true) => Some(MissingRole::User),
+        (false, false) => Some(MissingRole::Office),
+    };
+    let own = if is_editor { own_changes::of(record, actor) } else { Vec::new() };
+    Some(RightsView {
+        missing_role,
+        retract: is_editor && permissions::withdraws_as_proposer(state, actor, &record.uid),
+        revoke: is_approver && !record.lifecycle.is_refused(),
+        approvable_changes: if is_approver { approvable(record, actor) } else { Vec::new() },
+        own_changes: own.iter().map(|own| own.change.name.clone()).collect(),
+        _non_exhaustive: (),
+    })
+}
+
+/// The names of the pending changes of which an approver is no author.
+fn approvable(record: &PolicyRecord<'_>, actor: &Actor) -> Vec<String> {
+    let passes_whole = four_eyes::check(record, actor, None).is_ok();
+    let mut names = Vec::new();
+    for change in &record.pending().changes {
+        if passes_whole || four_eyes::check(record, actor, Some(&[change])).is_ok() {
+            names.push(change.name.clone());
+        }
+    }
+    names
 }
 
 /// The obstacles to an approval: conflicts that block it, and the authors, who may not approve their own change under the

@@ -99,6 +99,8 @@ pub fn dated(
         created_by: None,
         retracted_by,
         take_over: None,
+        revision: None,
+        rights: None,
     }
 }
 

@@ -124,6 +124,13 @@ pub fn stored_after(calendars: &CalendarState, after: &str, limit: usize) -> Vec
     uids
 }
 
+/// A tag that changes with the working copy, and with each proposal and decision. An approval leaves the ETag as it is.
+pub fn revision(calendars: &CalendarState, copy: &WorkingCopy) -> String {
+    let policy = calendars.approvals().policy(&copy.uid);
+    let statements = policy.map_or(0, |policy| policy.accepted.len());
+    format!("{}r{statements}", copy.etag)
+}
+
 /// Whether any accepted proposal or decision is about the event.
 pub fn has_approvals(calendars: &CalendarState, uid: &str) -> bool {
     calendars.approvals().policy(uid).is_some_and(|policy| !policy.accepted.is_empty())

@@ -15,6 +15,7 @@ mod audience;
 pub(crate) mod discards;
 pub mod endings;
 mod erasure;
+pub mod own_changes;
 pub mod pending;
 pub mod recent;
 mod refusals;

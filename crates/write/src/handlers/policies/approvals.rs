@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::policy_terms::Policy;
-use fasti_model::{Approve, PolicyStage};
+use fasti_model::{Approve, PolicyStage, SeenPolicy};
 use fasti_policy::fields::REVIEW;
 use fasti_policy::marks;
 use fasti_policy::selection::{combine, covers, key_of};
@@ -214,13 +214,7 @@ pub fn reject(
     let WorkingCopy { uid, event, .. } = find_public(tx, id, condition)?;
     let record = tx.policy(&uid);
     let selected = only.map(|names| selection::resolve(&record, names)).transpose()?;
-    let policy = record.view();
-    if !policy.can_be_rejected() {
-        return Err(CommandError::NotAllowed(format!(
-            "policy {:?} has no proposal or pending change to reject",
-            policy.policy
-        )));
-    }
+    check_rejectable(&record)?;
     let Rejection { content, restored } =
         Rejection::of(&record, event.object(), selected.as_deref())?;
 
@@ -228,19 +222,47 @@ pub fn reject(
     if content.len() + uid.len() + reason.len() + ENTRY_OVERHEAD > tx.log().capacity().bytes {
         return Err(CommandError::NotAllowed(format!(
             "the change to policy {:?} is too large to record in a rejection; restore the approved version in the conflict list",
-            policy.policy
+            record.view().policy
         )));
     }
 
-    // Unlike other edits, the revert does not propose the changes that remain.
-    if let Some(restored) = restored
-        && let Interpretation::Edit(edit) =
-            tx.interpret(&uid, Change::Revert(restored), &Condition::Always)?
-    {
-        let (_, effect) = carry::commit(tx, *edit)?;
-        claims::follow_edit(tx, &uid, effect.before.as_ref(), &effect.after)?;
+    if let Some(restored) = restored {
+        revert(tx, &uid, restored)?;
     }
     tx.append(Approval::Reject(Reject { uid, content, reason })).map(drop)
+}
+
+pub(super) fn check_rejectable(record: &PolicyRecord<'_>) -> Result<(), CommandError> {
+    let policy = record.view();
+    if policy.can_be_rejected() {
+        return Ok(());
+    }
+    Err(CommandError::NotAllowed(format!(
+        "policy {:?} has no proposal or pending change to reject",
+        policy.policy
+    )))
+}
+
+/// Takes changes out of the working copy. Unlike other edits, this does not propose the changes that remain.
+pub(super) fn revert(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    restored: Object,
+) -> Result<(), CommandError> {
+    let interpretation = tx.interpret(uid, Change::Revert(restored), &Condition::Always)?;
+    let Interpretation::Edit(edit) = interpretation else { return Ok(()) };
+    let (_, effect) = carry::commit(tx, *edit)?;
+    claims::follow_edit(tx, uid, effect.before.as_ref(), &effect.after)
+}
+
+/// Prepares a working copy that still has some of its pending changes for [`revert`].
+pub(super) fn keep_pending(record: &PolicyRecord<'_>, mut rest: Object) -> Object {
+    remove_derived(&mut rest);
+    // As a published edit, the revert could change the published terms of a partly reverted amendment.
+    if record.lifecycle.was_only_published() {
+        rest[Policy::FIELD][REVIEW.name] = marks::PROPOSAL.into();
+    }
+    rest
 }
 
 /// The two versions that a rejection writes.
@@ -266,12 +288,7 @@ impl Rejection {
         };
 
         // `combine` takes the selected parts from its second argument, and all others from its first.
-        let mut rest = combine(working, adopted, &keys)?;
-        remove_derived(&mut rest);
-        // As a published edit, the revert could change the published terms of a partly rejected amendment.
-        if record.lifecycle.was_only_published() {
-            rest[Policy::FIELD][REVIEW.name] = marks::PROPOSAL.into();
-        }
+        let rest = keep_pending(record, combine(working, adopted, &keys)?);
         let rejected = combine(adopted, working, &keys)?;
         Ok(Self { content: content(&rejected), restored: Some(rest) })
     }
@@ -300,15 +317,32 @@ pub(crate) fn approve_again(
     sign(tx, uid, policy.event.into_object(), BTreeSet::new(), before)
 }
 
+/// Refuses a request if the policy is not as its author saw it.
+pub fn check_seen(tx: &Transaction<'_>, seen: &SeenPolicy) -> Result<(), CommandError> {
+    check_tag(tx, &seen.condition, &policies::find(tx.state(), &seen.policy)?)
+}
+
+/// A condition on a policy can name its ETag or its revision.
+fn check_tag(
+    tx: &Transaction<'_>,
+    condition: &Condition,
+    policy: &WorkingCopy,
+) -> Result<(), CommandError> {
+    if condition.holds(Some(&policies::revision(tx.calendars(), policy))) {
+        return Ok(());
+    }
+    check_condition(condition, Some(policy))
+}
+
 /// The working copy of a policy that can be decided on, if it meets the request's condition.
-fn find_public(
+pub(super) fn find_public(
     tx: &Transaction<'_>,
     id: &str,
     condition: &Condition,
 ) -> Result<WorkingCopy, CommandError> {
     let policy = policies::find(tx.state(), id)?;
     check_not_part(tx.state(), &policy.uid)?;
-    check_condition(condition, Some(&policy))?;
+    check_tag(tx, condition, &policy)?;
     check_public(tx.state(), &policy.uid)?;
     Ok(policy)
 }
