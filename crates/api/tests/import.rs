@@ -69,7 +69,21 @@ pub(crate) fn upload(node: &TestNode, route: &str, file: &[u8]) -> Got {
     let text = response.body_mut().read_to_string().unwrap();
     let got = Got { status: response.status().as_u16(), headers: response.headers().clone(), text };
     description::check("POST", &path, &got);
+    if got.status == 200 {
+        assert_readable_without_options(&got.json());
+    }
     got
+}
+
+/// The web UI has no command line, so a message that names an option has a code for its remedy, or names its field.
+fn assert_readable_without_options(report: &Value) {
+    for list in ["problems", "warnings", "unconfirmed"] {
+        for message in report[list].as_array().into_iter().flatten() {
+            let shown = message["advice"]["cause"].as_str().or(message["reason"].as_str());
+            let is_replaced = message["path"] == "ID" || message["path"] == "owner";
+            assert!(is_replaced || !shown.unwrap().contains(" --"), "{message}");
+        }
+    }
 }
 
 /// Imports a file, after checking that a dry run changes nothing and predicts the result.

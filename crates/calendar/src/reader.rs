@@ -1,7 +1,10 @@
 //! Reads an iCalendar file or feed, and collects errors and warnings for the user.
 
+mod advice;
+
 use serde_json::Value;
 
+pub use self::advice::{Advice, Remedy};
 use crate::diagnostics::diagnose;
 use crate::encoding::{Decoded, Guess};
 use crate::ical::{self, Entry, ReadOptions};
@@ -21,17 +24,27 @@ pub struct Finding {
     /// True for an error: data was skipped or has no effect. False for a warning: the user should check how the data
     /// was interpreted.
     pub is_error: bool,
+    /// Present if the message recommends command-line options.
+    pub advice: Option<Box<Advice>>,
 }
 
 impl Finding {
     /// Creates an error about data that was skipped or has no effect.
     pub fn error(line: usize, message: impl Into<String>) -> Self {
-        Self { line, title: None, message: message.into(), is_error: true }
+        Self { line, title: None, message: message.into(), is_error: true, advice: None }
     }
 
     /// Creates a warning about data that was read but needs checking.
     pub fn warning(line: usize, message: impl Into<String>) -> Self {
         Self { is_error: false, ..Self::error(line, message) }
+    }
+
+    /// Adds a remedy. `options` says it in the words of the command line, and ends the message.
+    #[must_use]
+    pub fn advising(self, remedy: Remedy, options: &str) -> Self {
+        let message = format!("{}; {options}", self.message);
+        let advice = Advice { remedy, cause: self.message };
+        Self { message, advice: Some(Box::new(advice)), ..self }
     }
 }
 

@@ -1,6 +1,7 @@
 //! The reasons for refusing a file as a whole.
 
 use fasti_calendar::encoding::EncodingError;
+use fasti_calendar::reader::Finding;
 
 use crate::reading::{SheetReading, typed_name};
 
@@ -26,18 +27,18 @@ pub enum Error {
     #[error("unrecognized file; expected {0}")]
     NoHeader(&'static str),
     /// A required column was not recognized, or two columns could have the same meaning.
-    #[error("{problem}; the columns are {}", column_list(.sheets))]
+    #[error("{}; the columns are {}", .problem.message, column_list(.sheets))]
     Columns {
         /// The missing or ambiguous columns.
-        problem: String,
+        problem: Box<Finding>,
         /// The columns that were found.
         sheets: Vec<SheetReading>,
     },
     /// The file may continue another source, or may not belong to its own.
-    #[error("nothing was imported: {problem}")]
+    #[error("nothing was imported: {}", .problem.message)]
     Unsure {
         /// The doubt, and the flags that settle it.
-        problem: String,
+        problem: Box<Finding>,
         /// The columns that were found.
         sheets: Vec<SheetReading>,
     },

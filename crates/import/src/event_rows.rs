@@ -8,7 +8,7 @@ mod times;
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::ical::{NO_UID, fingerprint};
-use fasti_calendar::reader::Finding;
+use fasti_calendar::reader::{Finding, Remedy};
 use fasti_calendar::{Object, Zone};
 use serde_json::{Value, json};
 
@@ -200,10 +200,12 @@ impl<'a> EventRowReader<'a> {
                 _ if !is_read => return Err(cell.unread(STATUS)),
                 Some(status) => statuses.push(status),
                 None => {
-                    let error = cell.error(&format!(
-                        "is not a clear status; choose with --status \"{}=confirmed\", tentative, canceled or skip",
+                    let options = format!(
+                        "choose with --status \"{}=confirmed\", tentative, canceled or skip",
                         cell.text
-                    ));
+                    );
+                    let error =
+                        cell.error("is not a clear status").advising(Remedy::Status, &options);
                     return Err(error.asking_for(Choice::Status(cell.text.into())));
                 }
             }
@@ -286,8 +288,8 @@ fn repetition(row: Row<'_>, first: Row<'_>) -> Finding {
     if is_intended {
         return Finding::warning(row.number(), reason);
     }
-    let remedy = "if it is another event, add --column NAME=categories or NAME=description; otherwise add --column NAME=skip";
-    Finding::error(row.number(), format!("{reason}; {remedy}"))
+    let options = "if it is another event, add --column NAME=categories or NAME=description; otherwise add --column NAME=skip";
+    Finding::error(row.number(), reason).advising(Remedy::Column, options)
 }
 
 /// The cells that are not imported, and that only one of two rows has.

@@ -49,7 +49,7 @@ pub use item::{Item, Subject};
 pub use mapping::{Mapping, OtherSource};
 pub use options::Options;
 pub use reading::{ColumnReading, SheetReading, typed_name};
-pub use report::{Continued, Message, Report};
+pub use report::{Continued, Message, MessageAdvice, Report};
 pub use status::Status;
 pub use summary::Summary;
 pub use workbook::policy_workbook;

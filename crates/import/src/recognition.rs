@@ -12,6 +12,8 @@ mod choices;
 
 use std::cmp::Reverse;
 
+use fasti_calendar::reader::{Advice, Finding, Remedy};
+
 use self::choices::open_choices;
 use crate::earlier_row::EarlierRow;
 use crate::error::Error;
@@ -37,7 +39,7 @@ pub(crate) struct Recognition {
     continues: Option<Continued>,
     /// Higher than that of every other source. See [`Mapping::sequence`].
     sequence: u64,
-    warnings: Vec<String>,
+    warnings: Vec<Finding>,
 }
 
 /// Another source, of which the file has a row or at least half of the columns.
@@ -70,7 +72,10 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
 
     let mut survey = Survey::take(bytes, &found.options, found.options.remembered.clone());
     if let Err(problem) = found.check(bytes, &survey, &sample, &others) {
-        return Err(Error::Unsure { problem, sheets: std::mem::take(&mut survey.summary.sheets) });
+        return Err(Error::Unsure {
+            problem: Box::new(problem),
+            sheets: std::mem::take(&mut survey.summary.sheets),
+        });
     }
     found.warn_of_uncanceled_rows(&survey, &others);
 
@@ -110,7 +115,9 @@ impl Recognition {
         summary.mapping.sequence = Some(self.sequence);
         summary.continues = self.continues;
         summary.is_same_list = self.options.is_same_list;
-        summary.messages.extend(self.warnings.into_iter().map(Message::about_file));
+        summary
+            .messages
+            .extend(self.warnings.into_iter().map(|warning| Message::new(None, warning)));
     }
 
     /// Compares the file with its own source's `sample`, and with the other sources. The error is a doubt for the user.
@@ -120,7 +127,7 @@ impl Recognition {
         survey: &Survey,
         sample: &[String],
         others: &[Mapping],
-    ) -> Result<(), String> {
+    ) -> Result<(), Finding> {
         let is_certain = self.check_own(survey, sample)?;
         if survey.summary.is_export {
             return Ok(());
@@ -142,12 +149,14 @@ impl Recognition {
         if self.options.cancels_missing && may_miss_rows {
             let SourceWords { name, flag } =
                 describe(lender.and_then(|lender| lender.name.as_ref()));
-            self.warnings.push(format!("no row of {name} is canceled, because this file has another name; to cancel its missing rows, add {flag}"));
+            let cause = format!("no row of {name} is canceled, because this file has another name");
+            let options = format!("to cancel its missing rows, add {flag}");
+            self.warnings.push(Finding::warning(0, cause).advising(Remedy::Source, &options));
         }
     }
 
     /// Compares the file with the source of its name. Returns whether it continues that one for certain.
-    fn check_own(&mut self, survey: &Survey, sample: &[String]) -> Result<bool, String> {
+    fn check_own(&mut self, survey: &Survey, sample: &[String]) -> Result<bool, Finding> {
         let Options { earlier_rows, remembered, mapping, is_same_list, overwrites, .. } =
             &self.options;
         // The file belongs to the list of a row that it shares. Otherwise it starts the next list, unless the user says that it
@@ -169,9 +178,11 @@ impl Recognition {
         if is_table && reuses_ids && !is_same_list && !overwrites {
             let is_policies = self.options.subject == Subject::Policies;
             let prefix_flag = if is_policies { " and --id-prefix TEXT" } else { "" };
-            return Err(format!(
-                "the file reuses the IDs of its source's earlier rows for other titles; if it is another list, add --source NAME{prefix_flag}; if it replaces those rows, add --same-list"
-            ));
+            let cause = "the file reuses the IDs of its source's earlier rows for other titles";
+            let options = format!(
+                "if it is another list, add --source NAME{prefix_flag}; if it replaces those rows, add --same-list"
+            );
+            return Err(Finding::error(0, cause).advising(Remedy::SameList, &options));
         }
 
         if !is_table || shared.is_some() {
@@ -182,12 +193,12 @@ impl Recognition {
         let is_lost = |name: &&String| {
             !survey.summary.names.contains(&name_key(name)) && mapping.column(name).is_none()
         };
-        match remembered.columns.keys().find(is_lost) {
-            Some(name) => Err(format!(
-                "the file shares no row with the source of its name, and lacks that source's column {name:?}; if it is another list, add --source NAME; otherwise add --same-list"
-            )),
-            None => Ok(false),
-        }
+        let Some(name) = remembered.columns.keys().find(is_lost) else { return Ok(false) };
+        let cause = format!(
+            "the file shares no row with the source of its name, and lacks that source's column {name:?}"
+        );
+        let options = "if it is another list, add --source NAME; otherwise add --same-list";
+        Err(Finding::error(0, cause).advising(Remedy::SameList, options))
     }
 
     /// Borrows the choices of a source that the file continues, and stops at those of one that it may continue. `is_certain` is the
@@ -198,7 +209,7 @@ impl Recognition {
         survey: &Survey,
         others: &[Mapping],
         is_certain: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), Finding> {
         // A file that continues its own source can still have a column that another edition keeps private.
         let matters = |other: &&Mapping| {
             let open = || open_choices(other, true, &self.options, &survey.summary);
@@ -242,7 +253,7 @@ impl Recognition {
         candidates: &[Candidate],
         survey: &Survey,
         is_certain: bool,
-    ) -> Result<(), String> {
+    ) -> Result<(), Finding> {
         let mut doubt = None;
         for Candidate { mapping, has_all_columns, overlap } in candidates {
             let SourceWords { name, flag: source_flag } = describe(mapping.name.as_ref());
@@ -251,11 +262,19 @@ impl Recognition {
             open.retain(|choice| choice.is_private || !is_certain);
 
             let flags = Vec::from_iter(open.iter().map(|choice| &*choice.flag)).join(" ");
-            let problem = format!(
+            let message = format!(
                 "the file may continue {name}, whose choices would mean {flags}; if it does, add {source_flag}; if it is another list, add those flags or your own choices (such as --column NAME=auto or --sheet NAME)"
             );
+            let subjects: Vec<&str> = open.iter().map(|choice| &*choice.subject).collect();
+            let cause = format!(
+                "the file may continue {name}, which has another choice for {}",
+                subjects.join(", ")
+            );
+            let advice = Some(Box::new(Advice { remedy: Remedy::Source, cause }));
+            let problem = Finding { advice, ..Finding::warning(0, message) };
+
             if open.iter().any(|choice| choice.is_private || overlap.shared > 0) {
-                return Err(problem);
+                return Err(Finding { is_error: true, ..problem });
             }
             if doubt.is_none() && !open.is_empty() && *has_all_columns {
                 doubt = Some(problem);
@@ -266,7 +285,7 @@ impl Recognition {
     }
 
     /// Stops a list of policies that would overwrite another source's policies with the same IDs.
-    fn check_clashes(&self, survey: &Survey, others: &[Mapping]) -> Result<(), String> {
+    fn check_clashes(&self, survey: &Survey, others: &[Mapping]) -> Result<(), Finding> {
         if self.options.subject != Subject::Policies || self.options.overwrites {
             return Ok(());
         }
@@ -277,9 +296,10 @@ impl Recognition {
         };
         let Some(other) = others.iter().find(clashes) else { return Ok(()) };
         let name = describe(other.name.as_ref()).name;
-        Err(format!(
-            "{name} uses the same IDs for other policies; keep both lists with --id-prefix TEXT, or replace those policies with --overwrite"
-        ))
+        let cause = format!("{name} uses the same IDs for other policies");
+        let options =
+            "keep both lists with --id-prefix TEXT, or replace those policies with --overwrite";
+        Err(Finding::error(0, cause).advising(Remedy::IdPrefix, options))
     }
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use fasti_base::warning::{Warning, WarningKind};
-use fasti_calendar::reader::{FINDINGS_MAX, Finding};
+use fasti_calendar::reader::{Advice, FINDINGS_MAX, Finding, Remedy};
 use fasti_policy::Effects;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -101,9 +101,37 @@ pub struct Message {
     /// For a problem: the invalid field, if the node names one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
+    /// Present if `reason` recommends command-line options.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub advice: Option<MessageAdvice>,
     /// Whether it belongs among the problems.
     #[serde(skip)]
     pub is_error: bool,
+}
+
+/// A message's problem and remedy, for a program that has its own controls.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "ImportAdvice")]
+pub struct MessageAdvice {
+    /// The message without its remedy.
+    pub cause: String,
+    /// The choice that settles it: `column`, `forget_column`, `status`, `ignore_status`, `hidden`, `sheet`, `same_list`, `source`,
+    /// `id_prefix`, `overwrite`, `calendar`, `amend` or `reinstate`.
+    pub remedy: String,
+    /// For `forget_column`: the column's name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub column: Option<String>,
+}
+
+impl From<Advice> for MessageAdvice {
+    fn from(Advice { remedy, cause }: Advice) -> Self {
+        let code = remedy.code().to_owned();
+        let column = match remedy {
+            Remedy::ForgetColumn(name) => Some(name),
+            _ => None,
+        };
+        Self { cause, remedy: code, column }
+    }
 }
 
 impl Message {
@@ -113,11 +141,12 @@ impl Message {
     }
 
     pub(crate) fn about_file(reason: String) -> Self {
-        Self { source: None, line: 0, item: None, reason, code: None, path: None, is_error: false }
+        Self::new(None, Finding::warning(0, reason))
     }
 
-    pub(crate) fn new(source: Option<&str>, finding: Finding) -> Self {
-        let Finding { line, title, message, is_error } = finding;
+    /// `source` names the sheet, or the file in an archive.
+    pub fn new(source: Option<&str>, finding: Finding) -> Self {
+        let Finding { line, title, message, is_error, advice } = finding;
         Self {
             source: source.map(str::to_owned),
             line,
@@ -125,6 +154,7 @@ impl Message {
             reason: message,
             code: None,
             path: None,
+            advice: advice.map(|advice| (*advice).into()),
             is_error,
         }
     }
@@ -224,10 +254,12 @@ impl Report {
         let count = count - self.problems.len();
         if count > 0 {
             let reason = format!(
-                "no column was recognized as start_date, which new policies need ({count} rows); the columns are {}; assign it with --column NAME=start_date",
+                "no column was recognized as start_date, which new policies need ({count} rows); the columns are {}",
                 column_list(&sheets)
             );
-            self.problems.insert(0, Message { is_error: true, ..Message::about_file(reason) });
+            let error = Finding::error(0, reason)
+                .advising(Remedy::Column, "assign it with --column NAME=start_date");
+            self.problems.insert(0, Message::new(None, error));
         }
     }
 }

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::ical::fingerprint;
-use fasti_calendar::reader::Finding;
+use fasti_calendar::reader::{Finding, Remedy};
 
 use crate::item::Subject;
 use crate::mapping::{Mapping, REPEALED, SKIP, STATUS, TEXT, is_same_name, name_key};
@@ -74,11 +74,13 @@ impl<'a> Revision<'a> {
             let is_published_as_text = is_payload || FREE_TEXT.contains(&column.meaning);
             if skips && is_published_as_text && !known.contains(&key(label)) {
                 let reason = format!(
-                    "column {} is not imported, because it is new and this source skips columns; set it to {} or skip with --column",
-                    column.label(),
-                    column.meaning
+                    "column {} is not imported, because it is new and this source skips columns",
+                    column.label()
                 );
-                findings.push(Finding::warning(table.header_row, reason));
+                let options = format!("set it to {} or skip with --column", column.meaning);
+                findings.push(
+                    Finding::warning(table.header_row, reason).advising(Remedy::Column, &options),
+                );
                 self.withheld_columns.push(column.name.clone());
                 table.skip(position);
             }
@@ -98,10 +100,15 @@ impl<'a> Revision<'a> {
             };
             if self.options.subject == Subject::Policies && columns.iter().any(is_skipped) {
                 let reason = format!(
-                    "the column {label:?} is no longer imported, but its values stay published; to remove them, empty its cells and import once with --column \"{label}={}\"",
+                    "the column {label:?} is no longer imported, but its values stay published"
+                );
+                let options = format!(
+                    "to remove them, empty its cells and import once with --column \"{label}={}\"",
                     typed_name(meaning)
                 );
-                findings.push(Finding::warning(table.header_row, reason));
+                findings.push(
+                    Finding::warning(table.header_row, reason).advising(Remedy::Column, &options),
+                );
             }
 
             let is_replaced = meaning != TEXT && table.column(meaning).is_some();
@@ -174,10 +181,11 @@ fn skipped_by_position(
     }
 
     let reason = format!(
-        "column {} is not imported, because an earlier import skipped the column at this position; set {letter} to a field or skip with --column",
+        "column {} is not imported, because an earlier import skipped the column at this position",
         column.label()
     );
-    Some(Finding::warning(table.header_row, reason))
+    let options = format!("set {letter} to a field or skip with --column");
+    Some(Finding::warning(table.header_row, reason).advising(Remedy::Column, &options))
 }
 
 /// Reports a column that is gone. It is an error if importing without it could disclose, duplicate or misdate items.
@@ -185,12 +193,12 @@ fn lost_column(row: usize, label: &str, meaning: &str) -> Finding {
     let field = typed_name(meaning);
     let lost = format!("the column {label:?}, which the last import read as {field}, is gone");
     if NEVER_HIDDEN.contains(&meaning) {
-        let reason = format!(
-            "{lost}; assign another, or import without it by adding --column \"{label}=auto\""
-        );
-        Finding::error(row, reason)
+        let options =
+            format!("assign another, or import without it by adding --column \"{label}=auto\"");
+        Finding::error(row, lost).advising(Remedy::ForgetColumn(label.to_owned()), &options)
     } else {
-        Finding::warning(row, format!("{lost}; if it was renamed, add --column NAME={field}"))
+        let options = format!("if it was renamed, add --column NAME={field}");
+        Finding::warning(row, lost).advising(Remedy::Column, &options)
     }
 }
 

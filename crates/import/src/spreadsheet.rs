@@ -10,7 +10,7 @@
 mod choices;
 mod rows;
 
-use fasti_calendar::reader::{self, Finding};
+use fasti_calendar::reader::{self, Finding, Remedy};
 
 use self::choices::{choose_all_but_columns, choose_columns};
 use self::rows::RowReader;
@@ -28,7 +28,8 @@ use crate::table::sheet::Sheet;
 use crate::table::{Table, header};
 use crate::{event_rows, policy_rows};
 
-const NEW_SHEET: &str = "it is new, and earlier imports skip sheets; use --skip-sheet, or name all sheets to read with --sheet";
+const NEW_SHEET: &str = "it is new, and earlier imports skip sheets";
+const CHOOSE_SHEET: &str = "use --skip-sheet, or name all sheets to read with --sheet";
 
 /// A file whose sheets are being prepared for reading.
 struct Spreadsheet<'a> {
@@ -44,7 +45,7 @@ struct Spreadsheet<'a> {
     /// In the same order.
     readings: Vec<SheetReading>,
     /// A problem with the columns that stops the import.
-    problem: Option<String>,
+    problem: Option<Finding>,
 }
 
 pub(crate) fn read(
@@ -88,8 +89,9 @@ pub(crate) fn read(
 
     choose_columns(&mut file.mapping, &file.readings, layout, options, output)?;
     revision.save(&mut file.mapping);
-    if let Some(problem) = file.all_skipped().or(file.problem.take()) {
-        return Err(Error::Columns { problem, sheets: file.readings });
+    let all_skipped = file.all_skipped().map(|reasons| Finding::error(0, reasons));
+    if let Some(problem) = all_skipped.or(file.problem.take()) {
+        return Err(Error::Columns { problem: Box::new(problem), sheets: file.readings });
     }
 
     file.choose_date_orders()?;
@@ -138,10 +140,14 @@ impl Spreadsheet<'_> {
             _ if !is_selected => Some("not selected".to_owned()),
             None => Some("hidden".into()),
             Some(_) if is_hidden => Some("hidden".into()),
-            Some(_) if is_withheld => Some(NEW_SHEET.into()),
+            Some(_) if is_withheld => Some(format!("{NEW_SHEET}; {CHOOSE_SHEET}")),
             Some(table) => self.check_columns(table, &missing),
         };
         match (&skipped, &mut table) {
+            (Some(_), _) if is_selected && is_withheld => {
+                let warning = Finding::warning(1, format!("skipped this sheet: {NEW_SHEET}"));
+                output.report(Some(&name), vec![warning.advising(Remedy::Sheet, CHOOSE_SHEET)]);
+            }
             (Some(reason), _) if is_selected => {
                 let warning = Finding::warning(1, format!("skipped this sheet: {reason}"));
                 output.report(Some(&name), vec![warning]);
@@ -176,12 +182,13 @@ impl Spreadsheet<'_> {
     /// Returns the reason to skip a table that lacks columns. Records a problem if its columns are ambiguous.
     fn check_columns(&mut self, table: &Table, missing: &[&str]) -> Option<String> {
         if table.columns.conflict.is_some() && table.is_recognized {
-            self.problem.clone_from(&table.columns.conflict);
+            self.problem =
+                table.columns.conflict.as_ref().map(|conflict| Finding::error(0, conflict));
             return None;
         }
         if missing.is_empty() {
             if self.problem.is_none() {
-                self.problem = table.split_date(self.layout);
+                self.problem = table.split_date(self.layout).map(|cause| Finding::error(0, cause));
             }
             return None;
         }
@@ -207,8 +214,7 @@ impl Spreadsheet<'_> {
         findings.extend(revision.record(name, table));
 
         if self.problem.is_none() {
-            let error = findings.iter().find(|finding| finding.is_error);
-            self.problem = error.map(|error| error.message.clone());
+            self.problem = findings.iter().find(|finding| finding.is_error).cloned();
         }
         output.report(self.has_several.then_some(name), findings);
     }

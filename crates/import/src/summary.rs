@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::ical::fingerprint;
+use fasti_calendar::reader::{Finding, Remedy};
 
 use crate::baseline::Baseline;
 use crate::earlier_row::EarlierRow;
@@ -16,8 +17,8 @@ use crate::mapping::Mapping;
 use crate::reading::SheetReading;
 use crate::report::{Continued, Message, Report};
 
-const UNRELATED: &str = "the file shares no row with its source, so nothing counts as missing or is canceled; \
-                         if it replaces that list, add --same-list; if it is another list, give it its own --source NAME";
+const UNRELATED: &str =
+    "the file shares no row with its source, so nothing counts as missing or is canceled";
 
 /// The result of [`read_file`](crate::read_file).
 #[derive(Clone, Debug, Default)]
@@ -96,7 +97,9 @@ impl Summary {
         // Refused rows may be the source's own, under other IDs.
         let is_only_refused = report.created == 0 && !report.problems.is_empty();
         if is_unrelated && !is_only_refused {
-            self.messages.push(Message::about_file(UNRELATED.into()));
+            let options = "if it replaces that list, add --same-list; if it is another list, give it its own --source NAME";
+            let warning = Finding::warning(0, UNRELATED).advising(Remedy::SameList, options);
+            self.messages.push(Message::new(None, warning));
         }
         if unlisted > 0 {
             self.messages.push(Message::about_file(format!("{unlisted} of the rows imported earlier were not in this workbook when it was exported, and do not count as gone")));

@@ -10,6 +10,7 @@ use fasti_base::error::Object;
 use fasti_base::person::Tag;
 use fasti_base::warning::Warning;
 use fasti_calendar::merge::Incoming;
+use fasti_calendar::reader::Advice;
 use fasti_policy::timeline::Standing;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -198,6 +199,8 @@ pub struct ItemImported {
     pub outcome: SourceOutcome,
     /// Decisions that the user should know about.
     pub warnings: Vec<Warning>,
+    /// For each warning that recommends command-line options, by its text.
+    pub advice: BTreeMap<String, Advice>,
     /// Whether later edits were kept that `overwrite` would replace.
     pub kept_edits: bool,
     /// The request's predictions, with this item's. Empty unless it was a dry run.

@@ -320,7 +320,16 @@ fn ignored(mapping: &Mapping, is_read: impl Fn(&str, &Value) -> bool) -> Option<
 
 /// An error about the whole file, rather than one item.
 fn file_message(reason: String) -> Message {
-    Message { source: None, line: 0, item: None, reason, code: None, path: None, is_error: true }
+    Message {
+        source: None,
+        line: 0,
+        item: None,
+        reason,
+        code: None,
+        path: None,
+        advice: None,
+        is_error: true,
+    }
 }
 
 /// In a dry run, the items about one UID form a group, which is sent in one batch so that each sees the result of the one

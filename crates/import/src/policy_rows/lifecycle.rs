@@ -3,6 +3,7 @@
 //! An office's spreadsheet may say "Repealed" under Status, "Yes" under Archived, or a day under Date Repealed. Fasti's own workbook
 //! has status columns for the same purpose. If a cell may decide that and its meaning is unclear, its row is refused.
 
+use fasti_calendar::reader::Remedy;
 use jiff::civil::{Date, date};
 use serde_json::json;
 
@@ -48,11 +49,12 @@ impl PolicyRowReader<'_> {
             return Ok(status);
         }
         if let Some(cell) = unknown {
-            let error = cell.error(&format!(
-                "is not a clear status; {}, or ignore the column with --column \"{}=text\"",
+            let options = format!(
+                "{}, or ignore the column with --column \"{}=text\"",
                 remedy(cell.text),
                 cell.column_name()
-            ));
+            );
+            let error = cell.error("is not a clear status").advising(Remedy::Status, &options);
             return Err(error.asking_for(Choice::Status(cell.text.into())));
         }
         if row.table.columns.is_export || is_amendment(row) {
@@ -142,10 +144,9 @@ impl PolicyRowReader<'_> {
         };
         let Some((draft, draft_column)) = saying(Status::Draft) else { return Ok(()) };
         let Some((_, current_column)) = saying(Status::Current) else { return Ok(()) };
-        let error = draft.error(&format!(
-            "contradicts column {}; ignore one of them with --column NAME=text",
-            current_column.label()
-        ));
+        let error = draft
+            .error(&format!("contradicts column {}", current_column.label()))
+            .advising(Remedy::IgnoreStatus, "ignore one of them with --column NAME=text");
         Err(error.asking_for(Choice::Column(draft_column.name.clone())))
     }
 
@@ -176,11 +177,9 @@ impl PolicyRowReader<'_> {
                 (Some(chosen), _) => return Ok(chosen),
                 (None, Some(Status::Ended)) if self.is_over(row) => {}
                 (None, Some(Status::Draft | Status::Ended)) => {
-                    let problem = format!(
-                        "is listed under {title:?}, which may be its status; {}",
-                        remedy(title)
-                    );
-                    let error = row.require("policy_id")?.error(&problem);
+                    let problem = format!("is listed under {title:?}, which may be its status");
+                    let cell = row.require("policy_id")?;
+                    let error = cell.error(&problem).advising(Remedy::Status, &remedy(title));
                     return Err(error.asking_for(Choice::Status(title.into())));
                 }
                 (None, _) => {}
@@ -255,11 +254,10 @@ fn remedy(status: &str) -> String {
 fn check_answers(row: &Row<'_>) -> Result<(), RowError> {
     for column in row.table.columns.list.iter().filter(|column| column.needs_answer) {
         if !filled_cells(row).any(|(_, filled)| filled.index == column.index) {
-            let remedy = format!(
-                "enter Yes or No, or ignore the column with --column \"{}=text\"",
-                column.name
-            );
-            let error = row.empty_cell(Some(column), &remedy);
+            let options = format!("or ignore the column with --column \"{}=text\"", column.name);
+            let error = row
+                .empty_cell(Some(column), "enter Yes or No")
+                .advising(Remedy::IgnoreStatus, &options);
             return Err(error.asking_for(Choice::Column(column.name.clone())));
         }
     }

@@ -16,6 +16,8 @@ const PRIVACY: [&str; 3] = [SKIP, "private", "sensitivity"];
 
 /// A source's choice that would change how the file is read.
 pub(super) struct Choice {
+    /// Such as `the column "Salary"`.
+    pub(super) subject: String,
     /// The command-line flag that makes it.
     pub(super) flag: String,
     /// Whether it keeps data from other offices.
@@ -40,7 +42,11 @@ pub(super) fn open_choices(
         && !has_zone
         && *zone != options.default_zone
     {
-        open.push(Choice { flag: format!("--time-zone {zone}"), is_private: false });
+        open.push(Choice {
+            subject: "the time zone".into(),
+            flag: format!("--time-zone {zone}"),
+            is_private: false,
+        });
     }
 
     let has_prefix = chosen.id_prefix.is_some() || remembered.id_prefix.is_some();
@@ -48,7 +54,11 @@ pub(super) fn open_choices(
         && shares_rows
         && !has_prefix
     {
-        open.push(Choice { flag: format!("--id-prefix {text:?}"), is_private: false });
+        open.push(Choice {
+            subject: "the prefix of IDs".into(),
+            flag: format!("--id-prefix {text:?}"),
+            is_private: false,
+        });
     }
     open
 }
@@ -83,7 +93,8 @@ fn open_columns(
             || options.mapping.column(&column.letter).is_some();
         if !is_made {
             let flag = format!("--column \"{}={}\"", column.name, typed_name(meaning));
-            open.push(Choice { flag, is_private: PRIVACY.contains(&meaning) });
+            let subject = format!("the column {:?}", column.name);
+            open.push(Choice { subject, flag, is_private: PRIVACY.contains(&meaning) });
         }
     }
     open
@@ -112,6 +123,10 @@ fn open_sheets(other: &Mapping, options: &Options, file: &Summary) -> Vec<Choice
         let is_decided = decides(&options.mapping) || decides(&options.remembered);
         sheet.skipped.is_none() && !other.reads_sheet(&sheet.name) && !is_decided
     });
-    open.map(|sheet| Choice { flag: format!("--skip-sheet {:?}", sheet.name), is_private: true })
-        .collect()
+    open.map(|sheet| Choice {
+        subject: format!("the sheet {:?}", sheet.name),
+        flag: format!("--skip-sheet {:?}", sheet.name),
+        is_private: true,
+    })
+    .collect()
 }

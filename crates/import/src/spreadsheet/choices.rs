@@ -3,7 +3,7 @@
 //! In [`Options`], `mapping` has the flags and `remembered` has the earlier choices. A column's meaning is a field, `text` or
 //! `skip`. The meaning [`AUTO`] forgets a choice.
 
-use fasti_calendar::reader::Finding;
+use fasti_calendar::reader::{Finding, Remedy};
 
 use crate::error::Error;
 use crate::mapping::{AUTO, Mapping, is_repeatable, is_same_name};
@@ -83,9 +83,12 @@ pub(super) fn choose_columns(
     let lost = combined.columns.iter().filter(|(name, _)| names_for(sheets, name).is_empty());
     for (name, meaning) in lost {
         let reason = format!(
-            "the column {name:?}, which an earlier import set to {meaning}, is not in the file; to forget it, add --column \"{name}=auto\""
+            "the column {name:?}, which an earlier import set to {meaning}, is not in the file"
         );
-        output.report(None, vec![Finding::warning(1, reason)]);
+        let options = format!("to forget it, add --column \"{name}=auto\"");
+        let warning =
+            Finding::warning(1, reason).advising(Remedy::ForgetColumn(name.clone()), &options);
+        output.report(None, vec![warning]);
     }
     Ok(())
 }

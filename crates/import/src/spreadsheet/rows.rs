@@ -101,7 +101,7 @@ impl<'a> RowReader<'a> {
                 }
                 Err(error) => {
                     output.summary.note_row(None);
-                    findings.push(Finding::error(row.number(), error.to_string()));
+                    findings.push(error.to_finding());
                     if let Some(choice) = error.choice {
                         reading.ask_for(choice);
                     }

@@ -4,6 +4,7 @@
 //! column for the user. It refuses only that row.
 
 use fasti_calendar::Zone;
+use fasti_calendar::reader::{Advice, Finding, Remedy};
 use jiff::ToSpan as _;
 use jiff::civil::{Date, Time};
 use jiff::tz::Offset;
@@ -29,12 +30,24 @@ pub(crate) struct RowError {
     problem: String,
     /// What the user can choose, so that the row is read.
     pub(crate) choice: Option<Choice>,
+    advice: Option<Box<Advice>>,
 }
 
 impl RowError {
     /// The same error, which a choice would end.
     pub(crate) fn asking_for(self, choice: Choice) -> Self {
         Self { choice: Some(choice), ..self }
+    }
+
+    /// See [`Finding::advising`].
+    pub(crate) fn advising(self, remedy: Remedy, options: &str) -> Self {
+        let advice = Advice { remedy, cause: self.to_string() };
+        let problem = format!("{}; {options}", self.problem);
+        Self { problem, advice: Some(Box::new(advice)), ..self }
+    }
+
+    pub(crate) fn to_finding(&self) -> Finding {
+        Finding { advice: self.advice.clone(), ..Finding::error(self.row, self.to_string()) }
     }
 }
 
@@ -77,6 +90,7 @@ impl<'a> Row<'a> {
             column: column.map(Column::label).unwrap_or_default(),
             problem: format!("the cell is empty; {remedy}"),
             choice: None,
+            advice: None,
         }
     }
 
@@ -130,7 +144,7 @@ impl<'a> Cell<'a> {
     pub(crate) fn unread(self, field: &str) -> RowError {
         let field = typed_name(field);
         let name = self.column_name();
-        let remedy = match self.column() {
+        let options = match self.column() {
             Some(column) if column.is_hidden => {
                 format!("add --include-hidden, or --column \"{name}=skip\"")
             }
@@ -142,7 +156,10 @@ impl<'a> Cell<'a> {
             }
             _ => format!("choose with --column \"{name}={field}\" or text"),
         };
-        self.error(&format!("may be the row's {field}; {remedy}")).asking_for(Choice::Column(name))
+        let is_hidden = self.column().is_some_and(|column| column.is_hidden);
+        let remedy = if is_hidden { Remedy::Hidden } else { Remedy::Column };
+        let error = self.error(&format!("may be the row's {field}"));
+        error.advising(remedy, &options).asking_for(Choice::Column(name))
     }
 
     pub(crate) fn column(self) -> Option<&'a Column> {
@@ -270,6 +287,12 @@ impl<'a> Cell<'a> {
     }
 
     fn problem(self, problem: String) -> RowError {
-        RowError { row: self.row, column: self.table.label(self.index), problem, choice: None }
+        RowError {
+            row: self.row,
+            column: self.table.label(self.index),
+            problem,
+            choice: None,
+            advice: None,
+        }
     }
 }

@@ -5,16 +5,17 @@
 
 use std::collections::BTreeSet;
 
-use fasti_calendar::reader::Finding;
+use fasti_calendar::reader::{Finding, Remedy};
 
 use super::sheet::{Cells, Markup, letters};
 use super::{Row, Table};
 use crate::error::listed;
 use crate::mapping::SKIP;
 
-/// The remedies that end a warning.
-const ASSIGN: &str = "; --column NAME=FIELD assigns one";
-const INCLUDE_HIDDEN: &str = "; --include-hidden reads them";
+/// The remedies that end a warning, each with its words for the command line.
+const ASSIGN: Option<(Remedy, &str)> = Some((Remedy::Column, "--column NAME=FIELD assigns one"));
+const INCLUDE_HIDDEN: Option<(Remedy, &str)> =
+    Some((Remedy::Hidden, "--include-hidden reads them"));
 
 /// The names of the filled columns that are left out.
 struct OmittedColumns {
@@ -27,10 +28,14 @@ impl Table {
     /// Warnings about the data that is left out although the user did not ask for that.
     pub(crate) fn omissions(&self) -> Vec<Finding> {
         let mut warnings = Vec::new();
-        let mut warn = |text: &str, names: Vec<String>, remedy: &str| {
+        let mut warn = |text: &str, names: Vec<String>, remedy: Option<(Remedy, &str)>| {
             if !names.is_empty() {
-                let reason = format!("{text}: {}{remedy}", listed(&names));
-                warnings.push(Finding::warning(self.header_row, reason));
+                let warning =
+                    Finding::warning(self.header_row, format!("{text}: {}", listed(&names)));
+                warnings.push(match remedy {
+                    Some((remedy, options)) => warning.advising(remedy, options),
+                    None => warning,
+                });
             }
         };
 
@@ -48,15 +53,15 @@ impl Table {
         let unread = unread.map(number).collect();
         let struck = self.struck_rows.iter().map(usize::to_string).collect();
         warn("hidden rows are not imported", hidden.map(number).collect(), INCLUDE_HIDDEN);
-        warn("these rows are headings or notes, and are not imported", remarks.collect(), "");
-        warn("these rows have values only in columns that are not imported", unread, "");
-        warn("struck-through rows count as deleted", struck, "");
+        warn("these rows are headings or notes, and are not imported", remarks.collect(), None);
+        warn("these rows have values only in columns that are not imported", unread, None);
+        warn("struck-through rows count as deleted", struck, None);
 
         // Parts of cells.
         let struck = self.cells_with(|markup| markup != Markup::Footnote);
         let footnotes = self.cells_with(|markup| markup == Markup::Footnote);
-        warn("struck-through text is left out of these cells", struck, "");
-        warn("footnote marks are left out of these cells", footnotes, "");
+        warn("struck-through text is left out of these cells", struck, None);
+        warn("footnote marks are left out of these cells", footnotes, None);
 
         warnings.extend(self.sheet.findings.iter().cloned());
         warnings

@@ -6,7 +6,7 @@
 
 use axum::body::Bytes;
 use axum::http::StatusCode;
-use fasti_import::{Item, Options, Report, Subject, Summary};
+use fasti_import::{Item, Message, Options, Report, Subject, Summary};
 use fasti_model::command::{PolicySettings, Resources};
 use serde_json::Value;
 use tokio::sync::{mpsc, oneshot};
@@ -15,11 +15,11 @@ use super::bodies::File;
 use super::queries::{FileQuery, ItemsQuery};
 use super::write::write;
 use super::{
-    BATCH, ImportFinish, ImportResponse, ImportResult, confirmation, file_message, finish_source,
-    ignored, respond, source,
+    BATCH, ImportFinish, ImportResponse, ImportResult, confirmation, finish_source, ignored,
+    respond, source,
 };
 use crate::http::body::DOORKEEPER;
-use crate::http::problem::Problem;
+use crate::http::problem::{Problem, invalid};
 use crate::state::AppState;
 
 /// After items of this size in JSON, reading a file waits until they are written.
@@ -102,8 +102,8 @@ async fn import(
             fasti_import::Error::Columns { problem, sheets }
             | fasti_import::Error::Unsure { problem, sheets },
         ) if is_preview => {
-            let report =
-                Report { problems: vec![file_message(problem)], sheets, ..Report::default() };
+            let problem = Message { line: 0, ..Message::new(None, *problem) };
+            let report = Report { problems: vec![problem], sheets, ..Report::default() };
             return Ok(ImportResult { report, ..ImportResult::default() });
         }
         Err(error) => return Err(unreadable_file(&error)),
@@ -198,6 +198,10 @@ fn unreadable_file(error: &fasti_import::Error) -> Problem {
         fasti_import::Error::TooLarge { .. } => {
             Problem::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", detail)
         }
+        fasti_import::Error::DateOrder { .. } | fasti_import::Error::DateOrderChanged(_) => {
+            invalid("date_order", "").with_detail(detail)
+        }
+        fasti_import::Error::Encoding(_) => invalid("encoding", "").with_detail(detail),
         _ => Problem::unprocessable(detail),
     }
 }

@@ -6,6 +6,7 @@ use std::cmp::Reverse;
 use axum::Json;
 use axum::http::StatusCode;
 use fasti_base::warning::{Warning, WarningKind};
+use fasti_calendar::reader::{Finding, Remedy};
 use fasti_import::{Mapping, Message, OtherSource, Subject};
 use fasti_model::command::{ImportSource, ItemContext, ItemImport, Predictions, SourceItem};
 use fasti_query::Reader;
@@ -115,14 +116,19 @@ pub(super) async fn omitted_calendar(
     context: ItemContext,
 ) -> Result<Option<Message>, Problem> {
     let page = stored_page(app, context, String::new(), Some(1)).await?;
-    let reason = if page.is_continued {
-        "earlier imports of this source named a calendar; new events go there only if you name it again"
+    let warning = if page.is_continued {
+        Finding::warning(
+            0,
+            "earlier imports of this source named a calendar; new events go there only if you name it again",
+        )
     } else if page.is_ambiguous {
-        "several calendars have a source with this name; add --calendar to continue one of them, and to find its missing rows"
+        let options = "add --calendar to continue one of them, and to find its missing rows";
+        Finding::warning(0, "several calendars have a source with this name")
+            .advising(Remedy::Calendar, options)
     } else {
         return Ok(None);
     };
-    Ok(Some(Message::warning(Warning::new(WarningKind::Name, reason))))
+    Ok(Some(Message { code: Some(WarningKind::Name), ..Message::new(None, warning) }))
 }
 
 async fn stored_page(

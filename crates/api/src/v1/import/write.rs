@@ -4,6 +4,8 @@
 //! with a `place`, a message without a text. That message locates the item in the file, and is the template for each message
 //! about it.
 
+use std::collections::BTreeMap;
+
 use fasti_base::warning::Warning;
 use fasti_calendar::merge::Incoming;
 use fasti_import::{Item, Message, Report, Subject};
@@ -74,12 +76,14 @@ async fn write_batch(
 
     let mut report = Report::default();
     let mut first_failure = None;
+    let mut advice = BTreeMap::new();
     for ((place, answer), is_last) in places.into_iter().zip(answers).zip(is_last) {
         let ItemResult { outcome, unconfirmed } = answer;
         report.found += 1;
         note_unconfirmed(&mut report, &place, unconfirmed);
         match outcome.map_err(Problem::from) {
-            Ok(imported) => {
+            Ok(mut imported) => {
+                advice.append(&mut imported.answer.advice);
                 let [_, standing_after] = imported.answer.standings;
                 if is_last && let Some(standing) = serde_json::json!(standing_after).as_str() {
                     *report.standings.entry(standing.into()).or_default() += 1;
@@ -96,6 +100,9 @@ async fn write_batch(
                 first_failure.get_or_insert((place.line, problem));
             }
         }
+    }
+    for message in report.warnings.iter_mut().chain(&mut report.unconfirmed) {
+        message.advice = advice.get(&message.reason).cloned().map(Into::into);
     }
     result.report.add(report);
 
@@ -179,6 +186,7 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, ItemImport) {
         reason: String::new(),
         code: None,
         path: None,
+        advice: None,
         is_error: false,
     };
     let predictions = Predictions::default();

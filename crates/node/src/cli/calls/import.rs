@@ -434,6 +434,7 @@ impl Job<'_> {
                     reason: error.to_string(),
                     code: None,
                     path: None,
+                    advice: None,
                     is_error: true,
                 });
                 return Ok(());

@@ -75,7 +75,7 @@ fn response(
     outcome: SourceOutcome,
     notes: Notes,
 ) -> ItemImported {
-    let Notes { mut warnings, kept_edits, policy, former_key } = notes;
+    let Notes { mut warnings, advice, kept_edits, policy, former_key } = notes;
     let standings @ [_, standing_after] = match policy {
         Some(AffectedPolicy { uid, standing_before }) => {
             [standing_before, lifecycle::standing(tx, &uid)]
@@ -93,6 +93,7 @@ fn response(
     ItemImported {
         outcome,
         warnings,
+        advice,
         kept_edits,
         predictions: Predictions::default(),
         standings,

@@ -6,6 +6,7 @@
 
 use fasti_base::error::{CommandError, Object};
 use fasti_base::warning::{Warning, WarningKind};
+use fasti_calendar::reader::Remedy;
 use fasti_events::parsed::Event;
 use fasti_events::policy_terms::Policy;
 use fasti_policy::fields::START;
@@ -13,10 +14,12 @@ use fasti_policy::parse_day;
 use fasti_state::rules::{expiry, history};
 use serde_json::Value;
 
+use super::notes::Notes;
 use super::source::Source;
 use crate::transaction::Transaction;
 
-const EXPIRED: &str = "skipped: it has expired and was destroyed; --overwrite imports it again if no retention period forbids that";
+const EXPIRED: &str = "skipped: it has expired and was destroyed";
+const IMPORT_AGAIN: &str = "--overwrite imports it again if no retention period forbids that";
 const PAST_PERIOD: &str = "skipped: its calendar's retention period has already passed";
 const ERASED: &str =
     "skipped: it was erased; remove it from the file, or give a new record another ID";
@@ -36,7 +39,8 @@ pub(super) fn event_refusal(
     row: Row<'_>,
     event: &Object,
     overwrite: bool,
-) -> Result<Option<&'static str>, CommandError> {
+    notes: &mut Notes,
+) -> Result<Option<String>, CommandError> {
     let uid = row.uid;
     let event = Event::new(event.clone());
     let expired_at = expired_at(tx, uid);
@@ -46,7 +50,7 @@ pub(super) fn event_refusal(
         && !event.object().contains_key(Policy::FIELD)
         && expiry::is_past_period(tx.state(), uid, &event, tx.time() / 1000)
     {
-        return Ok(Some(PAST_PERIOD));
+        return Ok(Some(PAST_PERIOD.into()));
     }
 
     // A list may reuse the UID for a later event.
@@ -54,7 +58,7 @@ pub(super) fn event_refusal(
         let last_second = event.series().ok().and_then(|series| series.last_second());
         last_second.is_some_and(|second| second <= expired_at / 1000)
     });
-    refusal(tx, row, is_expired, overwrite)
+    refusal(tx, row, is_expired, overwrite, notes)
 }
 
 /// The reason to skip a policy's row. A register may reuse an expired policy's ID for a later one.
@@ -63,14 +67,15 @@ pub(super) fn policy_refusal(
     row: Row<'_>,
     cells: &Object,
     overwrite: bool,
-) -> Result<Option<&'static str>, CommandError> {
+    notes: &mut Notes,
+) -> Result<Option<String>, CommandError> {
     let uid = row.uid;
     let is_expired = expired_at(tx, uid).is_some_and(|expired_at| {
         let day = tx.policy(uid).scope.day_at(expired_at);
         let start = cells.get(START.name).and_then(Value::as_str).and_then(parse_day);
         start.is_none_or(|start| start < day)
     });
-    refusal(tx, row, is_expired, overwrite)
+    refusal(tx, row, is_expired, overwrite, notes)
 }
 
 /// `is_expired` says whether the row is the record that retention destroyed.
@@ -79,11 +84,12 @@ fn refusal(
     row: Row<'_>,
     is_expired: bool,
     overwrite: bool,
-) -> Result<Option<&'static str>, CommandError> {
+    notes: &mut Notes,
+) -> Result<Option<String>, CommandError> {
     let reason = if is_erased(tx, row) {
-        ERASED
+        ERASED.to_owned()
     } else if is_expired {
-        EXPIRED
+        notes.advise(EXPIRED, Remedy::Overwrite, IMPORT_AGAIN)
     } else {
         return Ok(None);
     };

@@ -11,6 +11,7 @@
 use fasti_base::error::{CommandError, Object};
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_calendar::merge::{self, Incoming, Note};
+use fasti_calendar::reader::Remedy;
 use fasti_events::place::{CALENDAR, KNOWN_AS};
 use fasti_events::privacy::Privacy;
 use fasti_model::SourceOutcome;
@@ -79,9 +80,9 @@ pub(super) fn import(
         && !overwrite
         && !stored.as_ref().is_some_and(|stored| refers_to(&incoming, stored))
     {
-        let reason = format!(
-            "skipped: the event with this UID belongs to {owner}; add --overwrite, or import into another --calendar"
-        );
+        let cause = format!("skipped: the event with this UID belongs to {owner}");
+        let options = "add --overwrite, or import into another --calendar";
+        let reason = notes.advise(&cause, Remedy::Overwrite, options);
         return Ok(notes.skip(reason));
     }
 
@@ -101,10 +102,10 @@ pub(super) fn import(
         set_calendar(tx, source, &uid, &mut event, calendar, &mut notes.warnings);
     }
     let row = destroyed::Row { source, key, uid: &uid };
-    if let Some(reason) = destroyed::event_refusal(tx, row, &event, overwrite)? {
+    if let Some(reason) = destroyed::event_refusal(tx, row, &event, overwrite, notes)? {
         notes.warnings.clear();
         notes.kept_edits = false;
-        return Ok(notes.skip(reason.into()));
+        return Ok(notes.skip(reason));
     }
 
     let privacy = Privacy::of(&event);

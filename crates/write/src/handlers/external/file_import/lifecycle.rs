@@ -5,6 +5,7 @@
 
 use fasti_base::error::Object;
 use fasti_base::person::Tag;
+use fasti_calendar::reader::Remedy;
 use fasti_model::{ItemContext, RowStatus};
 use fasti_policy::fields::{END, START};
 use fasti_policy::parse_day;
@@ -13,6 +14,7 @@ use fasti_state::calendars::imports::SourceRow;
 use jiff::civil::Date;
 use serde_json::Value;
 
+use super::notes::Notes;
 use super::period::Period;
 use crate::transaction::Transaction;
 
@@ -43,7 +45,7 @@ pub(super) fn refusal(
         }
         (RowStatus::Draft, None) => None,
         (RowStatus::Ended, None) => (!has_ended).then_some(
-            "the row has ended, but has no past last day; enter one, or choose its column with --column NAME=repealed",
+            "the row has ended, but has no past last day; enter one, or give its column the meaning repealed",
         ),
     }
 }
@@ -99,7 +101,13 @@ pub(super) enum Offer {
 }
 
 /// The offer for the changed cells of a row with a [`later_start`].
-pub(super) fn offer(start: Date, changes: &Object, event: &Object, today: Date) -> Option<Offer> {
+pub(super) fn offer(
+    start: Date,
+    changes: &Object,
+    event: &Object,
+    today: Date,
+    notes: &mut Notes,
+) -> Option<Offer> {
     // Moving only the first day loses no terms.
     let changes_terms = changes.keys().any(|name| name != START.name && name != END.name);
     let loses_terms = changes_terms || !Timeline::of(event).amendments.is_empty();
@@ -109,13 +117,12 @@ pub(super) fn offer(start: Date, changes: &Object, event: &Object, today: Date) 
 
     let offer = format!("--amend keeps the earlier terms until {start}");
     if start > today {
-        return Some(Offer::Skip(format!(
-            "skipped: the new first day would take this policy out of force; {offer}, and --overwrite replaces them"
-        )));
+        let cause = "skipped: the new first day would take this policy out of force";
+        let options = format!("{offer}, and --overwrite replaces them");
+        return Some(Offer::Skip(notes.advise(cause, Remedy::Amend, &options)));
     }
-    Some(Offer::Confirm(format!(
-        "the new first day replaces this policy's earlier terms; for a new version, {offer}"
-    )))
+    let cause = "the new first day replaces this policy's earlier terms";
+    Some(Offer::Confirm(notes.advise(cause, Remedy::Amend, &format!("for a new version, {offer}"))))
 }
 
 fn day(cells: &Object, name: &str) -> Option<Date> {

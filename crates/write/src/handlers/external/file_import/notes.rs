@@ -1,12 +1,17 @@
 //! Collects the warnings and other details that the import of one item reports, besides its outcome.
 
+use std::collections::BTreeMap;
+
 use fasti_base::warning::{Warning, WarningKind};
+use fasti_calendar::reader::{Advice, Remedy};
 use fasti_model::SourceOutcome;
 use fasti_policy::timeline::Standing;
 
 #[derive(Default)]
 pub(super) struct Notes {
     pub(super) warnings: Vec<Warning>,
+    /// See [`fasti_model::ItemImported::advice`].
+    pub(super) advice: BTreeMap<String, Advice>,
     /// Whether later edits in Fasti were kept against the file.
     pub(super) kept_edits: bool,
     pub(super) policy: Option<AffectedPolicy>,
@@ -22,6 +27,13 @@ pub(super) struct AffectedPolicy {
 }
 
 impl Notes {
+    /// Returns the text for a warning, and notes its remedy. `options` says that in the words of the command line.
+    pub(super) fn advise(&mut self, cause: &str, remedy: Remedy, options: &str) -> String {
+        let text = format!("{cause}; {options}");
+        self.advice.insert(text.clone(), Advice { remedy, cause: cause.to_owned() });
+        text
+    }
+
     /// Reports why the item is skipped, and returns that outcome.
     pub(super) fn skip(&mut self, reason: String) -> SourceOutcome {
         self.warnings.push(Warning::new(WarningKind::RowSkipped, reason));

@@ -79,7 +79,8 @@ pub(super) fn import(
     };
 
     status::follow(tx, &mut row, id, &mut outcome, &mut notes.warnings)?;
-    notes.warnings.extend(status::cancellation_warning(tx, source.context, &uid, &outcome));
+    let canceled = status::cancellation_warning(tx, source.context, &uid, &outcome, notes);
+    notes.warnings.extend(canceled);
 
     // Extend the baseline instead of replacing it, so that a column that is hidden for now keeps its entry.
     row.recorded.baseline.extend(next_baseline);

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_base::error::{CommandError, Condition, Object};
+use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_calendar::ical::KEPT;
 use fasti_events::attachments;
@@ -77,7 +77,7 @@ fn check_owner(
     let becomes_private =
         edit.effect().has_private_details && !tx.calendars().private().contains(uid);
     if becomes_private && !source.has_owner_for_private(tx) {
-        return Err(CommandError::NotAllowed(NEEDS_OWNER.into()));
+        return Err(invalid("owner", NEEDS_OWNER));
     }
     Ok(())
 }

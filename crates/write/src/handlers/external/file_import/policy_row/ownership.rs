@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use fasti_base::error::Object;
+use fasti_calendar::reader::Remedy;
 use fasti_model::RowStatus;
 use fasti_policy::fields::Term;
 use fasti_policy::timeline::Standing;
@@ -83,9 +84,10 @@ pub(super) fn skip_as_foreign(
     row.source.record(tx, &row.key, foreign);
 
     notes.policy = None;
-    notes.skip(format!(
-        "skipped: the policy with this ID, {title:?}, belongs to {owner}; keep both with --id-prefix TEXT, or replace it with --overwrite"
-    ));
+    let cause = format!("skipped: the policy with this ID, {title:?}, belongs to {owner}");
+    let options = "keep both with --id-prefix TEXT, or replace it with --overwrite";
+    let reason = notes.advise(&cause, Remedy::IdPrefix, options);
+    notes.skip(reason);
 }
 
 /// Whether the row looks like another policy than the one with the `current` fields.

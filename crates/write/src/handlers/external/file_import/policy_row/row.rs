@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::person::Tag;
 use fasti_base::warning::{Warning, WarningKind};
+use fasti_calendar::reader::Remedy;
 use fasti_model::RowStatus;
 use fasti_policy as policy;
 use fasti_policy::fields::REVIEW;
@@ -76,9 +77,10 @@ impl<'a> PolicyRow<'a> {
         if let Some(status) = context.status
             && let Some(reason) = lifecycle::refusal(tx, status, &cells, period, standing_before)
         {
-            notes.skip(format!(
-                "skipped for its status: {reason}; --status VALUE=current imports it as it is"
-            ));
+            let cause = format!("skipped for its status: {reason}");
+            let options = "--status VALUE=current imports it as it is";
+            let reason = notes.advise(&cause, Remedy::IgnoreStatus, options);
+            notes.skip(reason);
             return Ok(None);
         }
 
@@ -191,9 +193,10 @@ fn find_policy(
 
     // The policy is new, unless it was destroyed or its ID has changed.
     let new_row = destroyed::Row { source, key: id, uid: &row.uid };
-    if let Some(reason) = destroyed::policy_refusal(tx, new_row, cells, source.context.overwrites)?
+    if let Some(reason) =
+        destroyed::policy_refusal(tx, new_row, cells, source.context.overwrites, notes)?
     {
-        notes.skip(reason.into());
+        notes.skip(reason);
         return Ok(None);
     }
     if source.context.exported.is_some() {

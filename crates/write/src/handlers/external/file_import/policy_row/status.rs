@@ -6,6 +6,7 @@
 use fasti_base::error::{CommandError, Object};
 use fasti_base::person::Tag;
 use fasti_base::warning::{Warning, WarningKind};
+use fasti_calendar::reader::Remedy;
 use fasti_events::status::Status;
 use fasti_model::{ItemContext, RowStatus, SourceOutcome};
 use fasti_policy::timeline::{Standing, Timeline};
@@ -13,6 +14,7 @@ use fasti_policy::{self as policy, PolicyEvent, PolicyKind};
 use serde_json::Value;
 
 use super::row::PolicyRow;
+use crate::handlers::external::file_import::notes::Notes;
 use crate::handlers::external::file_import::store;
 use crate::interpret::Change;
 use crate::transaction::Transaction;
@@ -20,8 +22,9 @@ use crate::transaction::Transaction;
 /// In a row's baseline, records that its status canceled the policy.
 const ENDED: &str = "fasti:ended";
 
-const CANCELED: &str = "this policy is canceled, and an import does not reinstate it; to do that, publish a policy_start for it with its --start";
-const CANCELING: &str = "this policy's cancellation is pending, and an import does not retract it; to keep the policy, publish a policy_start for it with its --start";
+const CANCELED: &str = "this policy is canceled, and an import does not reinstate it";
+const CANCELING: &str = "this policy's cancellation is pending, and an import does not retract it";
+const REINSTATE: &str = "to keep the policy, publish a policy_start for it with its --start";
 const REPEALED: &str =
     "canceled from today, because its status says that it has ended and it has no past last day";
 const REINSTATED: &str = "its status says that it has ended, but it was reinstated in Fasti";
@@ -71,6 +74,7 @@ pub(super) fn cancellation_warning(
     context: &ItemContext,
     uid: &str,
     outcome: &SourceOutcome,
+    notes: &mut Notes,
 ) -> Option<Warning> {
     let is_marked = context.exported.as_deref().is_some_and(policy::cells::is_marked_canceled);
     let repeats_export = is_marked && *outcome == SourceOutcome::Unchanged;
@@ -85,7 +89,8 @@ pub(super) fn cancellation_warning(
     let record = tx.policy(uid);
     let is_pending =
         record.version_to_restore().is_some_and(|event| Status::of(event) != Status::Canceled);
-    Some(Warning::new(WarningKind::ValueKept, if is_pending { CANCELING } else { CANCELED }))
+    let cause = if is_pending { CANCELING } else { CANCELED };
+    Some(Warning::new(WarningKind::ValueKept, notes.advise(cause, Remedy::Reinstate, REINSTATE)))
 }
 
 /// Whether the policy is canceled because an earlier file lacked this row, as a truncated export does.

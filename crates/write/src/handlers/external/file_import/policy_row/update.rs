@@ -81,7 +81,7 @@ pub(super) fn prepare(
         return Ok(None);
     }
     if !overwrites && let Some(start) = later_start {
-        match lifecycle::offer(start, &row.cells, event, tx.calendars().today()) {
+        match lifecycle::offer(start, &row.cells, event, tx.calendars().today(), notes) {
             Some(Offer::Skip(reason)) => {
                 notes.skip(reason);
                 return Ok(None);
