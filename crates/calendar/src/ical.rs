@@ -64,6 +64,14 @@ pub struct Problem {
     pub line: usize,
     /// The error message.
     pub reason: String,
+    /// Whether it is about an RRULE that is no valid rule.
+    pub is_invalid_rule: bool,
+}
+
+impl Problem {
+    fn new(line: usize, reason: String) -> Self {
+        Self { line, reason, is_invalid_rule: false }
+    }
 }
 
 /// The members that the node derives, which are not part of the event's content.
@@ -93,7 +101,7 @@ pub fn read_each(file: &[u8], take: impl FnMut(usize, Object) -> bool) -> Vec<Pr
 /// Parses a file's syntax. Returns its top-level components, and the lines that are invalid.
 pub fn parse(file: &[u8]) -> (Vec<Component>, Vec<Problem>) {
     let (components, invalid) = lines::components(file);
-    let problems = invalid.into_iter().map(|line| Problem { line: line.at, reason: line.reason });
+    let problems = invalid.into_iter().map(|line| Problem::new(line.at, line.reason));
     (components, problems.collect())
 }
 

@@ -95,9 +95,10 @@ pub fn read(
         take(entry)
     });
 
-    let problems = syntax.into_iter().chain(report.problems).filter(|problem| {
-        !(diagnosed.contains(&problem.line) && problem.reason.starts_with("RRULE "))
-    });
+    let problems = syntax
+        .into_iter()
+        .chain(report.problems)
+        .filter(|problem| !(diagnosed.contains(&problem.line) && problem.is_invalid_rule));
     findings.extend(problems.map(|problem| Finding::error(problem.line, problem.reason)));
     Summary { findings: limit(findings), unreadable: report.unreadable }
 }

@@ -207,7 +207,7 @@ impl Outbox {
             subscriptions_changed: true,
         };
 
-        for ((subscription, uid), owed) in rows::all::<_, Owed>(disk, Table::Owed, row::split)? {
+        for ((subscription, uid), owed) in rows::all_owed(disk)? {
             let due = due_after_restart(owed.next, now);
             if let Some(queue) = outbox.queues.get_mut(&subscription) {
                 queue.put(&uid, owed, due);
@@ -357,7 +357,7 @@ impl Outbox {
             self.version = owed.version;
             self.pages.put_as(Table::Meta, VERSION, &self.version);
         }
-        self.pages.put_as(Table::Owed, &key(id, uid), &owed);
+        self.pages.put_as(Table::Owed, &key(id, uid), &(&owed, owed.behind));
         queue.put(uid, owed, due);
         self.status_changed = true;
         self.set_remark(id, uid, None);

@@ -42,12 +42,15 @@ impl Outbox {
         let Some(slot) = queue.slots.get_mut(&uid) else { return };
         // The result of an attempt from before the core was reopened is ignored. That delivery is attempted again.
         let Some(flight) = slot.in_flight.take_if(|flight| flight.number == number) else { return };
-        let owed = slot.owed.clone();
+        let mut owed = slot.owed.clone();
         queue.in_flight -= 1;
         if flight.is_webhook {
             queue.repeats.ended(&mut self.pages, &uid);
         }
 
+        if owed.version == flight.version {
+            owed.behind = outcome.older_version(flight.version);
+        }
         if let Some(reason) = outcome.behind(flight.version) {
             // The receiver reports an older version, but it is up, so this must not hold back other events.
             queue.breaker.succeeded();

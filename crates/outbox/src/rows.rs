@@ -8,7 +8,7 @@ use fasti_model::systems::{Agreed, Confirmed, Owed, Subscription, SubscriptionId
 use serde::de::DeserializeOwned;
 
 use crate::BACKLOG_STEP;
-use crate::row::{Row, key};
+use crate::row::{Row, key, split};
 
 /// Decodes a whole table. Rows whose key cannot be decoded are skipped.
 pub(crate) fn all<K: Ord, T: DeserializeOwned>(
@@ -50,7 +50,28 @@ pub fn subscriptions(disk: &dyn Disk) -> Result<Vec<Subscription>, DiskError> {
 
 /// The queued delivery of an event to a system.
 pub fn owed(disk: &dyn Disk, id: SubscriptionId, uid: &str) -> Result<Option<Owed>, DiskError> {
-    read(disk, Table::Owed, &key(id, uid))
+    disk.get(Table::Owed, &key(id, uid))?.map(|row| decode_owed(&row)).transpose()
+}
+
+/// All queued deliveries, by subscription and UID.
+pub(crate) fn all_owed(
+    disk: &dyn Disk,
+) -> Result<BTreeMap<(SubscriptionId, String), Owed>, DiskError> {
+    let mut queued = BTreeMap::new();
+    scan(disk, Table::Owed, &[], &[], |key, row| {
+        let owed = decode_owed(row)?;
+        queued.extend(split(key).map(|key| (key, owed)));
+        Ok(true)
+    })?;
+    Ok(queued)
+}
+
+/// A row of release 0.8 or earlier ends before [`Owed::behind`], which the next attempt supplies.
+fn decode_owed(row: &[u8]) -> Result<Owed, DiskError> {
+    match decoded::<(Owed, Option<u64>)>(Table::Owed, row) {
+        Ok((owed, behind)) => Ok(Owed { behind, ..owed }),
+        Err(_) => decoded(Table::Owed, row),
+    }
 }
 
 /// The newest state of an event that a system confirmed.

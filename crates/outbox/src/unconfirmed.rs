@@ -123,7 +123,7 @@ fn delivery_view(outbox: &Outbox, queue: &Queue, uid: &str, slot: &QueuedDeliver
         uid: uid.to_owned(),
         version: *version,
         kind: kind.clone(),
-        status: match slot.owed.behind() {
+        status: match slot.owed.behind {
             _ if is_dead => DeliveryStatus::Dead,
             Some(_) => DeliveryStatus::Behind,
             None => DeliveryStatus::Pending,
@@ -133,7 +133,7 @@ fn delivery_view(outbox: &Outbox, queue: &Queue, uid: &str, slot: &QueuedDeliver
         since: Some(*since),
         next: Some(*next),
         confirmed_at: None,
-        applied: slot.owed.behind().map(str::to_owned),
+        applied: slot.owed.behind.map(|version| version.to_string()),
         problem: (!problem.is_empty()).then(|| problem.clone()),
     }
 }

@@ -37,6 +37,7 @@ pub const PART_OF: &str = "fasti:partOf";
 /// The opening of the description of a meeting or deadline.
 pub(super) const REQUIRED_BY: &str = "Required by policy ";
 const MEETING_SUFFIX: &str = "-meeting";
+const MARKER_INFIX: &str = "-from";
 const SIGN_OFF_INFIX: &str = "-sign-off-";
 const DAY_SUFFIX: &str = "-%Y%m%d";
 
@@ -78,11 +79,9 @@ pub fn room(part: &Object) -> Option<ResourceId> {
     part.get(PART_OF)?.get("room")?.as_str()?.parse().ok()
 }
 
-/// Whether a part is a meeting or a deadline, and no marker.
-pub fn is_required(part: &Object) -> bool {
-    part.get("description")
-        .and_then(Value::as_str)
-        .is_some_and(|text| text.starts_with(REQUIRED_BY))
+/// Whether a UID is that of a meeting or a deadline, and not of a marker or a sign-off request.
+pub fn is_required(uid: &str) -> bool {
+    is_part(uid) && !uid.contains(MARKER_INFIX) && !is_sign_off(uid)
 }
 
 /// The description of a policy's meeting or deadline.
@@ -116,7 +115,7 @@ pub fn of(
     }
 
     for Marker { day, change, fields } in markers(policy, &periods) {
-        let suffix = format!("-from{}", day_suffix(day));
+        let suffix = format!("{MARKER_INFIX}{}", day_suffix(day));
         let title = format!("{change}: {}", titles.on(day));
         let description = format!("Policy {id} changes on this day.{fields}");
         let mut event = all_day(day);

@@ -89,6 +89,8 @@ pub struct Merged {
     pub write: Option<WriteBack>,
     /// The result of each change.
     pub outcomes: Vec<FieldOutcome>,
+    /// The paths of the changes that are left out because Fasti has newer ones.
+    pub outdated: Vec<String>,
     /// The system's record from now on.
     pub after: Base,
 }
@@ -168,7 +170,7 @@ pub fn merge(
     merger.report(&mut plan, sender);
 
     if plan.is_empty() {
-        return Ok(Merged { write: None, outcomes: plan.outcomes, after });
+        return Ok(Merged { write: None, outcomes: plan.outcomes, outdated: plan.outdated, after });
     }
     let collisions = plan.collisions.into_iter().map(|(path, leaf)| (merger.target(&path), leaf));
     let collisions: Flat = collisions.collect();
@@ -180,7 +182,7 @@ pub fn merge(
         is_repeat,
         merges: plan.merges,
     };
-    Ok(Merged { write: Some(write), outcomes: plan.outcomes, after })
+    Ok(Merged { write: Some(write), outcomes: plan.outcomes, outdated: plan.outdated, after })
 }
 
 /// The write that [`merge`] builds, step by step. All paths are those of the returned record.
@@ -197,6 +199,8 @@ struct PlannedWrite {
     seen: Vec<String>,
     /// The changes that return to the delivered value, and so undo the system's own earlier write-back.
     undone: BTreeSet<String>,
+    /// The changes that lost against a newer change in Fasti.
+    outdated: Vec<String>,
     /// The merged values in which passages of the system lost against a newer change in Fasti.
     partly_outdated: Vec<String>,
     /// The fields of a new amendment that replace an unseen change to the earlier terms.
@@ -234,6 +238,7 @@ impl PlannedWrite {
             cleared_parents: BTreeSet::new(),
             seen: Vec::new(),
             undone,
+            outdated: Vec::new(),
             partly_outdated: Vec::new(),
             replacing_earlier: Vec::new(),
             unedited_day: None,

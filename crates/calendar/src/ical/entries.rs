@@ -78,7 +78,7 @@ pub fn read_entries(
         let is_event = Kind::of_component(name).is_some();
         if !is_event && name != "VTIMEZONE" {
             let reason = format!("skipped {name}: only events, tasks and journals are supported");
-            report.problems.push(Problem { line: *at, reason });
+            report.problems.push(Problem::new(*at, reason));
         }
         is_event
     });
@@ -174,7 +174,7 @@ fn check_size(components: &[&Component]) -> Result<(), Problem> {
         let reason = format!(
             "the event has {values} lines and list items, and the limit is {VALUES_MAX}; split it"
         );
-        return Err(Problem { line: main.at, reason });
+        return Err(Problem::new(main.at, reason));
     }
     Ok(())
 }
@@ -184,7 +184,7 @@ fn check_parameters(components: &[&Component]) -> Result<(), Problem> {
     let total: u64 = components.iter().map(|component| weight_of(component)).sum();
     if total > EVENT_WEIGHT_MAX {
         let reason = format!("the event has more than {EVENT_WEIGHT_MAX} parameters; split it");
-        return Err(Problem { line: components[0].at, reason });
+        return Err(Problem::new(components[0].at, reason));
     }
     Ok(())
 }
@@ -200,7 +200,7 @@ fn check_zone_names(components: &[&Component], calendar_zone: Option<&str>) -> R
     let lengths = lines.filter_map(Line::tzid).map(|name| name.len());
     if lengths.chain(calendar_zone.map(str::len)).any(|length| length > ZONE_NAME_BYTES_MAX) {
         let reason = format!("a time zone's name has more than {ZONE_NAME_BYTES_MAX} bytes");
-        return Err(Problem { line: components[0].at, reason });
+        return Err(Problem::new(components[0].at, reason));
     }
     Ok(())
 }
@@ -231,7 +231,7 @@ fn latest_versions<'a>(family: &Family<'a>, problems: &mut Vec<Problem>) -> Vec<
                 "another version of {:?} is in the file, and only the latest is kept",
                 family.uid
             );
-            problems.push(Problem { line: component.at, reason });
+            problems.push(Problem::new(component.at, reason));
         }
         is_latest
     });

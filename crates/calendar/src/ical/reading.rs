@@ -161,7 +161,7 @@ fn difference(patch: &mut Object, path: &str, from: Option<&Value>, to: &Value) 
 }
 
 fn problem(component: &Component, reason: String) -> Problem {
-    Problem { line: component.at, reason }
+    Problem::new(component.at, reason)
 }
 
 /// Converts one VEVENT, VTODO or VJOURNAL. Fails if it has no usable start.
@@ -185,7 +185,8 @@ fn component(
     }
     properties::location(component, &mut object);
 
-    recurrence_rules(component, &clock, &mut object, &mut reasons);
+    problems.extend(reasons.drain(..).map(|reason| problem(component, reason)));
+    recurrence_rules(component, &clock, &mut object, problems);
     recurrence_dates(component, &clock, zones, &mut object, &mut reasons);
     problems.extend(reasons.into_iter().map(|reason| problem(component, reason)));
 
@@ -303,7 +304,7 @@ fn recurrence_rules(
     component: &Component,
     clock: &Clock,
     object: &mut Object,
-    problems: &mut Vec<String>,
+    problems: &mut Vec<Problem>,
 ) {
     for (name, member) in [("RRULE", "recurrenceRules"), ("EXRULE", "excludedRecurrenceRules")] {
         let mut rules = Vec::new();
@@ -313,7 +314,9 @@ fn recurrence_rules(
                 continue;
             }
             let Some(mut rule) = values::rule(&line.value, clock) else {
-                problems.push(format!("{name} is not a valid rule: {:?}", shortened(&line.value)));
+                let reason = format!("{name} is not a valid rule: {:?}", shortened(&line.value));
+                let is_invalid_rule = name == "RRULE";
+                problems.push(Problem { is_invalid_rule, ..problem(component, reason) });
                 continue;
             };
             let start = object.get("start").or_else(|| object.get("due"));

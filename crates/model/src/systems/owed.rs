@@ -19,9 +19,6 @@ pub const DEAD_AFTER: i64 = 5 * 86_400_000;
 /// The maximum length of a target's stored error message.
 pub const PROBLEM_BYTES_MAX: usize = 300;
 
-/// Begins [`Owed::problem`] when the receiver reported an older version, which follows it.
-const BEHIND: &str = "the receiver is behind: it reports applied version ";
-
 /// The finality of an event's state.
 #[derive(
     Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, schemars::JsonSchema,
@@ -69,14 +66,12 @@ pub struct Owed {
     pub problem: String,
     /// When it was labeled as dead, because it had failed for five days.
     pub dead: Option<i64>,
+    /// The older version that the receiver reported in its last response, if it did. A row has it after the other fields.
+    #[serde(skip)]
+    pub behind: Option<u64>,
 }
 
 impl Owed {
-    /// The older version that the receiver reported in its last response, if it did.
-    pub fn behind(&self) -> Option<&str> {
-        self.problem.strip_prefix(BEHIND)?.split(',').next()
-    }
-
     /// A delivery without attempts, which is due at `wall` (Unix milliseconds).
     pub fn new(version: u64, kind: &str, wall: i64) -> Self {
         Self {
@@ -88,6 +83,7 @@ impl Owed {
             next: wall,
             problem: String::new(),
             dead: None,
+            behind: None,
         }
     }
 }
@@ -173,11 +169,18 @@ impl Outcome {
         }
     }
 
-    /// The problem with a confirmation that names a version older than the one sent.
-    pub fn behind(&self, sent: u64) -> Option<String> {
+    /// The version that a confirmation names, if it is older than the one sent.
+    pub fn older_version(&self, sent: u64) -> Option<u64> {
         let Self::Confirmed { applied: Some(applied), .. } = self else { return None };
-        let applied = applied.parse::<u64>().ok().filter(|applied| *applied < sent)?;
-        Some(format!("{BEHIND}{applied}, but was sent {sent}"))
+        applied.parse().ok().filter(|applied| *applied < sent)
+    }
+
+    /// The problem with such a confirmation.
+    pub fn behind(&self, sent: u64) -> Option<String> {
+        let applied = self.older_version(sent)?;
+        Some(format!(
+            "the receiver is behind: it reports applied version {applied}, but was sent {sent}"
+        ))
     }
 }
 

@@ -290,6 +290,7 @@ impl Merger<'_> {
             sender_time::drop_late(&mut plan.kind, &mut plan.changes, self.working_copy, &is_late);
         plan.outcomes
             .extend(late.iter().map(|path| NotApplied.of(path, Some(sender_time::OUTDATED))));
+        plan.outdated.extend(late);
         plan.collisions.retain(|path, _| plan.changes.contains_key(path));
     }
 

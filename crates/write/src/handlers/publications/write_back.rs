@@ -151,7 +151,7 @@ pub(super) fn apply(
         )
     };
 
-    let Merged { write, mut outcomes, after } = merge_from(tx, latest, &mut sender)?;
+    let Merged { write, mut outcomes, after, .. } = merge_from(tx, latest, &mut sender)?;
     let repeats_latest = write.is_none() && after == *latest;
     let is_echo = repeats_latest && latest.matches(delivered);
     let is_retry = repeats_latest && !is_echo;
@@ -195,8 +195,8 @@ fn response_without_write(
     outcomes: &mut Vec<FieldOutcome>,
 ) -> Written {
     if let Some(first) = first_attempt {
-        let earlier = first.outcomes.into_iter();
-        outcomes.extend(earlier.filter(|outcome| outcome.reason.as_deref() == Some(OUTDATED)));
+        let outdated = |path: &String| OutcomeKind::NotApplied.of(path, Some(OUTDATED));
+        outcomes.extend(first.outdated.iter().map(outdated));
 
         if unchanged.pending
             && let Some(edit) = &first.write

@@ -48,7 +48,7 @@ impl PolicyReference {
 
         let part_uids = projection.parts_of(&policy_uid);
         let mut originals = Vec::from_iter(part_uids.iter().filter_map(|uid| tx.event(uid).ok()));
-        originals.retain(|part| parts::is_required(part.event.object()));
+        originals.retain(|part| parts::is_required(&part.uid));
 
         // The note would reveal a draft to staff. One that an erasure left may have been in calendars before.
         let is_secret = projection.is_draft(&policy_uid)
