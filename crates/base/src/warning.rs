@@ -156,6 +156,8 @@ kinds! {
 
     /// A running policy would no longer bind.
     OutOfForce = "out_of_force", Confirm;
+    /// Superseding a policy would end its first proposal, so that its unapproved terms bind until the successor starts.
+    BackInForce = "back_in_force", Confirm;
     /// Reports about past days would change.
     PastChanged = "past_changed", Confirm;
     /// A suspended policy would bind again.

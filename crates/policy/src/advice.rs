@@ -135,12 +135,7 @@ fn on_moved_meetings(before: &Object, after: &Object, timeline: &Timeline) -> Ve
 /// The warnings about the parts of a publication that have no effect. `before` is the working copy.
 pub fn on_publication(publication: &PolicyEvent, before: &Object) -> Vec<Warning> {
     let Ok(dated) = Dated::of(publication, Some(before)) else { return Vec::new() };
-    let existing = amendments::all(before);
     let warning = |(day, fields): (Date, Option<Object>)| match fields {
-        None if !existing.contains_key(&day) => Some(Warning::new(
-            WarningKind::NoEffect,
-            format!("there is no amendment from {day} to remove"),
-        )),
         Some(fields) if fields.is_empty() => Some(Warning::new(
             WarningKind::NoEffect,
             format!(

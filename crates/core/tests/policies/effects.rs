@@ -441,6 +441,45 @@ fn a_first_proposal_takes_a_running_policy_out_of_force_only_if_confirmed() {
 }
 
 #[test]
+fn a_supersession_puts_a_proposed_predecessor_back_in_force_only_if_confirmed() {
+    let proposed_with_successor_from = |day: &str| {
+        let mut network = Network::new(json!({}));
+        let proposal = Propose { policy: "A".into(), condition: Condition::Always };
+        network.confirm(proposal, &[&["out of force"]]);
+        network.publish(json!({"policy_id": "B", "start_date": day}));
+        network
+    };
+
+    let mut network = proposed_with_successor_from("2024-07-01");
+    let condition = network.world.reviewed(network.core, "B");
+    let approval = Approve { policy: "B".into(), supersedes: vec!["A".into()], condition };
+    let expected = ["\"A\"", "without an approval", "All offices, 2023-01-01 to 2024-06-30"];
+    network.confirm(approval, &[&expected]);
+
+    // This successor covers all of its predecessor's days.
+    let mut network = proposed_with_successor_from("2023-01-01");
+    assert_warns(&network.approve("B", &["A"]).1, &[]);
+}
+
+#[test]
+fn only_an_amendment_that_the_policy_has_had_can_be_removed() {
+    let mut network = Network::new(json!({"limit": 50}));
+    network.publish(json!({"fasti:from": "2024-07-01", "limit": 75}));
+    let removal = |day: &str| json!({"title": "Meals", "fasti:amendments": {day: null}});
+
+    let entries = network.world.status(network.core).entries;
+    let refused = network.world.ask(network.core, publication(removal("2024-01-07")));
+    let Err(CommandError::Invalid { path, problem }) = refused else { panic!("{refused:?}") };
+    assert_eq!(path, "fasti:amendments");
+    assert!(problem.contains("2024-01-07"), "{problem}");
+    assert_eq!(network.world.status(network.core).entries, entries);
+
+    network.publish_quietly(removal("2024-07-01"));
+    let repeated = network.publish(removal("2024-07-01"));
+    assert_eq!(repeated, (vec![], vec![]));
+}
+
+#[test]
 fn an_erasure_lists_its_effects_without_a_warning() {
     let mut network = Network::new(terms_with_a_past());
     let outcome =

@@ -184,6 +184,30 @@ pub fn on_return(before: &Facts, after: &Facts, successor: &Facts) -> Option<War
     ))
 }
 
+/// Warns if a predecessor that was out of force for its first proposal binds again, because its supersession ends that proposal.
+pub fn on_ended_proposal(before: &Facts, after: &Facts) -> Option<Warning> {
+    if before.has_applied || !after.has_applied {
+        return None;
+    }
+
+    let offices_on = |day| {
+        offices_where(&[before, after], |office| {
+            after.timeline.standing(office, day) == Standing::InForce
+        })
+    };
+    let turning_days = after.timeline.standing_days().into_iter();
+    let runs = Days::runs(turning_days.map(|day| (day, offices_on(day))));
+    let (days, offices) =
+        runs.into_iter().rev().find_map(|(days, offices)| Some((days, offices?)))?;
+    Some(Warning::new(
+        WarningKind::BackInForce,
+        format!(
+            "this ends the proposal of {:?}, and puts it in force without an approval: {offices}, {days}; to keep it out of force, reject it first",
+            after.id
+        ),
+    ))
+}
+
 /// Warns if approving a predecessor without a change does not bring it back, although its successor is canceled.
 ///
 /// That is so for the first approval of a policy that was only published, because it repeats no earlier one.

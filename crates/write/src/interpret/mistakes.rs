@@ -6,12 +6,14 @@ use fasti_base::error::{CommandError, Object, invalid};
 use fasti_events::event::{self, FieldEdits, Flat, Leaf, LeafExt as _};
 use fasti_events::policy_terms::Policy;
 use fasti_events::status::Status;
-use fasti_policy::fields::{CUSTOM, END, Kind, MOVES, START, TERMS, Term};
+use fasti_policy::fields::{AMENDMENTS, CUSTOM, END, Kind, MOVES, START, TERMS, Term};
 use fasti_policy::mistakes::{self, BASIC_TERMS};
 use fasti_policy::{
     NO_END, PolicyEvent, PolicyKind, STATUS, Standing, amendments, dating, marks, parse_day, paths,
 };
 use fasti_state::State;
+use fasti_state::calendars::documents::edit_of;
+use fasti_state::rules::history;
 use fasti_state::rules::record::PolicyRecord;
 
 use super::change::Change;
@@ -55,6 +57,7 @@ impl<'a> Checks<'a> {
     ) -> Result<(), CommandError> {
         if let Some(publication) = self.publication {
             check_status(state, target.uid(), publication)?;
+            check_removals(state, target, publication)?;
             if publication.clears_first_day() {
                 return Err(invalid(START.name, "a policy needs a first day; omit this field"));
             }
@@ -153,6 +156,35 @@ fn delivered_statuses(state: State<'_>, uid: &str) -> Vec<&'static str> {
         });
     }
     statuses
+}
+
+/// Refuses to remove an amendment that the policy never had, because the intended one would stay. A removal can be repeated.
+fn check_removals(
+    state: State<'_>,
+    target: &EditTarget<'_>,
+    publication: &PolicyEvent,
+) -> Result<(), CommandError> {
+    if !publication.terms.contains_key(AMENDMENTS.member) {
+        return Ok(());
+    }
+    let present = target.current().map(|copy| copy.event.object());
+    let Ok(dated) = dating::Dated::of(publication, present) else { return Ok(()) };
+    let existing = present.map(amendments::all).unwrap_or_default();
+
+    for (day, fields) in dated.amendments {
+        if fields.is_some() || existing.contains_key(&day) {
+            continue;
+        }
+
+        let is_of_day = |path: &str| amendments::locate(path).is_some_and(|(from, _)| from == day);
+        let entries = history::edits(state, target.uid()).into_iter();
+        let mut edits = entries.filter_map(|at| edit_of(state.log.graph(), at));
+        if !edits.any(|edit| edit.fields.iter().any(|(path, _)| is_of_day(path))) {
+            let problem = format!("there is no amendment from {day} to remove");
+            return Err(invalid(AMENDMENTS.name, problem));
+        }
+    }
+    Ok(())
 }
 
 /// Refuses edits that move a meeting which does not exist.

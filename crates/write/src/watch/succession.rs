@@ -42,6 +42,7 @@ impl Act<'_> {
 
         warnings.extend(self.on_return());
         if self.is_predecessor {
+            warnings.extend(succession::on_ended_proposal(before, after));
             warnings.extend(self.on_takeover());
         }
         let is_superseded = !after.timeline.successors.is_empty();
