@@ -361,6 +361,24 @@ fn only_a_confirmation_of_its_kind_excuses_an_ended_conflict() {
 }
 
 #[test]
+fn a_deletion_reports_an_ended_conflict_only_with_its_code() {
+    assert_finds(conflicts::UNNOTICED, ["conflict", "not_delivered"], |code, findings| {
+        let mut world = with_conflict_in_limit();
+        let open = Open::before(&mut world, Core, "DELETE /v1/events/policy-A");
+        publish(&mut world, &json!({ "limit": 4 }));
+
+        let mut response = success(Value::Null);
+        response.headers.insert("fasti-warning", "Note".parse().unwrap());
+        response.headers.insert("fasti-warning-codes", code.parse().unwrap());
+        let mut all = Findings::default();
+        open.check(&mut world, Core, &Value::Null, &response, &mut all);
+        if all.get(conflicts::UNNOTICED).is_some() {
+            findings.add(conflicts::UNNOTICED, code.to_owned());
+        }
+    });
+}
+
+#[test]
 fn a_change_of_an_unnamed_field_is_found() {
     let mut world = start();
     let before = world.get(BOB, "/v1/policies/A");
@@ -410,6 +428,35 @@ fn a_warning_about_an_ordinary_act_is_found() {
     assert_finds(ordinary::WARNED, ["collision", "pending"], |code, findings| {
         let response = success(json!({ "warnings": ["Note"], "warning_codes": [code] }));
         ordinary::check(&response, findings);
+    });
+}
+
+#[test]
+fn only_an_overlap_in_the_room_excuses_a_question_about_a_new_event() {
+    let mut world = World::new();
+    world.add_room(Core);
+    world.expect(BOB, &format!("PATCH /v1/resources/{ROOM}"), &json!({ "after_s": 900 }));
+    let hour = |time: &str, place: &str| {
+        json!({
+            "start": format!("2090-03-28T{time}:00"), "timeZone": ZONE, "duration": "PT1H",
+            "locations": { "1": { "@type": "Location", "name": place } },
+        })
+    };
+    world.expect(BOB, "PUT /v1/events/first", &hour("09:00", ROOM));
+    world.settle();
+
+    for (time, place, is_used) in [
+        ("09:30", ROOM, true),
+        ("10:00", ROOM, true),
+        ("10:15", ROOM, false),
+        ("09:30", "Roof", false),
+    ] {
+        let found = ordinary::takes_used_room(&mut world, BOB, "second", &hour(time, place));
+        assert_eq!(found, is_used, "{place} at {time}");
+    }
+    assert_finds(ordinary::REFUSED, ["room_taken", "past_changed"], |code, findings| {
+        let response = Response { confirmed: vec![code.to_owned()], ..success(Value::Null) };
+        ordinary::check_in_used_room(&response, findings);
     });
 }
 

@@ -498,8 +498,12 @@ impl Run {
             self.texts.send_privately(by.0, &body.to_string());
         }
         let is_ordinary = ordinary::is_save(&mut self.world, by, uid, body);
+        let takes_used_room =
+            is_ordinary && ordinary::takes_used_room(&mut self.world, by, uid, body);
         let response = self.write(by, &format!("{method} /v1/events/{uid}"), body);
-        if is_ordinary {
+        if takes_used_room {
+            ordinary::check_in_used_room(&response, &mut self.findings);
+        } else if is_ordinary {
             ordinary::check(&response, &mut self.findings);
         }
         if response.is_success() {

@@ -451,8 +451,11 @@ impl Response {
         all.join("\n")
     }
 
+    /// A response that is an event or a calendar has them in a header.
     pub(crate) fn warning_codes(&self) -> Vec<&str> {
-        items(&self.json["warning_codes"]).iter().map(text).collect()
+        let headers = self.headers.get_all("fasti-warning-codes").iter();
+        let in_headers = headers.flat_map(|list| list.to_str().unwrap().split(", "));
+        items(&self.json["warning_codes"]).iter().map(text).chain(in_headers).collect()
     }
 
     /// The stated outcome of a field, or the empty string.

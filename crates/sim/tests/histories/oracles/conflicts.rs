@@ -47,11 +47,7 @@ impl Open {
                     new["id"] == old["id"] || new["uid"] == old["uid"] && new["kind"] != "field"
                 })
         };
-        // A deletion returns the event, and has its warnings in a header, without codes.
-        let is_reported = match request {
-            Value::Null => !response.warnings().is_empty(),
-            _ => response.warning_codes().contains(&"conflict"),
-        };
+        let is_reported = response.warning_codes().contains(&"conflict");
         for ended in self.0.iter().filter(|old| !is_settled(old)) {
             if !names_field(request, ended) {
                 findings.add(UNNAMED, ended.to_string());
