@@ -73,7 +73,8 @@ pub(crate) async fn file(
             ical::Writer::begin(&properties, out)
         });
 
-        let reader = reader.with_only_mine(only_mine);
+        // CalDAV gives the node's token whole events. A feed's `read` removes all private details itself.
+        let reader = reader.with_only_mine(only_mine).with_users_private(true);
         let Some((_, head)) = listing.next(reader)? else {
             writer.end(out);
             return Ok(Rest::Nothing);

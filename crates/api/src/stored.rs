@@ -27,6 +27,8 @@ pub(crate) async fn find_former_uids(
         return Ok(items);
     }
     let read = move |reader: Reader<'_>| {
+        // Only UIDs leave this function, and a hidden event would be imported twice.
+        let reader = reader.with_users_private(true);
         for item in &mut items {
             if let Some(uid) = find(&reader, item)? {
                 item.former_uid = Some(uid);

@@ -87,10 +87,10 @@ fn an_erasures_plan_says_what_happens_to_each_event() {
     let secret = json!({ "title": "Doctor", "start": "2030-04-02T09:00:00", "privacy": "secret" });
     kim.ok("PUT /v1/events/secret", secret);
     expected.push(json!(["secret", "erase", null]));
-    for (by, title) in [(&operator.add("olga", "operator"), ""), (&operator, "Doctor")] {
+    for by in [&operator.add("olga", "operator"), &operator] {
         let listed = pages(by, "/v1/erasures/people", &json!({ "person": "kim" }), 30);
         assert_eq!(outcomes(&listed), json!(expected));
-        assert_eq!([&listed[70]["title"], &listed[70]["date"]], [title, "2030-04-02"]);
+        assert_eq!([&listed[70]["title"], &listed[70]["date"]], ["", "2030-04-02"]);
     }
     for (keep_present, action) in [(false, "erase"), (true, "erase_history")] {
         let body = json!({ "events": ["m02", "m01"], "keep_present": keep_present });

@@ -15,7 +15,7 @@ use fasti_state::rules::{meetings, policies, staff};
 pub enum Viewer {
     /// The node itself, which sees everything.
     Office,
-    /// A user. An empty name stands for the node's token, which sees everything.
+    /// A user. An empty name stands for the node's token, which may ask for anything.
     Person(Person),
     /// An unidentified party with this role, who sees no user's private events.
     Public(PersonRole),
@@ -30,7 +30,7 @@ impl Viewer {
         }
     }
 
-    /// Empty if the viewer sees everything.
+    /// Empty for the node and its token.
     pub fn name(&self) -> &str {
         match self {
             Self::Office => "",

@@ -51,34 +51,10 @@ pub fn event(state: State<'_>, actor: &Actor, uid: &str) -> Result<EventView, Co
     presented.map(Presented::into_view).ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))
 }
 
-/// An event's title, or an empty string.
+/// An event's title, or an empty string. The node's token gets that of a user's private event as her colleagues do.
 pub fn title(state: State<'_>, actor: &Actor, uid: &str) -> String {
-    title_for(state, meetings::user_input(state, actor, uid), uid)
-}
+    let user = as_colleague(state, actor, uid).or_else(|| meetings::user_input(state, actor, uid));
 
-/// Like [`title`], for a list. There the node's token sees a user's private event as her colleagues do.
-fn listed_title(state: State<'_>, actor: &Actor, uid: &str) -> String {
-    let is_node_token = actor.name() == Some("");
-    match meetings::people_if_restricted(state, uid) {
-        Some(people) if is_node_token => {
-            let access = people.access(&User::public());
-            let colleague =
-                UserInput { access, personal: Default::default(), addresses: Vec::new() };
-            title_for(state, Some(colleague), uid)
-        }
-        _ => title(state, actor, uid),
-    }
-}
-
-/// A room's owner books the meetings of other offices under their base UID, which need not be that of one of its own series.
-fn first_series(state: State<'_>, base: &str) -> Option<WorkingCopy> {
-    if !fasti_policy::parts::is_meeting(base) {
-        return None;
-    }
-    state.event(meeting_rooms::series(state.calendars, base).first()?)
-}
-
-fn title_for(state: State<'_>, user: Option<UserInput>, uid: &str) -> String {
     // Unlike `event`, this needs no approval state, which reads a policy's history.
     let presented = state
         .event(uid)
@@ -87,4 +63,21 @@ fn title_for(state: State<'_>, user: Option<UserInput>, uid: &str) -> String {
     presented
         .map(|found| Event::new(found.into_view().event).title().to_owned())
         .unwrap_or_default()
+}
+
+/// How the node's token sees a user's private event, unless it reads that one [`event`]. `None` for other actors and events.
+fn as_colleague(state: State<'_>, actor: &Actor, uid: &str) -> Option<UserInput> {
+    if !meetings::is_node_token(actor) {
+        return None;
+    }
+    let access = meetings::people_if_restricted(state, uid)?.access(&User::public());
+    Some(UserInput { access, personal: Default::default(), addresses: Vec::new() })
+}
+
+/// A room's owner books the meetings of other offices under their base UID, which need not be that of one of its own series.
+fn first_series(state: State<'_>, base: &str) -> Option<WorkingCopy> {
+    if !fasti_policy::parts::is_meeting(base) {
+        return None;
+    }
+    state.event(meeting_rooms::series(state.calendars, base).first()?)
 }

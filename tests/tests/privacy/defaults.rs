@@ -26,6 +26,58 @@ const LISTS: [&str; 4] = [
     "/v1/search?words=topic",
 ];
 
+/// The requests for each route that needs parameters, or lists more with some. `VISIT` is Ann's private event, which has a booking.
+const REQUESTS: &[(&str, &str)] = &[
+    ("/v1/deliveries", "/v1/deliveries"),
+    ("/v1/deliveries", "/v1/deliveries?status=confirmed"),
+    ("/v1/events", "/v1/events?version=working"),
+    ("/v1/events/{uid}/history", "/v1/events/VISIT/history"),
+    ("/v1/import/source", "/v1/import/source?subject=events&source=private&owner=ann"),
+    ("/v1/members/{office}/addresses", "/v1/members/OTHER/addresses"),
+    ("/v1/members/{office}/removal", "/v1/members/OTHER/removal"),
+    (
+        "/v1/people/busy",
+        "/v1/people/busy?addresses=ann@denver.fasti.invalid&from=2090-04-01T00:00:00Z&to=2090-04-30T00:00:00Z",
+    ),
+    ("/v1/policies/{id}", "/v1/policies/TRAVEL"),
+    ("/v1/policies/{id}/compare", "/v1/policies/TRAVEL/compare"),
+    ("/v1/policies/{id}/documents", "/v1/policies/TRAVEL/documents"),
+    ("/v1/policies/{id}/review", "/v1/policies/TRAVEL/review"),
+    ("/v1/policies/{id}/terms", "/v1/policies/TRAVEL/terms"),
+    ("/v1/policies/{id}/versions/{number}", "/v1/policies/TRAVEL/versions/1"),
+    ("/v1/policy-spans", "/v1/policy-spans?from=2090-04-01&to=2090-04-30"),
+    (
+        "/v1/resources/{id}/free",
+        "/v1/resources/Hall/free?from=2090-04-01T00:00:00Z&to=2090-04-30T00:00:00Z",
+    ),
+    ("/v1/search", "/v1/search?words=topic&version=working"),
+    ("/v1/status", "/v1/status?topology=true"),
+    ("/v1/status", "/v1/status?policy=VISIT"),
+    ("/v1/subscriptions/{name}", "/v1/subscriptions/CRM"),
+    ("/v1/subscriptions/{name}/attempts", "/v1/subscriptions/CRM/attempts"),
+    ("/v1/users/{name}/credentials", "/v1/users/colleague/credentials"),
+];
+
+/// The routes that the walk leaves out.
+const NOT_WALKED: &[&str] = &[
+    // An operator asks these for private text.
+    "/v1/backup",
+    "/v1/events/{uid}",
+    "/v1/records",
+    // Other steps read these, or what they carry.
+    "/feeds/{file}",
+    "/v1/deliveries/{system}/{uid}",
+    "/v1/stream",
+    // These have no events for the node's token.
+    "/automerge",
+    "/sign-on",
+    "/sign-on/done",
+    "/v1/automerge/network",
+    "/v1/documents/{sha256}",
+    "/v1/me",
+    "/v1/passwords",
+];
+
 #[test]
 fn no_default_output_has_a_marked_secret() {
     let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
@@ -41,13 +93,14 @@ fn no_default_output_has_a_marked_secret() {
 
     let ann = add_user(denver, "ann");
     write_private_events(denver, &ann, cluster.root());
+    book_privately(denver, &ann);
     write_unadopted_terms(denver);
     denver.api().send("PUT", "/v1/events/last", &event(PUBLIC, "public")).unwrap();
     cluster.wait_until_equal().unwrap();
 
     // The secrets were stored, and their owners read them.
     let own = get(&ann, "/v1/events");
-    assert_eq!(own.matches(&format!(r#""title":"Topic {OF_A_USER}""#)).count(), 4, "{own}");
+    assert_eq!(own.matches(&format!(r#""title":"Topic {OF_A_USER}""#)).count(), 5, "{own}");
     assert!(own.contains(OF_THE_OFFICE), "{own}");
     assert!(denver.api().text("/v1/events?version=working").unwrap().contains(UNADOPTED));
     for path in ["/v1/events?include_private=true", "/v1/search?words=topic&include_private=true"] {
@@ -57,7 +110,7 @@ fn no_default_output_has_a_marked_secret() {
     let file = cluster.root().join("export.ics");
     let export = ["event", "export", "--output", file.to_str().unwrap()];
     let exported = says(denver.dir(), &export);
-    assert!(exported.contains("6 private events left out"), "{exported}");
+    assert!(exported.contains("7 private events left out"), "{exported}");
     let exported = says(denver.dir(), &[&export[..], &["--calendar", "policies"]].concat());
     assert!(!exported.contains("left out"), "{exported}");
 
@@ -72,6 +125,7 @@ fn no_default_output_has_a_marked_secret() {
         }
 
         check_calendars(node);
+        check_routes(node);
         check_files(node);
     }
     assert!(!has(boston.dir(), OF_A_USER) && !has(boston.dir(), OF_THE_OFFICE));
@@ -114,17 +168,6 @@ fn check_calendars(node: &Node) {
         let is_marked = policy["stage"] == "draft" || policy["change_pending"] == true;
         assert!(is_marked || !policy.to_string().contains(UNADOPTED), "{policy}");
     }
-    for path in [
-        "/v1/changes",
-        "/v1/conflicts",
-        "/v1/deliveries",
-        "/v1/deliveries?status=confirmed",
-        "/v1/duties",
-        "/v1/status",
-        "/metrics",
-    ] {
-        assert_unmarked(path, &node.api().text(path).unwrap(), &[OF_A_USER]);
-    }
 
     let query = r#"<calendar-query xmlns="urn:ietf:params:xml:ns:caldav"><prop xmlns="DAV:"><calendar-data xmlns="urn:ietf:params:xml:ns:caldav"/></prop><filter><comp-filter name="VCALENDAR"/></filter></calendar-query>"#;
     let calendar = colleague
@@ -139,6 +182,38 @@ fn check_calendars(node: &Node) {
         let text = node.api().text(feed["path"].as_str().unwrap()).unwrap();
         assert_unmarked("a feed", &unfolded(&text), &ALL);
     }
+}
+
+/// Every GET route in the API's description, with the node's token. A new route needs no entry unless it has parameters.
+fn check_routes(node: &Node) {
+    let members = node.api().get("/v1/status").unwrap()["members"].take();
+    let other = members.as_array().unwrap().iter().find(|member| member["self"] != true).unwrap();
+    let description = node.api().get("/v1/openapi.json").unwrap();
+
+    let mut refusals = Vec::new();
+    for (route, operations) in description["paths"].as_object().unwrap() {
+        if operations["get"].is_null() || NOT_WALKED.contains(&route.as_str()) {
+            continue;
+        }
+        let listed = REQUESTS.iter().filter(|(listed, _)| *listed == route.as_str());
+        let mut requests: Vec<&str> = listed.map(|(_, request)| *request).collect();
+        if requests.is_empty() {
+            requests.push(route);
+        }
+
+        for request in requests {
+            let path = request.replace("OTHER", other["office"].as_str().unwrap());
+            let bytes = node.api().bytes(&path).unwrap();
+            let text = String::from_utf8_lossy(&bytes);
+            assert_unmarked(&path, &text, &[OF_A_USER]);
+
+            let body: Value = serde_json::from_str(&text).unwrap_or_default();
+            if body["status"].is_u64() && body["detail"].is_string() {
+                refusals.push(format!("{path}: {text}"));
+            }
+        }
+    }
+    assert!(refusals.is_empty(), "REQUESTS lacks a valid request: {refusals:#?}");
 }
 
 /// The `event` messages of all changes so far.
@@ -197,6 +272,15 @@ fn write_private_events(node: &Node, ann: &Dav, folder: &Path) {
         let imported = fasti().says(node.dir(), &[&import[..], &["--owner", "ann"]].concat());
         assert_eq!(imported.unwrap().status, 0);
     }
+}
+
+fn book_privately(node: &Node, ann: &Dav) {
+    node.api().send("POST", "/v1/resources", &json!({ "name": "Hall" })).unwrap();
+    let booking =
+        json!({ "resource": "Hall", "uid": "VISIT", "event": event(OF_A_USER, "private") });
+    let headers = [("content-type", "application/json")];
+    let booked = ann.request("POST", "/v1/bookings", &headers, &booking.to_string()).unwrap();
+    assert!(booked.status < 300, "{}", booked.body);
 }
 
 fn write_unadopted_terms(node: &Node) {

@@ -68,15 +68,18 @@ const LISTED: [(&str, &str); 6] = [
 ];
 
 impl Context {
+    /// An app saves whole events, so with the node's token it reads users' private ones in full.
+    fn reader<'a>(&self, reader: Reader<'a>) -> Reader<'a> {
+        reader.with_only_mine(self.only_mine).with_users_private(true)
+    }
+
     /// Runs a function on a view of the current snapshot.
     pub(crate) async fn read<T: Send + 'static>(
         &self,
         read: impl FnOnce(&View<'_>) -> Result<T, Refusal> + Send + 'static,
     ) -> Result<T, Refusal> {
         let context = self.clone();
-        let read = move |reader: Reader<'_>| {
-            read(&View::new(reader.with_only_mine(context.only_mine), &context)?)
-        };
+        let read = move |reader: Reader<'_>| read(&View::new(context.reader(reader), &context)?);
         self.handle.read(read).await
     }
 
@@ -90,7 +93,7 @@ impl Context {
         let context = self.clone();
         let mut answer = Multistatus::new(self.is_minimal);
         let add = move |reader: Reader<'_>, out: &mut String| {
-            let view = View::new(reader.with_only_mine(context.only_mine), &context)?;
+            let view = View::new(context.reader(reader), &context)?;
             let began = Instant::now();
             let mut rest = Rest::More;
             while rest == Rest::More && answer.len() < PIECE_BYTES && began.elapsed() < PIECE_TIME {

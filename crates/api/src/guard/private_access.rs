@@ -40,7 +40,7 @@ pub(crate) async fn of_event(app: AppState, Id(uid): Id, request: Request, next:
     response
 }
 
-/// The preview of an erasure shows the titles of some events. Appends the private ones to the action to record.
+/// The preview of an erasure lists some events. Appends the private ones to the action to record.
 pub(crate) async fn with_plan(
     app: &AppState,
     action: &str,
@@ -62,7 +62,7 @@ pub(crate) fn describe<'a>(
 ) -> Result<Option<String>, CommandError> {
     let mut private = Vec::new();
     for uid in uids {
-        if reader.discloses(uid)? {
+        if reader.is_restricted(uid)? {
             private.push(uid.clone());
         }
     }

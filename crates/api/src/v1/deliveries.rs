@@ -179,7 +179,6 @@ async fn titled(
     }
 
     let add_titles = |reader: Reader<'_>| {
-        let reader = reader.with_users_private(false);
         let titled = deliveries.into_iter().map(|delivery| {
             let event = reader.event(&delivery.uid)?.map(|view| view.event).unwrap_or_default();
             let title = text(&event, "title").unwrap_or(&delivery.uid).to_owned();

@@ -95,11 +95,12 @@ impl Handler<Status> for Dispatcher<'_> {
     }
 }
 
-/// The stored events as this actor may see them. One from whom no private events are hidden reads under the empty name.
+/// The stored events as this actor may see them.
 ///
 /// `disk` has the last commit, without the writes of this step.
 fn snapshot<'a>(disk: &'a dyn Disk, actor: &'a Actor) -> Result<Snapshot<'a>, CommandError> {
-    let name = if meetings::is_limited(actor) { actor.name().unwrap_or_default() } else { "" };
+    let is_request = meetings::is_limited(actor) || meetings::is_node_token(actor);
+    let name = if is_request { actor.name() } else { None };
     Ok(Snapshot::of_user(disk, name, actor.has_role(PersonRole::Editor))?)
 }
 

@@ -23,8 +23,10 @@ use super::Reader;
 /// A state of the disk, as one user or the whole office sees it.
 pub struct Snapshot<'a> {
     disk: &'a dyn Disk,
-    /// `None` for the whole office, which sees everything.
+    /// `None` for the whole office.
     viewer: Option<Viewer>,
+    /// Whether the node itself reads. Only it sees users' private events without asking for them.
+    is_node: bool,
 }
 
 impl<'a> Snapshot<'a> {
@@ -33,19 +35,26 @@ impl<'a> Snapshot<'a> {
     /// # Errors
     /// [`DiskError`]
     pub fn new(disk: &'a dyn Disk, viewer: &crate::viewer::Viewer) -> Result<Self, DiskError> {
-        Self::of_user(disk, viewer.name(), viewer.role() >= PersonRole::Editor)
+        let name = (*viewer != crate::viewer::Viewer::Office).then(|| viewer.name());
+        Self::of_user(disk, name, viewer.role() >= PersonRole::Editor)
     }
 
-    /// A reader for the snapshot's viewer.
+    /// A reader for the snapshot's viewer. The node's token sees a user's private event as her colleagues do, unless it
+    /// [asks for more](Reader::with_users_private).
     pub fn reader(&self) -> Reader<'_> {
-        Reader::new(self.disk, self.viewer.as_ref())
+        Reader::new(self.disk, self.viewer.as_ref()).with_users_private(self.is_node)
     }
 
-    /// `name` is a user's, a named API token's or [`PUBLIC`]. An empty one stands for the whole office.
-    pub fn of_user(disk: &'a dyn Disk, name: &str, is_editor: bool) -> Result<Self, DiskError> {
-        if name.is_empty() {
-            return Ok(Self { disk, viewer: None });
-        }
+    /// `name` is a user's, a named API token's or [`PUBLIC`]. It is empty for the node's token, and `None` for the node itself.
+    pub fn of_user(
+        disk: &'a dyn Disk,
+        name: Option<&str>,
+        is_editor: bool,
+    ) -> Result<Self, DiskError> {
+        let name = match name {
+            None | Some("") => return Ok(Self { disk, viewer: None, is_node: name.is_none() }),
+            Some(name) => name,
+        };
 
         let is_token = Person::token_name(name).is_some();
         let user = if is_token || name == PUBLIC {
@@ -58,18 +67,25 @@ impl<'a> Snapshot<'a> {
         // An office can show private events to all of its users, but never to a named token.
         let hides_private = is_token || is_private_per_user(disk)?;
         let viewer = Viewer { user, hides_private, hides_drafts: !is_editor };
-        Ok(Self { disk, viewer: Some(viewer) })
+        Ok(Self { disk, viewer: Some(viewer), is_node: false })
     }
 }
 
 impl<'a> Reader<'a> {
     /// Reads as the whole office, including every user's private events.
     pub fn office(disk: &'a dyn Disk) -> Self {
-        Self::new(disk, None)
+        Self::new(disk, None).with_users_private(true)
     }
 
-    pub(crate) fn new(disk: &'a dyn Disk, viewer: Option<&'a Viewer>) -> Self {
-        Self { disk, viewer, only_mine: false, is_export: false, shows_users_private: true }
+    fn new(disk: &'a dyn Disk, viewer: Option<&'a Viewer>) -> Self {
+        Self {
+            disk,
+            viewer,
+            only_mine: false,
+            is_export: false,
+            separates_labels: false,
+            shows_users_private: false,
+        }
     }
 
     /// Limits a user to the events that they created, organize or are invited to, and the calendar of policies.
@@ -78,7 +94,10 @@ impl<'a> Reader<'a> {
         Self { only_mine, ..self }
     }
 
-    /// With false, the whole office sees a user's private event as her colleagues do. It changes nothing for other viewers.
+    /// With true, the node's token reads users' private events in full. It changes nothing for other viewers.
+    ///
+    /// That is for a request with `include_private`, and for a client that writes back what it reads, which would otherwise
+    /// overwrite the hidden text.
     #[must_use]
     pub fn with_users_private(self, shows_users_private: bool) -> Self {
         Self { shows_users_private, ..self }

@@ -34,7 +34,7 @@ use jiff::Timestamp;
 pub(crate) use self::conflict::displaced;
 pub use self::pages::list;
 pub use self::resources::{resource, resources};
-use super::listed_title;
+use super::title;
 use crate::viewer::Context;
 
 /// The maximum number of bookings on one page.
@@ -158,7 +158,7 @@ fn booking(
     let booked = register.book(key.book);
     let event = events.entry(booked.uid.clone()).or_insert_with(|| {
         let may_change = staff::check_target(state, actor, &booked.uid).is_ok();
-        BookedEvent { title: listed_title(state, actor, &booked.uid), may_change }
+        BookedEvent { title: title(state, actor, &booked.uid), may_change }
     });
 
     let slot = register.slot(key);

@@ -28,7 +28,7 @@ use fasti_state::rules::{conflicts, meetings};
 use serde_json::json;
 
 use super::choices::{choice, conflict_value};
-use super::{ITEMS_PER_STEP, bookings};
+use super::{ITEMS_PER_STEP, bookings, title};
 use crate::viewer::Context;
 
 /// The limit on the values of one conflict. Only a Byzantine member can cause more.
@@ -186,7 +186,7 @@ pub fn view(cx: Context<'_>, conflict: &Conflict) -> Option<ConflictView> {
         Conflict::Split { uid } => of_schedules::split(state, uid),
         Conflict::Guest { uid, path } => of_events::guest(state, uid, path)?,
         Conflict::Canceled { uid } => of_events::canceled(state, uid),
-        Conflict::Orphan { uid, id } => of_events::orphan(state, uid, id),
+        Conflict::Orphan { uid, id } => of_events::orphan(state, actor, uid, id),
         Conflict::Moved { uid, resource, office } => {
             of_events::moved(state, uid, resource, office)?
         }
@@ -199,6 +199,12 @@ pub fn view(cx: Context<'_>, conflict: &Conflict) -> Option<ConflictView> {
 
     if view.id.is_empty() {
         view.id = id(state, conflict);
+    }
+    if let Some(uid) = conflict.event() {
+        view.title = title(state, actor, uid);
+    }
+    if let Conflict::Dropped { id, .. } = conflict {
+        view.title = format!("{} ({})", view.title, id.get(..10).unwrap_or(id));
     }
     view.values.truncate(VALUES_MAX);
     if view.kind == ConflictKind::Field {

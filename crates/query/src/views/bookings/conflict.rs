@@ -13,7 +13,7 @@ use serde_json::json;
 use super::{displacement_reason, free_times, holders, id, utc};
 use crate::viewer::Context;
 use crate::views::choices::{choice, conflict_value};
-use crate::views::listed_title;
+use crate::views::title;
 
 /// A displaced claim as a conflict. Its values are the claims that hold the time, and then the displaced one.
 pub(crate) fn displaced(cx: Context<'_>, register: ResourceBookings<'_>, key: Key) -> ConflictView {
@@ -45,7 +45,7 @@ pub(crate) fn displaced(cx: Context<'_>, register: ResourceBookings<'_>, key: Ke
         id: id(register, key),
         kind: ConflictKind::Booking,
         problem: format!("{resource}: {}", displacement_reason(state.log, register, key)),
-        title: listed_title(state, actor, &booked.uid),
+        title: title(state, actor, &booked.uid),
         uid: booked.uid.clone(),
         path: String::new(),
         resource: resource.clone(),
@@ -65,7 +65,7 @@ fn side(
     let booked = register.book(claim.book);
     let span = register.span(claim);
     let mut value = json!({
-        "title": listed_title(state, actor, &booked.uid), "uid": booked.uid,
+        "title": title(state, actor, &booked.uid), "uid": booked.uid,
         "start": utc(span.start), "end": utc(span.end),
     });
     let slot = register.slot(claim);

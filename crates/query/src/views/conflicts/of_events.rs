@@ -1,4 +1,4 @@
-//! Describes conflicts within one event. The caller adds their IDs.
+//! Describes conflicts within one event. The caller adds their IDs and titles.
 //!
 //! Each view has the `values` that clash, with their entries, and the `choices` that a user has. A choice's `keep` is what the
 //! request to resolve it sends.
@@ -26,7 +26,7 @@ use fasti_state::rules::history;
 use serde_json::Value;
 
 use crate::views::choices::{choice, conflict_value};
-use crate::views::{event as presented, title};
+use crate::views::{as_colleague, event as presented};
 
 /// Concurrent values of one field. The first one shows until the conflict is resolved.
 pub(super) fn field(state: State<'_>, uid: &str, path: &str) -> ConflictView {
@@ -144,9 +144,14 @@ pub(super) fn canceled(state: State<'_>, uid: &str) -> ConflictView {
 }
 
 /// A changed occurrence that its series no longer has.
-pub(super) fn orphan(state: State<'_>, uid: &str, id: &str) -> ConflictView {
+pub(super) fn orphan(state: State<'_>, actor: &Actor, uid: &str, id: &str) -> ConflictView {
     let prefix = overrides::prefix(id);
-    let fields = conflicts::orphan_fields(state, uid, id).into_iter();
+    let mut fields = conflicts::orphan_fields(state, uid, id);
+    if as_colleague(state, actor, uid).is_some() {
+        let shared = state.calendars.shared_fields(state.log.graph(), uid);
+        fields.retain(|path, leaf| shared.get(path) == Some(&*leaf));
+    }
+    let fields = fields.into_iter();
     let fields: Flat = fields.map(|(path, leaf)| (path[prefix.len()..].to_owned(), leaf)).collect();
     let mut patch = event::unflatten(&fields);
     patch.insert("recurrenceId".into(), id.into());
@@ -229,7 +234,7 @@ pub(super) fn base(
         kind,
         problem,
         uid: uid.to_owned(),
-        title: title(state, &Actor::NODE, uid),
+        title: String::new(),
         path: String::new(),
         resource: String::new(),
         values: Vec::new(),

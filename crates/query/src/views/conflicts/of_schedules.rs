@@ -98,9 +98,7 @@ pub(super) fn dropped(state: State<'_>, uid: &str, id: &str) -> Option<ConflictV
     let patch: Flat =
         fields.into_iter().map(|(path, leaf)| (path[prefix..].into(), leaf)).collect();
     let problem = format!("the occurrence at {id} was canceled while another office edited it");
-    let view = base(state, uid, ConflictKind::Cancelled, problem);
     Some(ConflictView {
-        title: format!("{} ({})", view.title, id.get(..10).unwrap_or(id)),
         path: format!("{OVERRIDES}/{id}"),
         values: vec![
             conflict_value(state.log, dropper, json!({ EXCLUDED: true }), "cancelled"),
@@ -115,7 +113,7 @@ pub(super) fn dropped(state: State<'_>, uid: &str, id: &str) -> Option<ConflictV
             choice(Status::CANCELED, "this occurrence stays canceled"),
             choice(TAKES_PLACE, "this occurrence takes place, as edited"),
         ],
-        ..view
+        ..base(state, uid, ConflictKind::Cancelled, problem)
     })
 }
 

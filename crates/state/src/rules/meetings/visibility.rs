@@ -60,6 +60,11 @@ pub fn is_limited(actor: &Actor) -> bool {
     actor.user_name().is_some() || actor.name() == Some(PUBLIC) || actor.is_named_token()
 }
 
+/// Whether the actor is the node's token, which the command line uses.
+pub fn is_node_token(actor: &Actor) -> bool {
+    actor.name() == Some("")
+}
+
 /// The user whose access an actor has. `None` if the actor sees everything.
 pub fn viewer(log: &Replica, actor: &Actor) -> Option<User> {
     is_limited(actor).then(|| user(log, actor).unwrap_or_else(User::public))

@@ -16,6 +16,7 @@ use fasti_events::time_fields::{FIRST_DAY, LAST_DAY};
 use fasti_model::{KeptFieldView, UndoOutcome, UndoneView};
 use fasti_policy::days::Authority;
 use fasti_policy::marks;
+use fasti_query::views;
 use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 use fasti_state::calendars::documents::{edit_of, keeps_conflict};
@@ -115,7 +116,7 @@ fn plan_event(tx: &Transaction<'_>, uid: &str, selection: &Selection<'_>) -> Opt
     }
 
     let kept = kept_fields(log, &selected, &later, &edits, existed);
-    let title = event.title().to_owned();
+    let title = views::title(tx.state(), tx.actor(), uid);
     Some(EventUndo { title, edits, cancels_event, reversal, reopening, kept, problem })
 }
 
