@@ -13,6 +13,7 @@ pub(crate) mod extract;
 pub(crate) mod json;
 pub(crate) mod operation;
 pub(crate) mod paging;
+pub(crate) mod prefer;
 pub(crate) mod problem;
 pub(crate) mod response;
 mod unknown;

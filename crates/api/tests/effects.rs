@@ -90,7 +90,7 @@ fn a_dry_run_gives_the_current_etag_and_uses_no_idempotency_key() {
     assert_eq!(json!([predicted["dry_run"], predicted["entry"]]), json!([true, "0".repeat(64)]));
     let expected = json!({
         "policy": "A", "kind": "standing", "field": "standing", "offices": null, "from": "2020-01-01", "until": "2089-12-31",
-        "before": "in force", "after": "upcoming", "pending": false,
+        "before": "in force", "after": "upcoming", "codes": ["in_force", "upcoming"], "pending": false,
         "text": "All offices, 2020-01-01 to 2089-12-31: in force -> upcoming",
     });
     assert_eq!(predicted["effects"][1], expected);

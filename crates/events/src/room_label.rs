@@ -42,6 +42,30 @@ pub fn label(opening: &str, days: &[Date]) -> String {
     format!("{opening}{on}{}]", listed.join(" and "))
 }
 
+/// The facts in a [`label`], which is also their stored form.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Decoded {
+    /// Whether it opens with [`TAKEN`].
+    pub is_taken: bool,
+    /// The days that it lists.
+    pub days: Vec<Date>,
+    /// Whether it counts further days.
+    pub has_more: bool,
+}
+
+/// The reverse of [`label`].
+pub fn decode(label: &str) -> Decoded {
+    let words = || label.split([' ', ']']);
+    Decoded {
+        is_taken: label.starts_with(TAKEN),
+        days: words()
+            .filter(|word| word.contains('-'))
+            .filter_map(|day| day.parse().ok())
+            .collect(),
+        has_more: words().any(|word| word.parse::<usize>().is_ok()),
+    }
+}
+
 /// Puts a label before the titles of an event and its occurrences.
 pub fn add(event: &mut Object, label: &str) {
     event.entry("title").or_insert(json!(""));

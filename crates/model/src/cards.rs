@@ -23,6 +23,10 @@ requests! {
 pub struct ConflictCard {
     /// The subject in English, such as `Text from 2027-03-01`, `budget` or a room's name.
     pub label: String,
+    /// A code for the common subjects: `title`, `description`, `location`, `status`, `time`, or a policy's `dates`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub subject: Option<String>,
     /// For a policy's field: its name in a payload.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
@@ -49,6 +53,9 @@ pub struct ConflictCard {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "String")]
     pub etag: Option<String>,
+    /// Whether an amendment had this conflict when the policy's history was erased. The choice `earlier` then takes a whole value.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub outlasted_erasure: bool,
     /// Whether one side is a plain value and another is an object.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub value_and_object: bool,

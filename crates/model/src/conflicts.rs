@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-use crate::ChangedTerm;
+use crate::{ChangedTerm, Decision};
 
 requests! {
     /// List the open conflicts.
@@ -131,6 +131,10 @@ pub struct ConflictValue {
     pub value: Value,
     /// A short label.
     pub what: String,
+    /// The approver's decision, if this side is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Decision")]
+    pub decision: Option<Decision>,
     /// The office that wrote it.
     pub office: OfficeId,
     /// The office's name.

@@ -3,6 +3,8 @@
 use fasti_base::error::{Condition, Object};
 use fasti_base::ids::OfficeId;
 use fasti_events::participant::Response;
+use fasti_events::room_label;
+use fasti_policy::readable;
 use schemars::JsonSchema;
 use serde::ser::Error as _;
 use serde::{Deserialize, Serialize, Serializer};
@@ -152,16 +154,80 @@ pub struct EventView<E = Object> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(with = "ApprovalStatus")]
     pub approval: Option<ApprovalStatus>,
+    /// Only with `Prefer: omit-labels`: the labels that calendars show before the title. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Labels")]
+    pub labels: Option<Labels>,
     /// The event in JSCalendar format.
     #[schemars(with = "EventText")]
     pub event: E,
 }
 
+/// The facts that calendars show as labels before an event's title.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Labels {
+    /// The label of a policy, which its meetings and deadlines have too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "ReviewLabel")]
+    pub review: Option<ReviewLabel>,
+    /// Present if the event lacks its room.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "RoomLabel")]
+    pub room: Option<RoomLabel>,
+}
+
+/// Why a policy's title has a label.
+// Rows store a variant by its position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[non_exhaustive]
+pub enum ReviewLabel {
+    /// It is a first proposal.
+    Proposed,
+    /// Approvers made conflicting decisions.
+    Disputed,
+}
+
+impl ReviewLabel {
+    /// The prefix of the title in calendar apps.
+    pub fn prefix(self) -> &'static str {
+        match self {
+            Self::Proposed => readable::PROPOSED,
+            Self::Disputed => readable::DISPUTED,
+        }
+    }
+}
+
+/// The days on which an event lacks its room.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct RoomLabel {
+    /// True if another booking has the room, and false if it is not booked.
+    pub taken: bool,
+    /// The first three days. Empty if all occurrences lack the room.
+    pub days: Vec<String>,
+    /// Whether there are further days.
+    pub more: bool,
+}
+
+impl RoomLabel {
+    /// Decodes the label that is stored with an event.
+    pub fn of_stored(label: &str) -> Self {
+        let room_label::Decoded { is_taken, days, has_more } = room_label::decode(label);
+        Self {
+            taken: is_taken,
+            days: days.iter().map(ToString::to_string).collect(),
+            more: has_more,
+        }
+    }
+}
+
 impl EventView<EventText> {
     /// Parses the event's JSON.
     pub fn read(self) -> EventView {
-        let Self { uid, etag, office, approval, event } = self;
-        EventView { uid, etag, office, approval, event: event.object() }
+        let Self { uid, etag, office, approval, labels, event } = self;
+        EventView { uid, etag, office, approval, labels, event: event.object() }
     }
 }
 

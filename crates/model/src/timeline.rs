@@ -313,6 +313,18 @@ pub struct TakeOver {
 pub struct ChangedTerm {
     /// Its name in English, with the days if the values differ only on some.
     pub label: String,
+    /// Its payload field, as in an effect, or `status`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub field: Option<String>,
+    /// The first day on which the values differ. Absent if there is no limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub from: Option<String>,
+    /// The last day on which they differ. Absent if there is no limit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub until: Option<String>,
     /// The earlier value. Of a policy's text, only the paragraphs that differ.
     pub before: String,
     /// The working copy's value.

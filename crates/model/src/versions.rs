@@ -72,6 +72,14 @@ pub struct Overruling {
 pub struct OverruledValue {
     /// The field in English, such as `Text from 2027-03-01`.
     pub label: String,
+    /// For a policy's field: its name in a payload.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub field: Option<String>,
+    /// The first day of the amendment that had the value.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    pub amendment: Option<String>,
     /// The value's author.
     pub by: SignatureView,
     /// The value as text, shortened if it is long. Of a policy's text, only the passages that differ.

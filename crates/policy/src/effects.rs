@@ -66,6 +66,9 @@ pub struct PolicyEffect {
     pub before: Option<String>,
     /// The new value. Null if it was removed.
     pub after: Option<String>,
+    /// Only for a standing: the old and the new one, such as `in_force`. An approver's `cancelled` is `revoked` or `rejected`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub codes: Vec<Option<String>>,
     /// Whether it applies only after an approval.
     pub pending: bool,
     /// The effect in one line, such as `Erie, from 2027-03-01: suspended -> in force`.
@@ -74,6 +77,23 @@ pub struct PolicyEffect {
     /// duty has `state`, `due` and `signed`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub values: Option<Vec<Value>>,
+}
+
+/// A term in which two versions differ.
+#[doc(hidden)]
+pub struct Difference {
+    /// Its name in English, with the days if the values differ only on some.
+    pub label: String,
+    /// As in [`PolicyEffect::field`], or `status`.
+    pub field: String,
+    /// The first day on which the values differ. `None` if there is no limit.
+    pub from: Option<String>,
+    /// The last such day.
+    pub until: Option<String>,
+    /// The old value as text.
+    pub before: String,
+    /// The new value as text.
+    pub after: String,
 }
 
 /// Whether effects have their whole values beside the text.
@@ -175,16 +195,22 @@ pub fn effects(before: Option<&Facts>, after: Option<&Facts>, today: Date) -> Ef
     Comparison::new(before, after, today).effects(Detail::Text)
 }
 
-/// The terms in which two versions differ: each label, with the old and the new value. Unlike effects, these are not
-/// shortened, because approvers review them.
+/// The terms in which two versions differ. Unlike effects, these are not shortened, because approvers review them.
 #[doc(hidden)]
-pub fn differences(old: &Object, new: &Object) -> Vec<(String, String, String)> {
+pub fn differences(old: &Object, new: &Object) -> Vec<Difference> {
     let status_of = |version: &Object| {
         version.get("status").and_then(Value::as_str).unwrap_or("none").to_owned()
     };
     let before = status_of(old);
     let after = status_of(new);
-    let status = (before != after).then(|| ("Status".to_owned(), before, after));
+    let status = (before != after).then(|| Difference {
+        label: "Status".into(),
+        field: "status".into(),
+        from: None,
+        until: None,
+        before,
+        after,
+    });
     let changes = terms::changes(Some(old), Some(new));
     status.into_iter().chain(changes.iter().map(terms::Change::difference)).collect()
 }

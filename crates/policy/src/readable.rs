@@ -71,6 +71,31 @@ pub fn without_notes(edited: &Object, shown: &Object, working_copy: &Object) -> 
     event
 }
 
+/// A shown version without the notes and links of [`set_description`].
+pub fn with_own_description(shown: &Object, working_copy: &Object) -> Object {
+    let mut event = without_notes(shown, shown, working_copy);
+
+    let added: Vec<String> = links(shown).iter().map(|link| format!("{LINK}{link}")).collect();
+    let mut own = member(&event, "description");
+    while let Some(rest) = added.iter().find_map(|line| without_last_line(own, line)) {
+        own = rest;
+    }
+
+    if own.is_empty() {
+        event.shift_remove("description");
+    } else {
+        let own = json!(own);
+        event.insert("description".into(), own);
+    }
+    event
+}
+
+/// `None` if the text ends with another line.
+fn without_last_line<'a>(text: &'a str, line: &str) -> Option<&'a str> {
+    let rest = text.strip_suffix(line)?;
+    (rest.is_empty() || rest.ends_with('\n')).then(|| rest.trim_end_matches('\n'))
+}
+
 /// An edited title without the label that its editor was shown.
 pub fn without_label<'a>(edited: &'a str, shown: &str) -> &'a str {
     let label = [PROPOSED, DISPUTED].into_iter().find(|label| shown.starts_with(label));

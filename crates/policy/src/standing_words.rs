@@ -20,6 +20,15 @@ pub enum StandingWords {
 }
 
 impl StandingWords {
+    /// The code for a standing: its JSON value, or the approver's act that canceled the policy.
+    pub(crate) fn code(self, standing: Standing) -> String {
+        match (standing, self) {
+            (Standing::Cancelled, Self::Revoked) => "revoked".into(),
+            (Standing::Cancelled, Self::Rejected) => "rejected".into(),
+            _ => serde_json::json!(standing).as_str().unwrap_or_default().to_owned(),
+        }
+    }
+
     /// The word for a standing.
     pub fn of(self, standing: Standing) -> String {
         match (standing, self) {

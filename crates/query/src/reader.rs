@@ -15,6 +15,7 @@ mod collisions;
 mod documents;
 mod export;
 mod facts;
+mod labels;
 mod ownership;
 mod policies;
 mod preview;
@@ -58,12 +59,14 @@ const ANSWER_BYTES_MAX: usize = 8 << 20;
 #[derive(Clone, Copy)]
 pub struct Reader<'a> {
     disk: &'a dyn Disk,
-    /// `None` for the whole office, which sees everything.
+    /// `None` for the whole office.
     viewer: Option<&'a Viewer>,
     /// See [`Self::with_only_mine`].
     only_mine: bool,
     /// See [`Self::with_export`].
     is_export: bool,
+    /// See [`Self::with_separate_labels`].
+    separates_labels: bool,
     /// See [`Self::with_users_private`].
     shows_users_private: bool,
 }
@@ -189,6 +192,9 @@ impl Reader<'_> {
             Version::Working if self.is_export => Outlet::WorkingCopyExport,
             Version::Working => Outlet::Office,
             Version::Effective if self.is_export => Outlet::Export,
+            Version::Effective if self.separates_labels => {
+                return self.view_with_separate_labels(uid, stored);
+            }
             Version::Effective => Outlet::Agenda,
         };
         let presented = self.presented(uid, stored, self.effective_row(uid)?, outlet)?;

@@ -159,6 +159,20 @@ fn version_terms(content: &Object, day: Date) -> Object {
     ])
 }
 
+/// Removes the typed members beside the wording of changes, which the report of a bundle from release 0.8 or earlier lacks.
+pub(crate) fn remove_codes(compliance: &mut Compliance) {
+    for term in &mut compliance.changed_terms {
+        term.field = None;
+        term.from = None;
+        term.until = None;
+    }
+
+    let of_refusals = compliance.refusals.iter_mut().map(|refusal| &mut refusal.effects);
+    for list in compliance.version_effects.iter_mut().chain(of_refusals) {
+        list.effects.iter_mut().for_each(|effect| effect.codes.clear());
+    }
+}
+
 /// The terms in which the working copy differs from the approved version.
 fn changed_terms(record: &PolicyRecord<'_>) -> Vec<ChangedTerm> {
     let view = record.view();

@@ -401,6 +401,9 @@ impl<'a> Builder<'a> {
             compliance.version_effects = effects::of_versions(record);
             effects::add_to_refusals(record, &mut compliance.refusals);
         }
+        if !rules.has_adopted_states {
+            compliance::remove_codes(compliance);
+        }
     }
 
     /// Adds time bounds to a section's approvals, proposals and edits.

@@ -231,8 +231,14 @@ pub fn tombstone(uid: &str) -> Object {
 impl Versions {
     /// An event that has only a working copy.
     pub fn new(uid: &str, etag: String, creator: Option<OfficeId>, event: Content) -> Self {
-        let working_copy =
-            EventView { uid: uid.to_owned(), etag, office: creator, approval: None, event };
+        let working_copy = EventView {
+            uid: uid.to_owned(),
+            etag,
+            office: creator,
+            approval: None,
+            labels: None,
+            event,
+        };
         Self {
             working_copy,
             local_privacy: None,
@@ -292,18 +298,18 @@ impl Presented {
 
     /// The response, with parsed content.
     pub fn into_view(self) -> EventView {
-        let EventView { uid, etag, office, approval, event } = self.0;
-        EventView { uid, etag, office, approval, event: event.into_object() }
+        let EventView { uid, etag, office, approval, labels, event } = self.0;
+        EventView { uid, etag, office, approval, labels, event: event.into_object() }
     }
 
     /// The response, with its content as JSON text. A stored row is not parsed for this.
     pub fn into_text_view(self) -> EventView<EventText> {
-        let EventView { uid, etag, office, approval, event } = self.0;
+        let EventView { uid, etag, office, approval, labels, event } = self.0;
         let json = match event {
             Content::Json(json) => json,
             Content::Parsed(object) => serde_json::to_string(&object).unwrap_or_default(),
         };
-        EventView { uid, etag, office, approval, event: EventText(json) }
+        EventView { uid, etag, office, approval, labels, event: EventText(json) }
     }
 }
 

@@ -21,7 +21,7 @@ use crate::http::json::JSON;
 const START: &str = r#""href":"data:"#;
 
 pub(crate) fn is_omission_requested(headers: &HeaderMap) -> bool {
-    headers.get("prefer").is_some_and(|value| value == "omit-attachments")
+    super::prefer::has(headers, "omit-attachments")
 }
 
 /// Shortens the data URLs in a policy's own links. Those of its overrides stay.

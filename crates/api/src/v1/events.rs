@@ -35,6 +35,7 @@ use crate::http::extract::{Id, Query, path_segment};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
 use crate::http::paging::{Next, Paging};
+use crate::http::prefer::{self, OMIT_LABELS};
 use crate::http::problem::{Problem, invalid};
 use crate::http::response::{
     Accepted, Created, ETag, EffectList, Location, NotModified, Pending, Rendered, WarningHeader,
@@ -122,7 +123,7 @@ responses! {
 }
 
 pub(crate) const LIST: Doc = Doc::new("listEvents", "List events or their occurrences")
-    .details("With `expand`, the header `Prefer: omit-attachments` leaves out the content of policies' documents.")
+    .details("With `expand`, the header `Prefer: omit-attachments` leaves out the content of policies' documents. `Prefer: omit-labels` leaves labels and notes out of the text, and adds `labels`. It also applies to a search, and to one event's text.")
     .outcomes(&[(200, "A page of events, or with `expand` an agenda.")])
     .errors(&[422]);
 
@@ -136,7 +137,7 @@ pub(crate) async fn list(
         return Err(Problem::malformed("omit_private requires export=true"));
     }
     if params.expand {
-        return expanded(&app, params, attachments::is_omission_requested(&headers)).await;
+        return expanded(&app, params, &headers).await;
     }
     if params.zone.is_some() {
         return Err(Problem::malformed("zone requires expand=true"));
@@ -155,11 +156,13 @@ pub(crate) async fn list(
     let reads_private = params.include_private || params.export;
     let omits_private = params.omit_private.unwrap_or(!params.include_private);
     let is_audited = app.has_node_token();
+    let omits_labels = prefer::has(&headers, OMIT_LABELS);
     // The reader's thread also serializes the page, so that a long response delays no other request.
     let read = move |reader: Reader<'_>| {
         let reader = reader
             .with_only_mine(params.mine)
             .with_export(params.export)
+            .with_separate_labels(omits_labels)
             .with_users_private(reads_private);
         let Page { items, next } = reader.events(&query)?;
 
@@ -199,14 +202,21 @@ fn private_read(
     if !is_audited {
         return Ok(None);
     }
-    private_access::describe(reader, "read", events.iter().map(|view| &view.uid))
+
+    let mut disclosed = Vec::new();
+    for view in events {
+        if reader.discloses(&view.uid)? {
+            disclosed.push(&view.uid);
+        }
+    }
+    private_access::describe(reader, "read", disclosed)
 }
 
 /// Lists the agenda of a range: each event once, and its occurrences.
 async fn expanded(
     app: &AppState,
     params: ListQuery,
-    omits_documents: bool,
+    headers: &HeaderMap,
 ) -> Result<(Option<Extension<Did>>, ListResponse), Problem> {
     let malformed = || {
         Problem::malformed("expand=true requires from and to, and does not support after or export")
@@ -221,11 +231,14 @@ async fn expanded(
 
     let is_audited = app.has_node_token();
     let is_staff = app.handle.viewer.role() == PersonRole::Staff;
+    let omits_documents = attachments::is_omission_requested(headers);
+    let omits_labels = prefer::has(headers, OMIT_LABELS);
     // Long ranges have their own threads, so that they do not delay the usual short ones.
     let pool = if exceeds_a_week(&query) { &app.node.long_reads } else { &app.node.short_reads };
     let read = move |reader: Reader<'_>| {
-        let selected =
-            reader.with_only_mine(params.mine).with_users_private(params.include_private);
+        let reader =
+            reader.with_users_private(params.include_private).with_separate_labels(omits_labels);
+        let selected = reader.with_only_mine(params.mine);
         let (mut agenda, collision_queries) =
             selected.agenda_with_collisions(&query, Timestamp::now())?;
         let editable = is_staff.then(|| reader.own_events(&agenda.events)).transpose()?;
@@ -318,6 +331,7 @@ pub(crate) const SEARCH: Doc = Doc::new("searchEvents", "Search events")
 
 pub(crate) async fn search(
     app: AppState,
+    headers: HeaderMap,
     Query(SearchQuery { words, zone, version, include_private, limit, after }): Query<SearchQuery>,
 ) -> Result<(Option<Extension<Did>>, Json<SearchResults>), Problem> {
     if words.len() > WORDS_MAX {
@@ -333,12 +347,15 @@ pub(crate) async fn search(
     let skip: usize = paging.position()?.unwrap_or_default();
     let is_audited = app.has_node_token();
 
+    let omits_labels = prefer::has(&headers, OMIT_LABELS);
+
     // Locked before the snapshot is taken, so that the index never moves backward.
     let mut index = app.handle.search_index().await;
     let read = move |reader: Reader<'_>| {
         let version = version.unwrap_or_default();
         let query = fasti_query::SearchQuery { words: &words, now: &now, skip, limit, version };
-        let page = reader.with_users_private(include_private).search(&mut index, query)?;
+        let reader = reader.with_users_private(include_private).with_separate_labels(omits_labels);
+        let page = reader.search(&mut index, query)?;
         let action = private_read(&reader, &page.items, is_audited)?;
 
         let next_of =
@@ -432,10 +449,11 @@ pub(crate) async fn read(
     app: AppState,
     Id(uid): Id,
     Query(ReadQuery { version, as_of }): Query<ReadQuery>,
+    headers: HeaderMap,
     cached: IfNoneMatch,
 ) -> Result<(ETag, ReadResponse), Problem> {
     let view = match (as_of, version.unwrap_or(Version::Working)) {
-        (None, version) => event(&app, uid, version).await?,
+        (None, version) => event(&app, uid, version, prefer::has(&headers, OMIT_LABELS)).await?,
         (Some(as_of), Version::Working) => {
             let scope = ReadScope::One(uid);
             let as_of = report::as_of_in(&app.zone, &as_of)?;
@@ -588,13 +606,20 @@ pub(crate) async fn cancel(
     let pending = outcome.answer.pending.then(|| Pending(HeaderValue::from_static("true")));
     let warning = WarningHeader::of(&outcome.answer.warnings);
     let effects = header_text(&outcome.effects.lines()).map(EffectList);
-    let view = event(&app, uid, Version::Working).await?;
+    let view = event(&app, uid, Version::Working, false).await?;
     let etag = typed_etag(&view.etag)?;
     Ok(CancelResponse::Canceled((etag, pending, warning, effects, Event(view.event))))
 }
 
-async fn event(app: &AppState, uid: String, version: Version) -> Result<EventView, Problem> {
+/// A client writes back what it reads by UID, so the node's token gets a user's private event in full.
+async fn event(
+    app: &AppState,
+    uid: String,
+    version: Version,
+    omits_labels: bool,
+) -> Result<EventView, Problem> {
     let read = move |reader: Reader<'_>| {
+        let reader = reader.with_users_private(true).with_separate_labels(omits_labels);
         reader.event_in(&uid, version)?.ok_or(CommandError::UnknownEvent(uid))
     };
     Ok(app.handle.read(read).await?)

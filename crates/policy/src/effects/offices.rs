@@ -143,7 +143,11 @@ impl<'a> OfficeChanges<'a> {
         };
 
         let released = Pair { before: StandingWords::Released, after: StandingWords::Released };
-        PolicyEffect { text: in_words(self.words).text, ..in_words(released) }
+        let codes = vec![
+            change.standings.before.map(|standing| self.words.before.code(standing)),
+            change.standings.after.map(|standing| self.words.after.code(standing)),
+        ];
+        PolicyEffect { text: in_words(self.words).text, codes, ..in_words(released) }
     }
 }
 
@@ -196,6 +200,7 @@ fn effect(
         until: days.last_day_text(),
         before: values.before,
         after: values.after,
+        codes: Vec::new(),
         pending: false,
         text,
         values: None,

@@ -10,7 +10,7 @@ use fasti_base::error::Object;
 use jiff::civil::Date;
 use serde_json::Value;
 
-use super::{Days, EffectKind, Pair, PolicyEffect};
+use super::{Days, Difference, EffectKind, Pair, PolicyEffect};
 use crate::amendments::{self, ORIGINAL};
 use crate::fields::{ID, Kind, Scope, TERMS, Term};
 use crate::{display, payload, text};
@@ -120,9 +120,7 @@ fn changes_of_field((name, item): FieldKey<'_>, patches: &Pair<Patches<'_>>) -> 
 
 impl Change {
     pub(super) fn effect(&self, policy: &str) -> PolicyEffect {
-        let Self { name, item, days, values } = self;
-        let field = item.as_ref().map_or_else(|| name.clone(), |item| format!("{name}/{item}"));
-
+        let Self { days, values, .. } = self;
         let texts = self.short_texts();
         let old = self.quoted(&values.before, &texts.before);
         let new = self.quoted(&values.after, &texts.after);
@@ -130,24 +128,36 @@ impl Change {
         PolicyEffect {
             policy: policy.into(),
             kind: EffectKind::Term,
-            field,
+            field: self.field(),
             offices: None,
             from: days.first_day_text(),
             until: days.last_day_text(),
             before: (!values.before.is_null()).then_some(texts.before),
             after: (!values.after.is_null()).then_some(texts.after),
+            codes: Vec::new(),
             pending: false,
             text: format!("All offices, {days}: {label}: {old} -> {new}").replace('\n', " "),
             values: None,
         }
     }
 
-    /// The label with the days, and the old and the new value.
-    pub(super) fn difference(&self) -> (String, String, String) {
+    pub(super) fn difference(&self) -> Difference {
         let label = self.label();
         let label = if self.days == Days::ALL { label } else { format!("{label} {}", self.days) };
         let Pair { before, after } = self.texts();
-        (label, before, after)
+        Difference {
+            label,
+            field: self.field(),
+            from: self.days.first_day_text(),
+            until: self.days.last_day_text(),
+            before,
+            after,
+        }
+    }
+
+    fn field(&self) -> String {
+        let Self { name, item, .. } = self;
+        item.as_ref().map_or_else(|| name.clone(), |item| format!("{name}/{item}"))
     }
 
     fn label(&self) -> String {

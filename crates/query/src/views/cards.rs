@@ -16,10 +16,8 @@ use fasti_model::{
     CardChoice, ChoiceView, Conflict, ConflictCard, ConflictKind, ConflictValue, ConflictView,
     SignatureView,
 };
-use fasti_policy::amendments::{ORIGINAL, locate};
-use fasti_policy::{candidate_id, marks, paths};
 use fasti_state::rules::adoption::Scope;
-use fasti_state::rules::conflicts::{self, labels, nested};
+use fasti_state::rules::conflicts::{self, labels, nested, outdated};
 
 pub(super) use self::of_fields::describe as describe_value;
 use super::conflicts::{id, is_visible};
@@ -81,6 +79,7 @@ fn within_event(
 ) {
     if card.label.is_empty() {
         card.label = labels::of(conflict);
+        card.subject = labels::code(conflict).map(str::to_owned);
     }
     card.recurrence_id = recurrence_id(conflict).map(str::to_owned);
     // A recurrence ID is a time in the event's zone, which need not be the reader's. So the card names only the day.
@@ -125,18 +124,13 @@ fn recurrence_id(conflict: &Conflict) -> Option<&str> {
 
 /// Says on the card which field is in conflict, and in which amendment.
 fn name_field(scope: Scope<'_>, uid: &str, path: &str, card: &mut ConflictCard) {
-    // A mark only describes an edit, such as the removal of an amendment, and has no name in a payload.
-    let is_policy = candidate_id(uid).is_some();
-    if is_policy && !marks::is_mark(path) {
-        card.field = paths::of_stored(path).map(|name| paths::split(&name).1.to_owned());
-    }
+    card.field = labels::payload_field(uid, path);
+    card.amendment = labels::amendment(path);
 
     let reason = nested::listed(scope, uid, path).map(|found| found.reason());
     card.value_and_object = reason == Some(nested::Reason::ValueAndObject);
-    card.amendment = match locate(path) {
-        Some((day, _)) if day != ORIGINAL => Some(day.to_string()),
-        _ => None,
-    };
+    let cause = outdated::listed(scope, uid, path).map(|found| found.kind());
+    card.outlasted_erasure = cause == Some(outdated::Kind::Erased);
 }
 
 /// The author of one of a conflict's values.

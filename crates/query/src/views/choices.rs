@@ -14,5 +14,14 @@ pub(super) fn choice(keep: impl Into<Value>, effect: impl Into<String>) -> Choic
 /// One side of a conflict, with the author of its entry.
 pub(super) fn conflict_value(log: &Replica, at: Index, value: Value, label: &str) -> ConflictValue {
     let SignatureView { office, name, person, time, entry, .. } = signature(log, at);
-    ConflictValue { value, what: label.to_owned(), office, name, person, time, entry }
+    ConflictValue {
+        value,
+        what: label.to_owned(),
+        decision: None,
+        office,
+        name,
+        person,
+        time,
+        entry,
+    }
 }

@@ -181,6 +181,8 @@ fn describe(scope: Scope<'_>, uid: &str, losers: &[Loser]) -> Vec<OverruledValue
         let [value, kept] = excerpts(loser);
         OverruledValue {
             label: labels::of_field(uid, &loser.path),
+            field: labels::payload_field(uid, &loser.path),
+            amendment: labels::amendment(&loser.path),
             by: signature(scope.state.log, loser.edit),
             value,
             kept,

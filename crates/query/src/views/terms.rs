@@ -12,6 +12,7 @@ use fasti_model::{
     ApprovalView, ChangedTerm, DatedPolicy, FieldView, PendingChange, PeriodView,
     PolicySettingsView, TakeOver, TermsView,
 };
+use fasti_policy::effects::Difference;
 use fasti_policy::fields::{DEADLINES, ID};
 use fasti_policy::timeline::Period;
 use fasti_policy::{self as policy, Standing, amendments, display, paragraphs, text};
@@ -190,7 +191,15 @@ pub fn changes(scope: Scope<'_>, old: &Object, new: &Object) -> Vec<ChangedTerm>
         all = policy::differences(old, new);
     }
     all.into_iter()
-        .map(|(label, before, after)| ChangedTerm { label, before, after, _non_exhaustive: () })
+        .map(|Difference { label, field, from, until, before, after }| ChangedTerm {
+            label,
+            field: Some(field),
+            from,
+            until,
+            before,
+            after,
+            _non_exhaustive: (),
+        })
         .collect()
 }
 

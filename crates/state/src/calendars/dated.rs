@@ -13,6 +13,7 @@
 //! "policies/day"                       the day and the zone of the last check
 //! "policies/valid/" | UID              the days for which the stored effective version holds
 //! "policies/unknown-zone/" | UID       the time zone of its meeting, which this release lacks
+//! "policies/label/" | family           the ReviewLabel of a policy and its parts, by the prefix of their UIDs
 //! "policies/sign-offs"                 the premises of all stored sign-off requests
 //! "policies/sign-offs/" | UID          the days for which its stored sign-off requests hold
 //! "policies/draft/" | tag              no value
@@ -26,7 +27,8 @@ use std::ops::Range;
 use fasti_base::disk::{Disk, DiskError, Pages, Table, key_text, read};
 use fasti_base::person::Tag;
 use fasti_calendar::Zone;
-use fasti_policy::{self as policy, marks};
+use fasti_model::ReviewLabel;
+use fasti_policy::{self as policy, marks, parts};
 use fasti_replication::log::graph::Index;
 use fasti_replication::statement::{EventEdit, Statement};
 use jiff::civil::Date;
@@ -37,6 +39,7 @@ use super::rows::Effective;
 const DAY: &[u8] = b"policies/day";
 const VALID: &[u8] = b"policies/valid/";
 const UNKNOWN_ZONE: &[u8] = b"policies/unknown-zone/";
+const LABEL: &[u8] = b"policies/label/";
 const SIGN_OFF_PREMISES: &[u8] = b"policies/sign-offs";
 const SIGN_OFFS_VALID: &[u8] = b"policies/sign-offs/";
 pub(super) const DRAFT: &[u8] = b"policies/draft/";
@@ -159,9 +162,15 @@ impl DatedIndex {
         uids
     }
 
-    /// Records what would outdate a policy's effective version. `None` says that the policy does not exist.
+    /// Records what would outdate a policy's effective version, and its label. `None` says that the policy does not exist.
     pub(crate) fn set_validity(&mut self, uid: &str, effective: Option<&Effective>) {
         self.set_days(VALID, uid, effective.and_then(|effective| effective.validity.as_ref()));
+
+        if !parts::is_part(uid) {
+            let label = effective.and_then(|effective| effective.label);
+            let row = label.and_then(|label| postcard::to_vec(&label).ok());
+            update(&mut self.pages, &label_key(uid), row);
+        }
 
         let zone = effective.and_then(|effective| effective.unknown_zone.clone());
         if self.unknown_zones.get(uid) != zone.as_ref() {
@@ -269,6 +278,18 @@ impl DatedIndex {
 /// Whether an event is a draft, as of the last step.
 pub fn is_draft(disk: &dyn Disk, event: Tag) -> Result<bool, DiskError> {
     Ok(disk.get(Table::Meta, &draft_key(event))?.is_some())
+}
+
+/// The label in the effective version of a policy, of one of its parts, or of an event with approvals, as of the last step.
+pub fn label(disk: &dyn Disk, uid: &str) -> Result<Option<ReviewLabel>, DiskError> {
+    if parts::is_sign_off(uid) {
+        return Ok(None);
+    }
+    read(disk, Table::Meta, &label_key(uid))
+}
+
+fn label_key(uid: &str) -> Vec<u8> {
+    [LABEL, parts::family(uid).as_bytes()].concat()
 }
 
 /// Whether a policy was erased while it was a draft, or before this node showed it.

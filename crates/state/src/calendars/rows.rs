@@ -33,7 +33,7 @@ use fasti_calendar::{Kind, Span};
 use fasti_events::parsed::Event;
 use fasti_events::place::{Place, is_calendar, known_as};
 use fasti_events::schedule::Schedule;
-use fasti_model::{ApprovalStatus, Rsvp, Version};
+use fasti_model::{ApprovalStatus, ReviewLabel, RoomLabel, Rsvp, Version};
 use jiff::civil::DateTime;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest as _, Sha256};
@@ -115,6 +115,8 @@ pub struct Effective {
     pub(crate) validity: Option<std::ops::Range<jiff::civil::Date>>,
     /// The time zone of a meeting that this office must show but cannot, because this release lacks that zone.
     pub(crate) unknown_zone: Option<String>,
+    /// The label before its title, and before those of its parts.
+    pub(crate) label: Option<ReviewLabel>,
 }
 
 /// An [`Effective`] in [`Table::Meta`], under [`effective_key`]. The default has no row.
@@ -154,6 +156,11 @@ impl EffectiveRow {
             approval: *approval,
             parts: parts.iter().map(|part| part.uid.clone()).collect(),
         }
+    }
+
+    /// Whether the effective version differs from the working copy.
+    pub fn has_own_version(&self) -> bool {
+        self.event.is_some()
     }
 
     /// The effective version of a stored event.
@@ -202,6 +209,11 @@ impl Stored {
         format!("{etag}-{}", hex::encode(&hash[..4]))
     }
 
+    /// The label that calendars show if the event lacks its room.
+    pub fn room_label(&self) -> Option<RoomLabel> {
+        RoomNotes::among(&self.rsvps).label.as_deref().map(RoomLabel::of_stored)
+    }
+
     /// Whether this version is in a calendar.
     pub fn is_listed(&self, version: Version) -> bool {
         match version {
@@ -227,7 +239,8 @@ impl Stored {
         WorkingCopy { uid: uid.to_owned(), etag: self.etag, creator: self.office, event }
     }
 
-    fn object(&self) -> Object {
+    /// The working copy, whatever its reader may see.
+    pub fn object(&self) -> Object {
         serde_json::from_str(&self.event).unwrap_or_default()
     }
 }

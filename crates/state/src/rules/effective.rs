@@ -20,7 +20,9 @@ use fasti_calendar::Kind;
 use fasti_events::event;
 use fasti_events::parsed::Event;
 use fasti_events::status::Status;
-use fasti_model::{ApprovalStatus, PolicyStage, PolicyState, PolicyView, SignatureView};
+use fasti_model::{
+    ApprovalStatus, PolicyStage, PolicyState, PolicyView, ReviewLabel, SignatureView,
+};
 use fasti_policy::{self as policy, Standing, amendments, parts, readable};
 use jiff::civil::Date;
 use serde_json::{Value, json};
@@ -70,9 +72,10 @@ fn derive(record: &PolicyRecord<'_>) -> Effective {
     if let Some(description) = readable::description(&event, &notes) {
         readable::set_description(event.to_mut(), &description, &notes);
     }
-    if let Some(label) = label(record) {
-        readable::add_label(event.to_mut(), label);
-        parts.iter_mut().for_each(|(_, part)| readable::add_label(part, label));
+    let label = label(record);
+    if let Some(prefix) = label.map(ReviewLabel::prefix) {
+        readable::add_label(event.to_mut(), prefix);
+        parts.iter_mut().for_each(|(_, part)| readable::add_label(part, prefix));
     }
 
     // A version that no step has changed is the working copy, which is not stored twice.
@@ -92,6 +95,7 @@ fn derive(record: &PolicyRecord<'_>) -> Effective {
         is_draft: false,
         validity: validity(record, office),
         unknown_zone,
+        label,
     }
 }
 
@@ -219,12 +223,12 @@ fn has_gap(record: &PolicyRecord<'_>) -> bool {
     is_policy && was_canceled && !timeline.is_canceled(record.today)
 }
 
-/// The prefix for the titles of the policy and its parts.
-fn label(record: &PolicyRecord<'_>) -> Option<&'static str> {
+/// The label for the titles of the policy and its parts.
+fn label(record: &PolicyRecord<'_>) -> Option<ReviewLabel> {
     if record.lifecycle.shows_proposal() {
-        Some(readable::PROPOSED)
+        Some(ReviewLabel::Proposed)
     } else if record.stage_view().disputed {
-        Some(readable::DISPUTED)
+        Some(ReviewLabel::Disputed)
     } else {
         None
     }

@@ -238,7 +238,8 @@ pub(super) fn changes(Section { policy, compliance }: Section<'_>) -> Vec<String
     let Some(approved) = view.approved.first() else { return Vec::new() };
     let describe = |(label, old, new)| format!("{label}: {old} was approved, and it is now {new}");
     let Some(compliance) = compliance else {
-        return differences(&approved.content, &view.content).into_iter().map(describe).collect();
+        let terms = differences(&approved.content, &view.content).into_iter();
+        return terms.map(|term| describe((term.label, term.before, term.after))).collect();
     };
     let terms = compliance.changed_terms.iter().cloned();
     terms.map(|term| describe((term.label, term.before, term.after))).collect()

@@ -13,7 +13,7 @@ use std::fmt::Write as _;
 use anyhow::{Context as _, bail};
 use fasti_api::path_segment;
 use fasti_calendar::Zone;
-use fasti_model::command::{ConflictCard, ConflictKind};
+use fasti_model::command::{ConflictCard, ConflictKind, Decision};
 use jiff::Timestamp;
 use jiff::civil::Date;
 use serde::Deserialize;
@@ -26,6 +26,7 @@ use crate::cli::client::{Client, read, write_path};
 use crate::cli::print::{
     BOLD, DRY_RUN, cell, clean, effects, plain, pretty, signer, table, warnings,
 };
+use crate::cli::response::Open;
 
 pub(crate) fn call(client: &Client, call: ConflictsCall, json: bool) -> anyhow::Result<String> {
     match call {
@@ -257,7 +258,8 @@ fn background(conflict: &Conflict, zone: &Zone) -> String {
         let subject = booking.unwrap_or_else(|| moment(side.by.time, zone));
         let author = signer(&side.by.name, side.by.person.as_deref());
         // Programs keep the released word.
-        let act = if side.what == "withdrawn" { "revoked" } else { &side.what };
+        let is_revocation = matches!(side.decision, Some(Open::Known(Decision::Withdrawn)));
+        let act = if is_revocation { "revoked" } else { &side.what };
         [cell(subject), cell(author), cell(act)]
     });
     table([heading, "BY", ""], rows.collect())

@@ -31,6 +31,9 @@ pub fn changes(card: ConflictCard, keep: &Value, adopted: &Value) -> Vec<Changed
 
     let term = |before: &Value, after: &Value| ChangedTerm {
         label: card.label.clone(),
+        field: card.field.clone(),
+        from: card.amendment.clone(),
+        until: None,
         before: wording(before),
         after: wording(after),
         _non_exhaustive: (),

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use fasti_base::error::Object;
 use fasti_events::event::{self, Flat, Leaf};
 use fasti_model::decisions::StatementKind;
-use fasti_model::{ChoiceView, ConflictKind, ConflictView, PolicyView};
+use fasti_model::{ChoiceView, ConflictKind, ConflictValue, ConflictView, Decision, PolicyView};
 use fasti_policy::amendments::path_in;
 use fasti_policy::{comparable, marks};
 use fasti_replication::log::graph::Index;
@@ -55,12 +55,11 @@ pub(super) fn contested(state: State<'_>, uid: &str) -> Option<ConflictView> {
         let label = format!("approved, version {}", version.version);
         let approvals = version.by.iter().filter_map(|by| log.graph().index(&by.entry));
         for at in approvals {
-            values.push(conflict_value(log, at, excerpt(&version.content), &label));
+            let side = conflict_value(log, at, excerpt(&version.content), &label);
+            values.push(ConflictValue { decision: Some(Decision::Approved), ..side });
         }
     }
-    for (at, label) in other_decisions(&record) {
-        values.push(conflict_value(log, at, Value::Null, &label));
-    }
+    values.extend(other_decisions(&record));
     Some(ConflictView {
         id: policy_id(uid, &policy.version),
         values,
@@ -210,16 +209,23 @@ fn last_unapproved_edit(state: State<'_>, policy: &PolicyView) -> Option<Index> 
     history::edits(state, &policy.uid).into_iter().max_by_key(order)
 }
 
-/// The decisions in effect that are not approvals, with their labels. Rejections count only in a dispute.
-fn other_decisions(record: &PolicyRecord<'_>) -> Vec<(Index, String)> {
+/// The decisions in effect that are not approvals. Rejections count only in a dispute.
+fn other_decisions(record: &PolicyRecord<'_>) -> Vec<ConflictValue> {
     let state = record.scope.state;
     let policy = &record.statements;
+    let side = |at: &Index, decision, label: &str| ConflictValue {
+        decision: Some(decision),
+        ..conflict_value(state.log, *at, Value::Null, label)
+    };
     let labeled = |at: &Index| match &policy.accepted[at].kind {
-        StatementKind::Revoked => Some((*at, "withdrawn".to_owned())),
+        StatementKind::Revoked => Some(side(at, Decision::Withdrawn, "withdrawn")),
         StatementKind::Superseded(successor) => {
-            Some((*at, format!("superseded by {}", policies::label(state, successor))))
+            let label = format!("superseded by {}", policies::label(state, successor));
+            Some(side(at, Decision::Replaced, &label))
         }
-        StatementKind::Rejected { reason, .. } => Some((*at, format!("rejected: {reason}"))),
+        StatementKind::Rejected { reason, .. } => {
+            Some(side(at, Decision::Rejected, &format!("rejected: {reason}")))
+        }
         StatementKind::Proposed(_) | StatementKind::Approved(_) | StatementKind::Retracted => None,
     };
 
@@ -227,6 +233,6 @@ fn other_decisions(record: &PolicyRecord<'_>) -> Vec<(Index, String)> {
     if record.view().disputed {
         decisions.extend(policy.rejections.iter().filter_map(labeled));
     }
-    decisions.sort_by_key(|(at, _)| state.log.graph().node(*at).hash);
+    decisions.sort_by_key(|decision| decision.entry);
     decisions
 }

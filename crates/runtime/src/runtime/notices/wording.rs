@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use fasti_api::{Duty, DutyKind, Ended};
 use fasti_calendar::Zone;
 use fasti_calendar::encoding::one_line;
-use fasti_model::command::{ConflictKind, ConflictView};
+use fasti_model::command::{ConflictKind, ConflictView, Decision};
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -88,7 +88,8 @@ fn sides(conflict: &ConflictView, zone: &Zone) -> String {
     for value in values {
         let shown = describe(conflict.kind, &value.value, zone);
         let who = signer(&value.name, value.person.as_deref());
-        let act = if value.what == "withdrawn" { "revoked" } else { value.what.as_str() };
+        let is_revocation = value.decision == Some(Decision::Withdrawn);
+        let act = if is_revocation { "revoked" } else { value.what.as_str() };
         let _ = writeln!(text, "  - {}", one_line(&format!("{who}: {shown} ({act})")));
     }
     if conflict.kind == ConflictKind::Booking {

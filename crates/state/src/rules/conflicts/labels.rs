@@ -3,8 +3,9 @@
 use fasti_events::time_fields::{self, EXCLUDED_RULES, RULES};
 use fasti_events::{event, overrides};
 use fasti_model::Conflict;
+use fasti_policy::amendments::{ORIGINAL, locate};
 use fasti_policy::fields::DEADLINES;
-use fasti_policy::{candidate_id, path_label};
+use fasti_policy::{candidate_id, marks, path_label, paths};
 
 /// The subject of a conflict in the users' words, such as "Dates".
 pub fn of(conflict: &Conflict) -> String {
@@ -43,6 +44,40 @@ pub fn of_field(uid: &str, path: &str) -> String {
         return label;
     }
     of_event_field(path)
+}
+
+/// The code for the subject of a conflict, if it is a common one of a whole event.
+pub fn code(conflict: &Conflict) -> Option<&'static str> {
+    match conflict {
+        Conflict::Field { path, .. } => match path.split('/').next()? {
+            member if time_fields::OF_OCCURRENCE.contains(&member) => Some("time"),
+            "title" => Some("title"),
+            "description" => Some("description"),
+            "status" | "progress" => Some("status"),
+            "locations" => Some("location"),
+            _ => None,
+        },
+        Conflict::Time { id, .. } if !id.is_empty() => None,
+        Conflict::Time { uid, .. } if candidate_id(uid).is_some() => Some("dates"),
+        Conflict::Time { .. } => Some("time"),
+        Conflict::Canceled { .. } => Some("status"),
+        _ => None,
+    }
+}
+
+/// The name in a payload of a policy's field at a stored path.
+pub fn payload_field(uid: &str, path: &str) -> Option<String> {
+    // A mark only describes an edit, such as the removal of an amendment, and has no name in a payload.
+    if candidate_id(uid).is_none() || marks::is_mark(path) {
+        return None;
+    }
+    paths::of_stored(path).map(|name| paths::split(&name).1.to_owned())
+}
+
+/// The first day of the amendment that has a stored path.
+pub fn amendment(path: &str) -> Option<String> {
+    let (day, _) = locate(path)?;
+    (day != ORIGINAL).then(|| day.to_string())
 }
 
 /// For example, "Time on 2027-05-03". A recurrence ID starts with its day.

@@ -1,6 +1,6 @@
 //! A conflict as `GET /v1/conflicts` lists it: a merge result that needs a user's decision.
 
-use fasti_model::command::{ConflictCard, ConflictKind, ConflictView, SignatureView};
+use fasti_model::command::{ConflictCard, ConflictKind, ConflictView, Decision, SignatureView};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -31,6 +31,8 @@ pub(crate) struct Side {
     pub(crate) value: Value,
     /// Its role in the conflict, such as `displaced`.
     pub(super) what: String,
+    /// The approver's decision, if this side is one.
+    pub(super) decision: Option<Open<Decision>>,
     #[serde(flatten)]
     pub(super) by: SignatureView,
     /// The time that its author stated for the change, if any.

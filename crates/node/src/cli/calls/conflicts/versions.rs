@@ -61,9 +61,9 @@ fn of_version(own: &Object, all: &[Option<&Object>]) -> String {
     let mut listed = BTreeSet::new();
     let mut out = String::new();
     for other in all.iter().flatten() {
-        for (label, own_value, other_value) in differences(own, other) {
-            if listed.insert((label.clone(), own_value.clone())) {
-                out += &line(&label, [&own_value, &other_value], 0);
+        for term in differences(own, other) {
+            if listed.insert((term.label.clone(), term.before.clone())) {
+                out += &line(&term.label, [&term.before, &term.after], 0);
             }
         }
     }
