@@ -375,6 +375,18 @@ fn tasks_in_the_calendar() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn a_series_is_edited_in_one_request() {
+    run_fast_tests("series", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn tasks_with_series() {
+    tell("chromium", "series", &["Core", "Denver"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn policy_dates_are_shown_for_the_readers_office() {
     run_fast_tests("dates", &["Core", "Denver"]);
 }

@@ -30,8 +30,8 @@ use crate::v1::{
     credentials, deliveries, doctor, documents, drafts, duties, erasures, events, faults, feeds,
     hand_over, idempotency, level, login, me, members, merge, offices, passwords, peer_addresses,
     people, person_erasures, plans, policies, policy_edits, policy_spans, privacy, probes, publish,
-    records, report, retention, rsvp, sign_off, sign_on, split, stream, subscriptions, systems,
-    tickets, timeline, tokens, undo, users,
+    records, report, retention, rsvp, series, sign_off, sign_on, split, stream, subscriptions,
+    systems, tickets, timeline, tokens, undo, users,
 };
 #[cfg(feature = "add-ons")]
 use crate::{caldav, v1::export, v1::import};
@@ -115,6 +115,8 @@ routes! {
     READER   get    "/v1/events/{uid}/history"         events::{history, HISTORY};
     STAFF    post   "/v1/events/{uid}/restore"         events::{restore, RESTORE};
     STAFF    post   "/v1/events/{uid}/split"           split::{split, SPLIT};
+    STAFF    post   "/v1/events/{uid}/edit"            series::{edit, EDIT};
+    STAFF    post   "/v1/edits/{id}/undo"              series::{undo, UNDO};
     READER   post   "/v1/events/{uid}/rsvp"            rsvp::{respond, RESPOND};
     STAFF    post   "/v1/undo"                         undo::{undo, UNDO};
     READER   get    "/v1/search"                       events::{search, SEARCH};

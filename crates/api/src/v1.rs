@@ -59,6 +59,7 @@ pub(crate) mod report;
 pub(crate) mod retention;
 pub(crate) mod revocations;
 pub(crate) mod rsvp;
+pub(crate) mod series;
 pub(crate) mod sign_off;
 pub(crate) mod sign_on;
 pub(crate) mod split;

@@ -158,6 +158,9 @@ fn events(tour: &mut Tour) {
     let first = &edits["edits"][0]["entry"];
     tour.ask("POST /v1/events/round/restore", json!({ "as_of": first, "fields": ["title"] }));
     tour.ask("POST /v1/events/round/split", json!({ "recurrence_id": "2024-04-15T09:00:00" }));
+    let edited =
+        tour.ask("POST /v1/events/task/edit", json!({ "patch": { "title": "Plan" } })).json();
+    tour.ask(&format!("POST /v1/edits/{}/undo", edited["undo"].as_str().unwrap()), Value::Null);
     tour.get("/v1/events?limit=1");
     tour.get("/v1/search?words=ring");
     tour.get("/v1/changes?after=1");

@@ -51,6 +51,7 @@ mod roles;
 mod schedule;
 mod search;
 mod send_back;
+mod series;
 mod sessions;
 mod sign_on;
 mod slices;

@@ -15,7 +15,7 @@ use fasti_base::disk::{Pages, Table};
 use fasti_base::error::{CommandError, Written};
 use fasti_base::ids::{EntryHash, ResourceId};
 use fasti_base::time::{Instant, Now, SECOND};
-use fasti_model::command::{Answer, IdempotencyKey, Reply};
+use fasti_model::command::{Answer, EditedEvent, IdempotencyKey, Reply};
 use fasti_model::systems::SubscriptionId;
 use fasti_outbox::Outbox;
 use fasti_policy::FieldOutcome;
@@ -48,6 +48,7 @@ pub(crate) enum Created {
     PersonErasure(EntryHash),
     /// The UIDs of a split series and of its continuation.
     Parts([String; 2]),
+    Edited(EditedEvent),
     /// The result cannot be returned again.
     Opaque,
 }
@@ -64,6 +65,7 @@ impl Created {
             Answer::Erased(erasure) => Self::Erasure(erasure.by.entry),
             Answer::PersonErasure(request) => Self::PersonErasure(request.by.entry),
             Answer::Parts(parts) => Self::Parts(parts.each_ref().map(|part| part.uid.clone())),
+            Answer::Edited(edited) => Self::Edited(edited.clone()),
             _ => Self::Opaque,
         }
     }
@@ -99,6 +101,7 @@ impl Created {
                 });
                 Answer::Parts([old?, new?])
             }
+            Self::Edited(edited) => Answer::Edited(edited),
             Self::Opaque => return Err(CommandError::AlreadyProcessed),
         })
     }

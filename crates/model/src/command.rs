@@ -124,6 +124,8 @@ commands! {
     /// The event was written, or already had the requested content.
     Written(Written) for Publish(PolicyEvent), Put, Patch, Restore, Cancel, Save, Discard,
         PutObject, DeleteObject, MoveObject, Respond, EditCalendar, Resolve, EditTerms, SavePolicy;
+    /// The chosen occurrence's place afterward.
+    Edited(EditedEvent) for EditEvent, UndoEdit;
     /// Whether the edit was handled. False while the node is catching up, or while a delivery of the event is in
     /// flight, which may change the system's copy.
     TakenOver(bool) for ImportEdit;
@@ -392,7 +394,8 @@ impl Command {
             Self::Publish(publication) => fasti_policy::dating::is_proposal(publication),
             Self::SavePolicy(_) | Self::Reinstate(_) | Self::ApproveSide(_) => true,
             // The actor may not be allowed to write one of several events.
-            Self::Resolve(_) | Self::Split(_) => true,
+            Self::Resolve(_) | Self::Split(_) | Self::UndoEdit(_) => true,
+            Self::EditEvent(edit) => edit.has_several_writes(),
             Self::EditCalendar(edit) => {
                 edit.patch.as_ref().is_some_and(|patch| patch.contains_key(Privacy::FIELD))
             }
@@ -414,6 +417,8 @@ impl Command {
             | Self::Cancel(_)
             | Self::Restore(_)
             | Self::Split(_)
+            | Self::EditEvent(_)
+            | Self::UndoEdit(_)
             | Self::Book(_)
             | Self::EditTerms(_)
             | Self::SavePolicy(_)
@@ -460,6 +465,8 @@ impl Command {
             | Self::Discard(_)
             | Self::MoveObject(_)
             | Self::Split(_)
+            | Self::EditEvent(_)
+            | Self::UndoEdit(_)
             | Self::Restore(_)
             | Self::Undo(_)
             | Self::UndoWithEffects(_)

@@ -84,6 +84,30 @@ requests! {
         /// Whether to return the result without writing it.
         dry_run: bool,
     } for Office;
+    /// Change or delete an event or some of its occurrences, together with its room.
+    EditEvent {
+        /// The event, or the part of a split series that has the occurrence.
+        uid: String,
+        /// The chosen occurrence. `None` changes this one event as a whole, whatever the scope.
+        recurrence_id: Option<jiff::civil::DateTime>,
+        /// The occurrences that change with it.
+        scope: EditScope,
+        /// A JSON Merge Patch of the chosen occurrence. `None` deletes.
+        patch: Option<Object>,
+        /// The name or ID of a resource to book.
+        book: Option<String>,
+        /// The name or ID of a resource to release.
+        release: Option<String>,
+        /// The UID of the event that the occurrences become, if they must leave their series.
+        new_uid: String,
+        /// The precondition on the event.
+        condition: Condition,
+    } for Office;
+    /// Take back a recent `EditEvent` of the same user.
+    UndoEdit {
+        /// The value of `undo` in its response.
+        id: String,
+    } for Office;
     /// Set a calendar's name, color and other properties.
     EditCalendar {
         /// Its id.
@@ -105,6 +129,40 @@ requests! {
         /// The new setting.
         visibility: PrivateVisibility,
     } for Anyone;
+}
+
+/// The occurrences that an edit covers, in all parts of a split series.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum EditScope {
+    /// Only the chosen one.
+    #[default]
+    One,
+    /// The chosen one and all later ones.
+    Following,
+    /// All.
+    All,
+}
+
+/// Where an edit has left the chosen occurrence.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct EditedEvent {
+    /// The UID of the event that has it.
+    pub uid: String,
+    /// Its recurrence ID. Null if that event does not recur.
+    pub recurrence_id: Option<String>,
+    /// Whether the change awaits approval.
+    pub pending: bool,
+    /// The ID with which the edit can be undone. Null for a policy's meeting, and after an undo.
+    pub undo: Option<String>,
+}
+
+impl EditEvent {
+    /// Whether it may write more than one event, or an event and a booking.
+    pub(crate) fn has_several_writes(&self) -> bool {
+        let covers_parts = self.recurrence_id.is_some() && self.scope != EditScope::One;
+        covers_parts || self.book.is_some() || self.release.is_some()
+    }
 }
 
 /// Which events to list.

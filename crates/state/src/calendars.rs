@@ -37,6 +37,7 @@ pub mod rows;
 pub mod seen_addresses;
 pub mod sent;
 pub(crate) mod state;
+pub mod undoable;
 pub mod unpaired_saves;
 mod updates;
 mod validation;
@@ -73,6 +74,7 @@ use self::receipt_index::ReceiptIndex;
 use self::recent::RecentUploads;
 use self::required::RequiredMeetings;
 use self::sent::SentIndex;
+use self::undoable::UndoableEdits;
 use crate::approvals::Approvals;
 use crate::retention::Retention;
 use crate::settings::{Settings, day_in};
@@ -118,6 +120,8 @@ pub struct CalendarState {
     located: LocatedEvents,
     /// Calendar apps' uploads that may be half of a move or a split.
     recent: RecentUploads,
+    /// Users' latest edits, with what undoes them.
+    undoable: UndoableEdits,
     /// A cache of the meetings that policies require, by time.
     required: RequiredMeetings,
     /// The network's time zone, and whether edits require approval.
@@ -178,6 +182,7 @@ impl CalendarState {
             directory: Directory::default(),
             located: LocatedEvents::default(),
             recent: RecentUploads::default(),
+            undoable: UndoableEdits::default(),
             required: RequiredMeetings::default(),
             settings: Settings::default(),
             dated: DatedIndex::open(pages()),
@@ -206,6 +211,7 @@ impl CalendarState {
         pub directory, pub directory_mut: Directory;
         pub(crate) located, pub(crate) located_mut: LocatedEvents;
         pub recent, pub recent_mut: RecentUploads;
+        pub undoable, pub undoable_mut: UndoableEdits;
         pub(crate) required, pub required_mut: RequiredMeetings;
         pub dated, pub(crate) dated_mut: DatedIndex;
     }

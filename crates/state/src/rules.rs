@@ -37,6 +37,7 @@ pub mod removed_guests;
 pub mod requests;
 pub mod room_status;
 pub mod room_zones;
+pub mod series_parts;
 pub mod side_approval;
 pub mod staff;
 pub mod stored;

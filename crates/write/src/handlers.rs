@@ -15,6 +15,7 @@ pub mod network;
 pub mod policies;
 pub mod publications;
 pub mod rooms;
+pub mod series;
 pub mod side_approval;
 mod stored;
 pub mod undo;

@@ -2,15 +2,15 @@
 
 use fasti_base::actor::Actor;
 use fasti_model::command::{
-    AuthorTimes, Cancel, DeleteObject, Discard, EditCalendar, Event, Handled, Handler, MoveObject,
-    OtherEditingOffices, Patch, Put, PutObject, Respond, Restore, Save, Split, Undo,
-    UndoWithEffects,
+    AuthorTimes, Cancel, DeleteObject, Discard, EditCalendar, EditEvent, Event, Handled, Handler,
+    MoveObject, OtherEditingOffices, Patch, Put, PutObject, Respond, Restore, Save, Split, Undo,
+    UndoEdit, UndoWithEffects,
 };
 use fasti_outbox::mailer;
 use fasti_query::views;
 use fasti_write::handlers::external::{attachments, caldav};
 use fasti_write::handlers::meetings::{meeting_edits, split};
-use fasti_write::handlers::{events, undo};
+use fasti_write::handlers::{events, series, undo};
 use fasti_write::interpret::Change;
 
 use super::Dispatcher;
@@ -60,6 +60,18 @@ impl Handler<Respond> for Dispatcher<'_> {
 impl Handler<Split> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: Split) -> Handled<Split> {
         split::split(&mut self.transaction(actor), request)
+    }
+}
+
+impl Handler<EditEvent> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: EditEvent) -> Handled<EditEvent> {
+        series::edit(&mut self.transaction(actor), request)
+    }
+}
+
+impl Handler<UndoEdit> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: UndoEdit) -> Handled<UndoEdit> {
+        series::undo(&mut self.transaction(actor), &request.id)
     }
 }
 

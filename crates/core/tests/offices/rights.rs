@@ -81,6 +81,18 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             dry_run: false,
         }
         .into(),
+        fasti_model::command::EditEvent {
+            uid: none(),
+            recurrence_id: None,
+            scope: fasti_model::command::EditScope::All,
+            patch: None,
+            book: None,
+            release: None,
+            new_uid: none(),
+            condition: Condition::Always,
+        }
+        .into(),
+        fasti_model::command::UndoEdit { id: none() }.into(),
         fasti_model::command::Respond {
             uid: none(),
             attendee: Some(none()),

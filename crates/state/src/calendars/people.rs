@@ -187,12 +187,16 @@ impl PeopleIndex {
         self.pages.put_as(Table::Meta, &personal_key(uid, user), &row);
     }
 
-    /// Copies all users' personal data from one event to another.
+    /// Copies all users' personal data from one event to another, where they have none yet.
     pub fn copy_personal(&mut self, from: &str, to: &str) {
         let copy =
             |user: &[u8], row: &[u8]| Some(([&personal_prefix(to), user].concat(), row.to_vec()));
         let rows = self.pages.collect(Table::Meta, &personal_prefix(from), copy);
-        rows.into_iter().for_each(|(key, row)| self.pages.put(Table::Meta, &key, row));
+        for (key, row) in rows {
+            if self.pages.read(Table::Meta, &key).is_none() {
+                self.pages.put(Table::Meta, &key, row);
+            }
+        }
     }
 
     /// Removes all users' personal data for an event.

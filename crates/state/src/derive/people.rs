@@ -14,7 +14,7 @@ use fasti_events::place::{CALENDAR_UIDS, is_calendar};
 use fasti_events::privacy::Privacy;
 use fasti_replication::replica::Replica;
 
-use crate::rules::history;
+use crate::rules::{history, series_parts};
 use crate::{CalendarState, State};
 
 /// The events of an older store that one step adds rows for.
@@ -73,6 +73,16 @@ pub(super) fn update(
             people.invited = invited;
         }
     });
+}
+
+/// Gives a new part of a split series the reminders that this office's users have in the earlier parts. The office that split it
+/// does not have them.
+pub(super) fn inherit_personal(log: &Replica, calendars: &mut CalendarState, uid: &str) {
+    let parts = series_parts::of(State::new(log, calendars), uid);
+    let position = parts.iter().position(|part| part == uid).unwrap_or_default();
+    for earlier in parts[..position].iter().rev() {
+        calendars.people_mut().copy_personal(earlier, uid);
+    }
 }
 
 /// Removes what users keep of an event that is gone, unless a hold or a removal can still bring it back.

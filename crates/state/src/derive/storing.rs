@@ -126,6 +126,9 @@ fn store_edited(
         let is_new = changed.paths.contains("@type") || calendars.projection().is_unverified(uid);
         let finds_author = is_new || changed.is_rebuilt;
         people::update(log, calendars, uid, event, finds_author);
+        if is_new && event.object().contains_key("relatedTo") {
+            people::inherit_personal(log, calendars, uid);
+        }
     } else {
         purge_erased_details(log, calendars, uid);
     }

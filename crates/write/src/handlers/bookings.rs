@@ -12,6 +12,7 @@ use fasti_booking::Key;
 use fasti_calendar::Zone;
 use fasti_events::overrides::OVERRIDES;
 use fasti_events::parsed::Event;
+use fasti_events::privacy::Privacy;
 use fasti_events::schedule::ZONE;
 use fasti_model::BookRequest;
 use fasti_policy::{self as policy, parts};
@@ -60,6 +61,7 @@ pub fn book(tx: &mut Transaction<'_>, request: BookRequest) -> Result<ResourceId
     }
     check_not_part(tx.state(), &uid)?;
     meetings::check_editable(tx.state(), tx.actor(), &uid)?;
+    check_not_secret(tx, &uid, event.as_ref())?;
 
     // Compute the times before anything is written, because they can be invalid.
     let mut zone_patch = Object::new();
@@ -90,6 +92,26 @@ pub fn book(tx: &mut Transaction<'_>, request: BookRequest) -> Result<ResourceId
     }
     tx.check_collisions(&uid, Written::Applied);
     Ok(resource)
+}
+
+/// All offices see a booking, and they must see nothing of a secret event. `replacement` is the request's version of it.
+fn check_not_secret(
+    tx: &Transaction<'_>,
+    uid: &str,
+    replacement: Option<&Object>,
+) -> Result<(), CommandError> {
+    let is_secret = match replacement {
+        Some(event) => {
+            let fields = fasti_events::event::flatten(event)?;
+            rules::privacy::effective(tx.state(), uid, &fields) == Privacy::Secret
+        }
+        None => tx.calendars().private().is_secret(uid),
+    };
+    if !is_secret {
+        return Ok(());
+    }
+    let problem = "a confidential event cannot book a room, because all offices see bookings; make it private instead";
+    Err(invalid(Privacy::FIELD, problem))
 }
 
 /// A retired resource has no waiting list, so a confirmation would not help.

@@ -84,6 +84,9 @@ pub(super) fn of_current_version(
     let mut is_secret = false;
     if let Some(PrivateUpdate::Set(overlay)) = &private {
         is_secret = overlay.is_secret();
+        if matches!(request.channel, Channel::Api) {
+            ownership::check_new_invitees(state, &target, &after)?;
+        }
         warnings.extend(ownership::warn_of_remote_invitees(state, &after, is_secret));
     }
     if !is_secret {

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use fasti_base::error::{CommandError, Object};
+use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::person::{SYSTEM_PREFIX, User};
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::address;
@@ -141,12 +141,47 @@ fn has_outside_organizer(state: State<'_>, target: &EditTarget<'_>, meeting: &Me
     }
 }
 
+/// Refuses to add a user of another office to a private meeting. Its details stay at this office, so no invitation would arrive.
+pub(super) fn check_new_invitees(
+    state: State<'_>,
+    target: &EditTarget<'_>,
+    after: &Object,
+) -> Result<(), CommandError> {
+    let invited = target.current().map(|copy| remote_invitees(state, copy.event.object()));
+    let added = &remote_invitees(state, after) - &invited.unwrap_or_default();
+    if added.is_empty() {
+        return Ok(());
+    }
+    let problem = format!(
+        "a private or confidential event stays at this office, so it cannot invite {}; make it public, or remove them",
+        listed(&added)
+    );
+    Err(invalid("participants", problem))
+}
+
 /// Tells the organizer of a private meeting which invitees will not see its details.
 pub(super) fn warn_of_remote_invitees(
     state: State<'_>,
     after: &Object,
     is_secret: bool,
 ) -> Option<Warning> {
+    let remote = remote_invitees(state, after);
+    if remote.is_empty() || Status::has_cancellation(after) {
+        return None;
+    }
+
+    let result = if is_secret { "will not see it" } else { "will see only \"Busy\"" };
+    Some(Warning::new(
+        WarningKind::StaysPrivate,
+        format!(
+            "this event is private, so invitees at other offices {result}: {}",
+            listed(&remote)
+        ),
+    ))
+}
+
+/// The addresses of an event's attendees who are users of other offices.
+fn remote_invitees(state: State<'_>, event: &Object) -> BTreeSet<String> {
     let own_domain = address::of_person("_", &state.log.address_name_of(&state.log.office()));
     let is_remote = |address: &&str| {
         let has_other_offices_domain = address::is_of_network(address)
@@ -154,19 +189,14 @@ pub(super) fn warn_of_remote_invitees(
             && address.rsplit('@').next() != own_domain.rsplit('@').next();
         state.calendars.directory().is_remote(address) || has_other_offices_domain
     };
-    let meeting = Meeting::of(after);
-    let remote: BTreeSet<&str> = meeting.attendees().filter(is_remote).collect();
-    if remote.is_empty() || Status::has_cancellation(after) {
-        return None;
-    }
+    let meeting = Meeting::of(event);
+    meeting.attendees().filter(is_remote).map(str::to_owned).collect()
+}
 
-    let mut listed = Vec::from_iter(remote.iter().take(LISTED_MAX).copied()).join(", ");
-    if remote.len() > LISTED_MAX {
-        listed += &format!(" and {} more", remote.len() - LISTED_MAX);
+fn listed(addresses: &BTreeSet<String>) -> String {
+    let first: Vec<&str> = addresses.iter().take(LISTED_MAX).map(String::as_str).collect();
+    match addresses.len().saturating_sub(LISTED_MAX) {
+        0 => first.join(", "),
+        more => format!("{} and {more} more", first.join(", ")),
     }
-    let result = if is_secret { "will not see it" } else { "will see only \"Busy\"" };
-    Some(Warning::new(
-        WarningKind::StaysPrivate,
-        format!("this event is private, so invitees at other offices {result}: {listed}"),
-    ))
 }

@@ -210,7 +210,7 @@ pub(super) fn deleted_calendar() -> Flat {
     Flat::from([("@type".into(), Leaf::Text("Group".into())), (REMOVED.into(), Leaf::Bool(true))])
 }
 
-/// Refuses a private policy, a private calendar that is already shared, and a secret event with bookings. `is_new` is true
+/// Refuses a private policy, a private calendar that is already shared, and making an event with bookings secret. `is_new` is true
 /// if the log has no fields of the event or calendar.
 fn check_may_be_private(
     state: State<'_>,
@@ -234,6 +234,7 @@ fn check_may_be_private(
     } else if uid.strip_prefix(CALENDAR_UIDS).is_some_and(is_shared_calendar) {
         "this calendar is already shared with all offices; create a new private calendar and move your events there"
     } else if privacy == Privacy::Secret
+        && !state.calendars.private().is_secret(uid)
         && state.calendars.bookings().of_event(uid).next().is_some()
     {
         "its bookings are visible to other offices; make it private instead, which hides everything else"

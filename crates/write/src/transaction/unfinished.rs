@@ -6,12 +6,14 @@
 //! | Record | Meaning | Kept | Key |
 //! |---|---|---|---|
 //! | [`Half`] | An upload that may be the first of two requests | In memory, for minutes | The actor's name |
+//! | [`UndoableEdit`] | An edit that its author may take back | In memory, for an hour | A random ID |
 //! | [`UnpairedSave`] | One of the two saves that change a policy's meeting | On disk | The editor |
 //! | [`EditNote`] | Tells an editor, in their own calendar, what became of their edit | On disk | The editor and the UID |
 
 use fasti_base::person::Tag;
 use fasti_events::edit_note::EditNote;
 use fasti_state::calendars::recent::Half;
+use fasti_state::calendars::undoable::UndoableEdit;
 use fasti_state::calendars::unpaired_saves::{self, UnpairedSave};
 use fasti_state::calendars::{awaited_changes, copies};
 use fasti_state::rules::{effective, meetings};
@@ -40,6 +42,11 @@ impl Transaction<'_> {
     pub(crate) fn recent_halves(&self, limit: usize) -> Vec<(String, Half)> {
         let recent = self.calendars.recent().by(self.actor.name().unwrap_or_default(), self.time);
         recent.take(limit).map(|(uid, half)| (uid.clone(), half.clone())).collect()
+    }
+
+    /// Keeps an edit for its undo.
+    pub(crate) fn note_undoable(&mut self, edit: UndoableEdit) {
+        self.calendars.undoable_mut().add(edit);
     }
 
     /// The actor as an editor: the key under which their notes and unpaired saves are stored.

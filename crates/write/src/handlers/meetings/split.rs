@@ -163,7 +163,7 @@ fn preview(uid: String, event: Object) -> Result<EventView, CommandError> {
     Ok(present(versions, Outlet::Office).ok_or(CommandError::UnknownEvent(uid))?.into_view())
 }
 
-fn check_splittable(
+pub(crate) fn check_splittable(
     tx: &Transaction<'_>,
     target: &EditTarget<'_>,
     new_uid: &str,
@@ -215,7 +215,11 @@ fn check_conflicts(tx: &Transaction<'_>, uid: &str, first_id: &str) -> Result<()
 }
 
 /// Refuses to move occurrences out of a legal hold. Only its own calendar's hold covers a new series.
-fn check_holds(tx: &Transaction<'_>, uid: &str, new_calendar: &str) -> Result<(), CommandError> {
+pub(crate) fn check_holds(
+    tx: &Transaction<'_>,
+    uid: &str,
+    new_calendar: &str,
+) -> Result<(), CommandError> {
     let mut rules = holds::rules(tx.state());
     rules.holds.remove(&Kept::Calendar(new_calendar.into()));
     match holds::on_event(tx.state(), &rules, uid).first() {
@@ -281,7 +285,7 @@ fn detach(following: &mut Object, first_id: &str) {
     }
 }
 
-fn refusal(error: SplitError) -> CommandError {
+pub(crate) fn refusal(error: SplitError) -> CommandError {
     let problem = match error {
         SplitError::NotTheSame(at) => format!(
             "splitting at {at} would change other occurrences; edit one occurrence or the whole series"
