@@ -1,11 +1,12 @@
 <!-- The page's frame: who is logged in, where one can go, and what has just happened. -->
 <script lang="ts">
-  import { flushSync, onMount, tick, untrack } from 'svelte';
+  import { flushSync, tick, untrack } from 'svelte';
   import { drafts } from './calendar/drafts.svelte';
   import { edits } from './calendar/edits.svelte';
   import Unsent from './calendar/Unsent.svelte';
   import { explain } from './lib/api';
   import Boundary from './lib/Boundary.svelte';
+  import { confirmation } from './lib/confirm.svelte';
   import ConfirmDialog from './lib/ConfirmDialog.svelte';
   import Dialog from './lib/Dialog.svelte';
   import { directory } from './lib/directory.svelte';
@@ -46,12 +47,43 @@
   let main = $state<HTMLElement>();
   let isSearching = $state(false);
   let showsKeys = $state(false);
-  /** Whether somebody was in: then a session that ends takes nothing from the screen. */
+  /** Whether a user has been signed in since the page was loaded. */
   let wasIn = $state(false);
 
-  onMount(() => {
-    if (route.view === 'login' && route.parts[1]) return;
-    login.look().then(route.resume.bind(route)).catch((error: unknown) => (problem = explain(error)));
+  /** The single-use code of a sign-in link. */
+  const code = $derived(route.view === 'login' ? route.parts[1] : undefined);
+  let isFollowingLink = $state(false);
+  let linkProblem = $state<string | null>(null);
+
+  const start = () => login.start().then(route.resume.bind(route)).catch((error: unknown) => (problem = explain(error)));
+  if (!untrack(() => code)) void start();
+
+  async function followLink(code: string) {
+    // A reload must not use the code again.
+    route.replace(...route.parts.slice(2));
+    isFollowingLink = true;
+    try {
+      await login.begin({ code });
+    } catch (error) {
+      await start();
+      if (login.isKnown) notices.fail(error);
+      else linkProblem = explain(error);
+    }
+    isFollowingLink = false;
+  }
+  $effect(() => {
+    const once = code;
+    if (once) untrack(() => void followLink(once));
+  });
+
+  $effect(() => {
+    if (login.isKnown) return void (linkProblem = null);
+    // Notices and questions name events too.
+    untrack(() => {
+      notices.forget();
+      confirmation.open?.answer(false);
+      isSearching = false;
+    });
   });
   $effect(() => {
     if (!login.isKnown) return live.stop();
@@ -86,7 +118,7 @@
 
   const view = $derived(section === 'settings' ? String(t.menu[route.view as keyof typeof t.menu]) : t.menu[section]);
   $effect(() => {
-    const count = waiting.needs.length > 0 ? `(${waiting.needs.length}) ` : '';
+    const count = login.isKnown && waiting.needs.length > 0 ? `(${waiting.needs.length}) ` : '';
     document.title = count + [login.isKnown ? view : '', office, 'Fasti'].filter((part) => part !== '').join(' – ');
   });
 
@@ -102,7 +134,7 @@
     if (event.key === 'Escape' && !(event.target as Element).closest('.panel, dialog') && !event.defaultPrevented) notices.clear();
     if (isUndo(event)) {
       event.preventDefault();
-      return notices.takeBack();
+      return notices.takeBackLast();
     }
     if (!isShortcut(event) || !login.isKnown) return;
     const place = Number(event.key) - 1;
@@ -132,15 +164,17 @@
 
   const current = (view: string) => (section === view ? ('page' as const) : undefined);
   const closeMenu = () => document.querySelector<HTMLElement>('.menu:popover-open')?.hidePopover();
-  const person = $derived(login.now?.name ?? (login.isKnown ? t.menu.operator : '…'));
+  const person = $derived(login.now?.name ?? t.menu.operator);
 </script>
 
 <svelte:window onkeydown={keys} onfocusin={({ target }) => target instanceof Element && !target.closest('.menu, [popovertarget]') && closeMenu()} onfocus={() => wasIn && look()} />
 
 {#if problem && !login.now}
   <main class="alone"><h1>Fasti</h1><p class="problem" role="alert">{problem}</p></main>
-{:else if (route.view === 'login' && route.parts[1]) || (login.now && !login.isKnown && !wasIn)}
-  <main class="alone"><Login code={route.view === 'login' ? route.parts[1] : undefined} /></main>
+{:else if code || isFollowingLink}
+  <main class="alone"><h1>Fasti</h1></main>
+{:else if login.now && !login.isKnown}
+  <main class="alone"><Login reason={linkProblem ?? (login.hasExpired ? t.frame.loggedOut : null)} /></main>
 {:else if login.now}
   <a class="skip" href={href(...route.parts)} onclick={(event) => (event.preventDefault(), main?.focus())}>{t.menu.skip}</a>
   <header class="top">
@@ -174,6 +208,7 @@
   </header>
   <Unsent />
   {#if live.state === 'lost'}<p class="banner" role="status">{t.frame.offline}</p>
+  {:else if status?.not_admitted}<p class="banner warning" role="status">{t.sync.notAdmitted}</p>
   {:else if status?.isolated}<p class="banner warning" role="status">{t.sync.noContact(since(status.last_contact))}</p>{/if}
   {#if isComing && status}
     <p class="banner" role="status">
@@ -195,9 +230,6 @@
       {/if}
     </Boundary>
   </main>
-  {#if !login.isKnown}
-    <Dialog title={t.frame.loggedOut}><Login isDialog /></Dialog>
-  {/if}
   {#if isSearching}<Boundary><Search close={() => (isSearching = false)} /></Boundary>{/if}
   {#if showsKeys}
     <Dialog title={t.keys.title} close={() => (showsKeys = false)}>

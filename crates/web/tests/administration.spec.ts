@@ -1,11 +1,11 @@
-// Settings for mail, users' addresses, tokens, legal holds and policy rules.
+// Settings for mail, users, tokens, invitations, retention and policy rules.
 
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { createInterface } from 'node:readline';
 import { expect, test } from '@playwright/test';
 import { look } from './look';
-import { Office, dayFromToday, nodes } from './office';
+import { Office, dayFromToday, event, nodes, slow } from './office';
 
 let core: Office;
 
@@ -17,6 +17,21 @@ test.afterEach(() => core.close());
 
 const field = (label: string) => core.page.getByLabel(label, { exact: true });
 const publish = (policy_id: string, more = {}) => core.post('/v1/publish', { type: 'policy_start', payload: { policy_id, title: policy_id, start_date: dayFromToday(-30), ...more } });
+
+const keep = async (data: object) => expect((await core.api.put('/v1/retention', { data })).ok()).toBe(true);
+const dialog = () => core.page.getByRole('dialog').last();
+
+/** Drops the page's next write to a path: before it reaches the node, or only its answer. */
+async function cutOnce(path: string, when: 'before' | 'after') {
+  let isCut = false;
+  await core.page.route(`**${path}*`, async (route) => {
+    const isWrite = route.request().method() !== 'GET' && !route.request().postDataJSON()?.dry_run;
+    if (isCut || !isWrite) return route.fallback();
+    isCut = true;
+    if (when === 'after') await route.fetch({ headers: { ...route.request().headers(), origin: core.node.http } });
+    await route.abort();
+  });
+}
 
 /** An SMTP server (RFC 5321) that accepts one login (RFC 4616), and records the lines that it receives. */
 async function mailServer(user: string, password: string) {
@@ -93,35 +108,195 @@ test('a token is created and revoked', async () => {
   await expect.poll(status).toBe(401);
 });
 
-test('legal holds are placed and released, and a mistyped ID is noticed', async () => {
+test('legal holds are placed on what a search finds, and released', async () => {
   const { page } = core;
   const holds = async () => (await core.get('/v1/status')).kept;
-  await publish('FEES');
+  await publish('FEES', { title: 'Park fees' });
   await core.go('holds');
   await field('Reason').fill('Audit');
   await core.button('Place hold').click();
   await core.dismiss('is on hold');
   await field('Records to keep').selectOption('One policy or event');
-  await field('Policy ID or event UID').fill('FESS');
+  await field('Search by title or policy number').fill('FESS');
   await field('Reason').fill('Case 12');
   await core.button('Place hold').click();
-  await expect(page.getByRole('dialog')).toContainText('no event or policy');
-  await core.choose('Cancel');
-  await field('Policy ID or event UID').fill('FEES');
+  await expect(page.getByRole('alert')).toContainText('Choose a policy or an event');
+  await field('Search by title or policy number').fill('FEES');
+  await page.getByRole('radio', { name: /^Park fees/ }).check();
   await core.button('Place hold').click();
   await core.dismiss('is on hold');
-  await expect(page.getByRole('listitem')).toContainText(['Audit', 'Case 12']);
+  await expect(page.getByRole('list', { name: 'Legal holds' }).getByRole('listitem')).toContainText(['Audit', 'Park fees Case 12']);
   await look(page, 'holds', true);
-  await field('Policy ID or event UID').fill('FEES');
   await field('Reason').fill('Case 13');
   await core.button('Place hold').click();
   await core.dismiss('is on hold');
-  await core.button('Release hold: FEES, Case 13').click();
-  await expect(page.getByRole('dialog')).toContainText('These holds remain: Case 12');
+  await core.button('Release hold: Park fees, Case 13').click();
+  await expect(dialog()).toContainText('These holds remain: Case 12');
   await core.choose('Release hold');
   await core.button('Release hold: Policies, Audit').click();
   await core.choose('Release hold');
   await expect.poll(holds).toMatchObject([{ event: 'policy-FEES', holds: ['Case 12'] }]);
+});
+
+test('a period is set, and a release says what it erases, also after a colleague’s change', async () => {
+  const { page } = core;
+  const exists = async (uid: string) => (await core.api.get(`/v1/events/${uid}`)).ok();
+  await core.post('/v1/events', [event('Old hearing', -800, '09:00', { uid: 'hearing' }), event('Old picnic', -800, '12:00', { uid: 'picnic' })]);
+  await core.go('holds');
+  await field('Records to keep').selectOption('One policy or event');
+  await field('Search by title or policy number').fill('hearing');
+  await page.getByRole('radio', { name: /^Old hearing/ }).check();
+  await field('Reason').fill('Lawsuit');
+  await core.button('Place hold').click();
+  await core.dismiss('“Old hearing” is on hold');
+
+  await core.button('Edit: Calendar').click();
+  await field('Erase after a period').check();
+  await field('Months after the end').fill('12');
+  await look(page, 'period', true);
+  await core.choose('Preview');
+  await expect(dialog()).toContainText('permanently erases 1 record');
+  await expect(dialog().getByRole('listitem')).toHaveText(['Old picnic']);
+  await cutOnce('/v1/retention', 'before');
+  await core.choose('Set period');
+  await expect(dialog().getByRole('alert')).toContainText('Can’t connect');
+  expect((await core.get('/v1/status')).kept).not.toContainEqual(expect.objectContaining({ months: 12 }));
+  await core.choose('Preview');
+  await core.choose('Set period');
+  await expect(page.getByRole('list', { name: 'Retention periods' })).toContainText('Erased after 12 months');
+
+  await keep({ event: 'hearing', hold: 'Appeal' });
+  await core.button('Release hold: Old hearing, Appeal').waitFor();
+  await core.button('Release hold: Old hearing, Lawsuit').click();
+  await expect(dialog()).toContainText('These holds remain: Appeal');
+  await expect(dialog()).not.toContainText(/erases.*Old hearing/s);
+  await keep({ event: 'hearing', release: 'Appeal' });
+  await core.choose('Release hold');
+  await expect(dialog()).toContainText(/another administrator changed.*permanently erases.*Old hearing/s);
+  await look(page, 'release-hold', true);
+  expect(await exists('hearing')).toBe(true);
+  await core.choose('Release hold');
+  await expect.poll(() => exists('hearing'), { timeout: 60_000 }).toBe(false);
+});
+
+test('an auditor gets one read-only invitation, which can be revoked', async () => {
+  const { page } = core;
+  const tickets = async () => (await core.get('/v1/tickets')).tickets;
+  const invite = async () => {
+    await field('Office name').fill('State Auditor');
+    await page.getByRole('checkbox', { name: /^Approver/ }).check();
+    await page.getByRole('radio', { name: /^Auditor/ }).check();
+  };
+  await core.go('offices');
+  await core.button('Invite an office').click();
+  await invite();
+  await slow(core);
+  await core.button('Create invite code').dblclick();
+  await expect(page.getByText(/^fasti join/)).toBeVisible();
+  await expect(page.getByRole('list', { name: 'Open invitations' })).toContainText(/State Auditor Auditor · Created by/);
+  expect(await tickets()).toMatchObject([{ roles: ['auditor'] }]);
+  await page.unrouteAll();
+  await look(page, 'invitations', true);
+  await core.button('Revoke: State Auditor').click();
+  await core.choose('Revoke');
+  await expect.poll(tickets).toEqual([]);
+  await expect(page.getByText(/^fasti join/)).toBeHidden();
+
+  await invite();
+  await cutOnce('/v1/invite', 'after');
+  await core.button('Create invite code').click();
+  await expect(page.getByRole('alert')).toContainText('Can’t connect');
+  await core.button('Create invite code').click();
+  await expect(page.getByRole('alert')).toContainText('The first attempt created a code');
+  expect(await tickets()).toHaveLength(1);
+});
+
+test('a departing user’s events and address are handed over without a command', async () => {
+  const { page } = core;
+  const { password } = await core.post('/v1/users', { name: 'Lee', addresses: ['parks@example.org'] });
+  await core.post('/v1/users', { name: 'Max' });
+  const authorization = `Basic ${btoa(`Lee:${password}`)}`;
+  await core.api.post('/v1/events', { headers: { authorization }, data: event('Budget talk', 5, '09:00', { uid: 'budget' }) });
+  await core.go('users');
+  for (const wanted of [true, false]) {
+    await core.button('Edit: Lee').click();
+    await field('Account disabled').setChecked(wanted);
+    await core.choose('Save');
+    if (wanted) await page.getByRole('dialog', { name: 'Hand over the events of Lee' }).getByRole('button', { name: 'Cancel' }).click();
+  }
+  await core.dismiss('Lee has no password. Use “Reset password”');
+
+  await core.button('Remove: Lee').click();
+  await core.choose('Remove');
+  await field('New organizer').fill('Nobody');
+  await core.choose('Preview');
+  await expect(dialog().getByRole('alert')).toContainText('Choose another user');
+  await field('New organizer').fill('Max');
+  await core.choose('Preview');
+  await expect(dialog().getByRole('listitem')).toHaveText('Budget talk will be handed over');
+  await look(page, 'hand-over', true);
+  await core.choose('Hand over');
+  await core.dismiss('1 event was handed over to Max');
+  expect((await core.get('/v1/events/budget')).replyTo.imip).toMatch(/^mailto:max/i);
+
+  await core.button('Edit: Max').click();
+  await field('Email addresses').fill('parks@example.org');
+  await core.choose('Save');
+  await core.choose('Pass on the address');
+  await expect(page.getByRole('list', { name: 'Users', exact: true })).toContainText(/Max.*parks@example.org/s);
+  await expect(page.locator('body')).not.toContainText(/fasti user|--[a-z]/);
+});
+
+test('an import’s messages name the page’s controls', async () => {
+  const { page } = core;
+  const upload = (csv: string) => page.locator('input[type=file]').setInputFiles({ name: 'list.csv', mimeType: 'text/csv', buffer: Buffer.from(csv) });
+  await core.go('import');
+  await upload('Subject,Start Date,Private,Budget\nDentist,2090-06-01,True,5');
+  await expect(page.getByText('Make a choice under “Owner of private events”')).toBeVisible();
+  await expect(page.getByText(/not imported: Budget\. You can choose each column’s meaning above/)).toBeVisible();
+
+  await field('What to import').selectOption('Policies');
+  await upload('ID,Title,Start\nL-1,Lakes,2090-01-01\nL-2,Lawns,2090-01-01');
+  await core.button('Import now').click();
+  await expect(page.getByText('Import complete')).toBeVisible();
+  await upload('ID,Title,Start\nL-1,Cars,2091-01-01\nL-2,Vans,2091-01-01');
+  await expect(page.getByText(/Otherwise select “This file replaces the list with this name”/)).toBeVisible();
+  await expect(page.getByRole('main')).not.toContainText(/--[a-z]/);
+  await look(page, 'import-advice');
+  await field('This file replaces the list with this name').check();
+  await expect(core.button('Import now')).toBeEnabled();
+});
+
+test('the rules are saved whole, and never over a change that the user has not seen', async () => {
+  const { page } = core;
+  const rules = () => core.get('/v1/policy-settings');
+  const edit = async () => {
+    await page.getByLabel('Authors can’t approve').uncheck();
+    await field('Time zone').selectOption('Asia/Tokyo');
+  };
+  await core.go('rules');
+  await edit();
+  const before = await rules();
+  await cutOnce('/v1/policy-settings', 'before');
+  await core.button('Save').click();
+  await expect(page.getByRole('alert')).toContainText('Can’t connect');
+  expect(await rules()).toEqual(before);
+
+  await core.api.patch('/v1/policy-settings', { data: { time_zone: 'Europe/Berlin' } });
+  await core.button('Save').click();
+  await expect(page.getByRole('alert')).toContainText('another administrator changed the rules');
+  await expect(field('Time zone')).toHaveValue('Europe/Berlin');
+  expect(await rules()).toMatchObject({ time_zone: 'Europe/Berlin', four_eyes: true });
+  await look(page, 'rules-changed');
+
+  // The form shows a change to another field, so that is no obstacle.
+  await edit();
+  await core.api.patch('/v1/policy-settings', { data: { require_approval: true } });
+  await expect(page.getByLabel('Require approval')).toBeChecked();
+  await cutOnce('/v1/policy-settings', 'after');
+  await core.button('Save').click();
+  await expect.poll(rules).toMatchObject({ time_zone: 'Asia/Tokyo', four_eyes: false, require_approval: true });
+  await core.api.patch('/v1/policy-settings', { data: { time_zone: before.time_zone, four_eyes: true, require_approval: false } });
 });
 
 test('policy rules change on Save, and only at an admin office', async ({ browser }) => {
@@ -140,13 +315,24 @@ test('policy rules change on Save, and only at an admin office', async ({ browse
   await denver.close();
 });
 
-test('removing an office first shows what it affects', async () => {
+test('removing an office first shows what it affects, and that office says that it is out', async ({ browser }) => {
+  const denver = await Office.open(browser, nodes()[1]!);
+  await denver.logIn();
   await core.go('offices');
   const row = core.page.getByRole('row', { name: /^Denver/ });
   await row.getByRole('button', { name: 'Remove' }).click();
-  await expect(core.page.getByRole('dialog')).toContainText(/Policies affected: 2 \(.+, .+\)\. Sign-offs: 0\./);
+  await expect(core.page.getByRole('dialog')).toContainText(/Policies affected: 4 \(.+, .+\)\. Sign-offs: 0\./);
   await core.choose('Remove');
   await expect(row).toBeHidden();
+
+  await expect.poll(async () => (await denver.get('/v1/status')).not_admitted, { timeout: 60_000 }).not.toBeNull();
+  for (const view of ['offices', 'network']) {
+    await denver.go(view);
+    await expect(denver.page.getByRole('main')).toContainText('This office was removed from the network');
+    await expect(denver.page.locator('body')).not.toContainText(/All offices are online|will sync later|In sync|Up to date/);
+  }
+  await look(denver.page, 'removed-office', true);
+  await denver.close();
 });
 
 test('inviting the name of a removed office names the policies that do not follow', async () => {

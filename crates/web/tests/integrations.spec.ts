@@ -71,7 +71,7 @@ test('Outlook is previewed without changes, and then gets the policies', async (
   await connect('Outlook');
   expect(await remoteEvents(events)).toContain('Gym hours');
   await reconnect('Outlook', () => fill('Client secret', 'expired'), 'Test failed');
-  await reconnect('Outlook', () => fill('Client secret', 'secret'), 'Active');
+  await reconnect('Outlook', () => fill('Client secret', 'secret'), 'Up to date');
 });
 
 test('Google takes the downloaded key file', async () => {
@@ -90,7 +90,7 @@ test('Google takes the downloaded key file', async () => {
   await look(page, 'google', true);
   await connect('Google');
   expect(await remoteEvents(`${servers.google}/calendar/v3/calendars/${MAILBOX}/events`)).toContain('Gym hours');
-  await reconnect('Google', () => upload(key), 'Active');
+  await reconnect('Google', () => upload(key), 'Up to date');
 });
 
 test('a CalDAV server takes an ordinary address, user name and password', async () => {
@@ -104,7 +104,7 @@ test('a CalDAV server takes an ordinary address, user name and password', async 
   await connect('Town');
   await expect(core.page.getByRole('article', { name: 'Town' })).not.toContainText(password);
   await reconnect('Town', () => fill('Password', 'wrong').then(() => look(core.page, 'edit-caldav', true)), 'Test failed');
-  await reconnect('Town', () => fill('Password', decodeURIComponent(password)), 'Active');
+  await reconnect('Town', () => fill('Password', decodeURIComponent(password)), 'Up to date');
 });
 
 test('a feed is followed, although its URL does not end in .ics', async () => {

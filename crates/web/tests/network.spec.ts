@@ -78,8 +78,9 @@ test('the map of 100 offices names each one without overlap, and singles out the
   );
   const neighbors = (index: number) => [7, 23, 36, 45, 55, 64, 77, 93].map((step) => index + step).filter((other) => !isOffline(other));
   const links = [0, ...neighbors(0)].map((index) => ({ office: key(index), peers: neighbors(index).map(key) }));
-  const systems = members.map(({ office }, index) => ({ office, name: 'Scheduling', state: 'active', dead: 0, ...(index === 41 ? { pending: 3, unconfirmed_since: Date.now() - 3_600_000 } : { pending: 0 }) }));
-  await page.route('**/v1/status*', (route) => route.fulfill({ json: { ...real, members, systems, peers: links[0]!.peers, topology: { links, dial_errors: { [key(64)]: 'connection refused' } } } }));
+  const systems = members.map(({ office }, index) => ({ office, name: 'Scheduling', dead: 0, missing: 0, ...(index === 41 ? { condition: 'late', pending: 3 } : { condition: 'up_to_date', pending: 0 }) }));
+  await page.route('**/v1/systems', (route) => route.fulfill({ json: { systems } }));
+  await page.route('**/v1/status*', (route) => route.fulfill({ json: { ...real, members, peers: links[0]!.peers, topology: { links, dial_errors: { [key(64)]: 'connection refused' } } } }));
   await core.logIn();
   await core.go('network');
 

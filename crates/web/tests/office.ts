@@ -263,7 +263,7 @@ export class Office {
     await this.notice(notice).getByRole('button', { name: 'Undo', exact: true }).click();
   }
 
-  notice(text: string) {
+  notice(text: string | RegExp) {
     return this.page.getByRole('log').getByText(text);
   }
 

@@ -1,9 +1,9 @@
-// Rooms by office, editing an integration, subscription links, and sign-offs in calendars.
+// Rooms by office, integrations, subscription links, sign-offs in calendars, and the end of a user's access.
 
 import { createHmac } from 'node:crypto';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { expect, test } from '@playwright/test';
+import { expect, test, type Page } from '@playwright/test';
 import type { Booking, Resource } from '../src/lib/answers';
 import { look } from './look';
 import { Office, dayFromToday, event, nodes } from './office';
@@ -79,7 +79,7 @@ test('a mistyped webhook shows its failed test, and keeps its secret when it is 
     const secret = await page.locator('code.secret').innerText();
     const card = page.getByRole('article', { name: 'CRM' });
     await expect(card).toContainText(/Test failed.*404/s);
-    await expect(card).not.toContainText(/Active|Up to date/);
+    await expect(card).not.toContainText('Up to date');
     await denver.go('network');
     await expect(page.getByRole('region', { name: 'Network health' })).toContainText(/CRM Failing.*404/s);
 
@@ -93,7 +93,7 @@ test('a mistyped webhook shows its failed test, and keeps its secret when it is 
     await page.getByLabel('URL').fill(`${origin}/hook?key=1`);
     await denver.choose('Save');
     await denver.dismiss('CRM is connected.');
-    await expect(card).toContainText(/Active.*Up to date/s);
+    await expect(card).toContainText('Up to date');
     // Standard Webhooks, "Signature scheme"
     const { signed, signature } = accepted[0]!;
     expect(signature).toBe(`v1,${createHmac('sha256', Buffer.from(secret.slice('whsec_'.length), 'base64')).update(signed).digest('base64')}`);
@@ -171,4 +171,118 @@ test('a policy names a late integration until everything is resent', async () =>
   } finally {
     receiver.close();
   }
+});
+
+test('an integration is up to date only when the node says so, at both offices', async () => {
+  const { page } = denver;
+  await denver.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'EARLY', title: 'Early', start_date: '2090-01-01' } });
+  for (const { name } of (await denver.get('/v1/subscriptions')).subscriptions) await denver.api.delete(`/v1/subscriptions/${name}`);
+  await denver.post('/v1/subscriptions', { name: 'Archive', callback_url: `file://${denver.node.dir}`, start: 'now' });
+  await core.logIn();
+  await core.go('systems');
+  const row = core.page.getByRole('row', { name: /^Archive/ });
+  await expect(row).toContainText('May be missing policies');
+
+  await denver.go('network');
+  const meter = page.locator('.map dl > div', { hasText: 'integrations' });
+  await expect(meter).toContainText(/Up to date\s*0 of 1/);
+  await expect(page.getByRole('region', { name: 'Network health' })).toContainText(/Archive Missing policies/);
+  await look(page, 'network-missing');
+  await denver.go('systems');
+  const card = page.getByRole('article', { name: 'Archive' });
+  await expect(card).toContainText('Missing policies');
+  await expect(card).not.toContainText('Up to date');
+  await look(page, 'integration-missing', true);
+  const { systems } = await denver.get('/v1/systems');
+  for (const { policy } of systems[0].missing_policies) await denver.button(`Resend: ${policy}`).click();
+  await expect(card).toContainText('Up to date');
+
+  await card.getByRole('button', { name: 'Pause' }).click();
+  await expect(row).toContainText('Paused');
+  await expect(card).not.toContainText('Up to date');
+  await look(core.page, 'integrations-elsewhere');
+  await denver.go('network');
+  await expect(meter).toContainText(/Up to date\s*0 of 1/);
+  await denver.api.delete('/v1/subscriptions/Archive');
+});
+
+test('Ctrl+Z removes no user or integration, and does not reach past an import', async () => {
+  const { page } = denver;
+  async function expectFinal() {
+    await page.getByRole('main').focus();
+    await page.keyboard.press('Control+z');
+    await denver.dismiss('Your last change can’t be undone.');
+  }
+  await denver.calendar('Week');
+  await denver.add('Kickoff today 9am');
+  await denver.go('import');
+  await page.locator('input[type=file]').setInputFiles({ name: 'fair.csv', mimeType: 'text/csv', buffer: Buffer.from('Subject,Start Date\nFair,2090-06-01') });
+  await denver.button('Import now').click();
+  await page.getByText('Import complete').waitFor();
+  await expectFinal();
+
+  await denver.go('start');
+  await page.getByLabel('Username').fill('Uma');
+  await denver.button('Add user').click();
+  await denver.notice('Uma was added').waitFor();
+  await expectFinal();
+  await page.getByRole('button', { name: /^Webhook/ }).click();
+  await page.getByLabel('URL').fill(`${process.env.FASTI_CLOSED_ORIGIN}/hook`);
+  await page.getByLabel('Name', { exact: true }).fill('Payroll');
+  await denver.button('Connect').click();
+  await page.getByText('Payroll is not responding').waitFor();
+  await expectFinal();
+
+  await expect(denver.notice(/^(Uma|Payroll) was added/).getByRole('button', { name: 'Undo' })).toHaveCount(0);
+  expect((await denver.get('/v1/users')).users).toContainEqual(expect.objectContaining({ name: 'Uma' }));
+  expect((await denver.get('/v1/search?words=Kickoff')).events[0].event).not.toHaveProperty('status');
+  expect((await denver.api.delete('/v1/subscriptions/Payroll')).ok()).toBe(true);
+});
+
+test('a disabled user sees nothing more, in any tab, and the browser keeps no answer', async () => {
+  await denver.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'CUTS', title: 'Planned layoffs', start_date: '2090-01-01', 'fasti:review': 'draft' } });
+  const storedAnswers = (page: Page) =>
+    page.evaluate(async () => {
+      const result = <T>(request: IDBRequest<T>) => new Promise<T>((done) => (request.onsuccess = () => done(request.result)));
+      return result((await result(indexedDB.open('fasti'))).transaction('answers').objectStore('answers').count());
+    });
+  /** Records whether the draft is ever drawn. */
+  const watch = () => new MutationObserver(() => document.body?.textContent.includes('layoffs') && (window.name = 'shown')).observe(document, { subtree: true, childList: true, characterData: true });
+
+  for (const isOpen of [true, false]) {
+    const name = isOpen ? 'Dee' : 'Eli';
+    const user = await denver.user(name);
+    await user.go('policies/CUTS');
+    await user.page.getByRole('heading', { name: /Planned layoffs/ }).waitFor();
+    await expect.poll(() => storedAnswers(user.page)).toBeGreaterThan(0);
+    if (!isOpen) await user.page.goto('about:blank');
+    await denver.api.patch(`/v1/users/${name}`, { data: { disabled: true } });
+    if (isOpen) {
+      await expect(user.page.getByRole('alert')).toContainText('Your session has expired');
+      await user.page.keyboard.press('Escape');
+      await expect(user.page.locator('html')).not.toContainText('layoffs');
+      await look(user.page, 'access-ended', true);
+    }
+
+    const tab = await user.page.context().newPage();
+    await tab.addInitScript(watch);
+    await tab.goto('/#/policies/CUTS');
+    await tab.getByRole('heading', { name: 'Sign in to Fasti' }).waitFor();
+    await expect.poll(() => storedAnswers(tab)).toBe(0);
+    expect(await tab.evaluate(() => window.name)).toBe('');
+    await user.close();
+  }
+});
+
+test('a used sign-in link says so', async () => {
+  const { path } = await core.post('/v1/session/link', {});
+  await core.api.post('/v1/session', { data: { code: path.split('/').at(-1) } });
+  await core.page.goto(path as string);
+  await expect(core.page.getByRole('alert')).toContainText('This sign-in link has expired or was already used');
+  await look(core.page, 'used-link');
+
+  await core.logIn();
+  await core.page.goto(path as string);
+  await expect(core.notice('This sign-in link has expired')).toBeVisible();
+  await expect(core.page.getByRole('navigation', { name: 'Views' })).toBeVisible();
 });

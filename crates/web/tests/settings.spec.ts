@@ -31,9 +31,9 @@ test('a user’s role is changed, their password is reset, and they are removed'
   await core.button('Reset password').click();
   const password = await page.locator('code.secret').nth(2).innerText();
   await look(page, 'users', true);
-  const expired = ann.page.getByRole('dialog', { name: /session has expired/ });
+  const expired = ann.page.locator('main.alone', { hasText: 'session has expired' });
   await expired.getByLabel('Username').fill('Ann Lee');
-  await expired.getByLabel('Password').fill(password);
+  await expired.getByLabel('Password', { exact: true }).fill(password);
   await ann.button('Sign in').click();
   await expect(expired).toBeHidden();
 
@@ -71,7 +71,7 @@ test('a user changes their password, and replaces the one that their phone uses'
   await look(page, 'password', true);
   await change(generated, chosen);
   await expect(pat.notice('Password changed.')).toBeVisible();
-  await expect(laptop.page.getByRole('dialog', { name: /session has expired/ })).toBeVisible();
+  await expect(laptop.page.locator('main.alone', { hasText: 'session has expired' })).toBeVisible();
 
   const asPhone = async (password: string) => (await fetch(`${core.node.http}/dav/`, { method: 'PROPFIND', headers: { authorization: `Basic ${btoa(`Pat:${password}`)}`, depth: '0' } })).status;
   expect([await asPhone(generated), await asPhone(chosen)]).toEqual([207, 401]);
@@ -243,9 +243,10 @@ test('an offline office’s integrations are not shown as working', async ({ bro
   await denver.post('/v1/subscriptions', { name: 'Files', callback_url: `file://${denver.node.dir}` });
   await core.go('systems');
   const row = core.page.getByRole('row', { name: /^Files/ });
-  await expect(row).toContainText('Active');
+  await expect(row).toContainText('Up to date');
   await core.cut(denver);
-  await expect(row).toContainText('Offline');
+  await expect(row).toContainText('Unknown while the office is offline');
+  await expect(row).not.toContainText('Up to date');
   await core.cut();
   await denver.close();
 });
@@ -266,8 +267,12 @@ test('system health lists the doctor’s findings with their remedies, worst fir
   await core.go('health');
   const checks: { id: string; status: string; remedy: string }[] = (await core.get('/v1/doctor')).checks;
   // This network has one admin office and no backups.
-  const finding = checks.find(({ status }) => status === 'warning')!;
-  await expect(core.page.locator(`[data-check="${finding.id}"]`).first()).toContainText(finding.remedy.replaceAll('`', ''));
+  const backup = checks.find(({ id }) => id === 'backup')!;
+  await expect(core.page.locator('[data-check="backup"]')).toContainText(backup.remedy.replaceAll('`', ''));
+  // The page has its own controls for this one.
+  const singleAdmin = core.page.locator('[data-check="single_admin"]');
+  await expect(singleAdmin.getByRole('link', { name: 'Offices' })).toBeVisible();
+  await expect(singleAdmin).not.toContainText('fasti member');
   await expect(core.page.locator('.checks .badge').first()).toHaveText(/Error|Warning/);
   await expect(core.page.locator('.checks .badge').last()).toHaveText('OK');
   await look(core.page, 'health', true);

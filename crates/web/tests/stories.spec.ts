@@ -61,15 +61,13 @@ test('an event is added with quick add, dragged and resized at one office, seen 
   await mouse.move(moved.x + 20, moved.y + moved.height + 29, { steps: 4 });
   await mouse.up();
   await expect(denver.event('Standup')).toHaveAccessibleName(/11:00.AM – 12:30/);
-  await core.undo('“Standup” was updated.');
+  await expect(core.notice('“Standup” was updated.')).toBeVisible();
+  await core.page.keyboard.press('Control+z');
   await expect(denver.event('Standup')).toHaveAccessibleName(/11:00.AM – 12:00/);
+  // Undo covers only the last act.
   await core.page.keyboard.press('Control+z');
-  await expect(core.event('Standup')).toContainText('9:00');
-  await expect(denver.event('Standup')).toContainText('9:00');
-  // And once more: the event itself goes.
-  await core.page.keyboard.press('Control+z');
-  await expect(core.event('Standup')).toBeHidden();
-  await expect(denver.event('Standup')).toBeHidden();
+  await expect(core.notice('Nothing to undo.')).toBeVisible();
+  await expect(core.event('Standup')).toContainText('11:00');
 });
 
 test('one line says what it has understood', { tag: '@slow' }, async () => {
@@ -277,7 +275,7 @@ test('typed input survives session expiry, a lost connection and a reload', { ta
   await page.reload();
   await expect(panel.getByLabel('Title')).toHaveValue('Half of an idea');
   await context.clearCookies();
-  const again = page.getByRole('dialog', { name: /session has expired/ });
+  const again = page.locator('main.alone', { hasText: 'session has expired' });
   await panel.getByRole('button', { name: 'Save', exact: true }).dispatchEvent('click');
   await expect(again).toBeVisible();
   await again.getByText('Administrator sign-in').click();
@@ -653,16 +651,16 @@ test('whoever comes first is led through; an app password logs in, and is worth 
   await expect(ann.page.getByRole('row', { name: /^Denver/ })).toBeVisible();
   await expect(ann.page.getByRole('button', { name: /Remove/ })).toBeHidden();
   await core.api.delete('/v1/users/ann');
-  const dialog = ann.page.getByRole('dialog', { name: /session has expired/ });
-  await expect(dialog).toBeVisible();
-  const [name, password] = [await dialog.getByLabel('Username').boundingBox(), await dialog.getByText('Password', { exact: true }).boundingBox()];
+  const form = ann.page.locator('main.alone');
+  await expect(form).toContainText('Your session has expired');
+  const [name, password] = [await form.getByLabel('Username').boundingBox(), await form.getByText('Password', { exact: true }).boundingBox()];
   expect(password!.y, 'the label is below the other field').toBeGreaterThanOrEqual(name!.y + name!.height);
-  await dialog.getByText('Administrator sign-in').click();
-  await dialog.getByLabel('Token').fill('wrong');
-  await dialog.getByRole('button', { name: 'Sign in as administrator' }).click();
-  await expect(dialog.getByRole('alert')).toHaveText('Incorrect token.');
+  await form.getByText('Administrator sign-in').click();
+  await form.getByLabel('Token').fill('wrong');
+  await form.getByRole('button', { name: 'Sign in as administrator' }).click();
+  await expect(form.getByRole('alert')).toHaveText('Incorrect token.');
   await ann.page.evaluate(() => (location.hash = '#/systems'));
-  await expect(ann.page.locator('main .problem').first()).toContainText('Your session has expired');
+  await expect(ann.page.getByRole('heading', { level: 1 })).toHaveText('Sign in to Fasti');
   await ann.close();
 });
 

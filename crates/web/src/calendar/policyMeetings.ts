@@ -9,7 +9,7 @@ import { moveTo, type Scope, type Span } from './moving';
 import { SeriesChanged, TIMES, look, patchEvent, type Seen } from './writes';
 
 export function tellMeeting({ master }: Occurrence, isPending: boolean | undefined, done: string) {
-  notices.show({ text: isPending ? t.event.pending(master.title ?? '') : done, isFinal: true });
+  notices.tell(isPending ? t.event.pending(master.title ?? '') : done);
 }
 
 export async function moveMeeting(occurrence: Occurrence, span: Span, scope: Scope, reason?: string) {

@@ -16,10 +16,11 @@
 <svelte:window onpopstate={cancel} />
 
 {#if confirmation.open}
-  {const { title, text, terms, warnings = [], action, isDanger, hasReason, answer } = $derived(confirmation.open)}
+  {const { title, text, terms, items = [], warnings = [], action, isDanger, hasReason, answer } = $derived(confirmation.open)}
   <Dialog {title} close={cancel} isWide={terms !== undefined}>
     <div {id}>
       {#if text}<p>{text}</p>{/if}
+      {#if items.length > 0}<ul>{#each items as item, index (index)}<li>{item}</li>{/each}</ul>{/if}
       {#if warnings.length > 0}<ul class="surprises" lang="en">{#each warnings as warning, index (index)}<li>{warning}</li>{/each}</ul>{/if}
     </div>
     {#if terms}<div class="unseen"><terms.View changes={terms.changes} text={terms.text ?? ''} /></div>{/if}

@@ -4,8 +4,8 @@
 
   type State = keyof typeof t.states;
   let { state }: { state: State } = $props();
-  const GOOD: State[] = ['active', 'linked', 'holds'];
-  const BAD: State[] = ['failing', 'testFailed', 'gone', 'dead', 'away', 'stalled'];
+  const GOOD: State[] = ['linked', 'holds'];
+  const BAD: State[] = ['failing', 'testFailed', 'gone', 'needsAttention', 'dead', 'retrying', 'behind', 'missing', 'away', 'stalled'];
 </script>
 
 <span class={['badge', { good: GOOD.includes(state), bad: BAD.includes(state) }]}>{t.states[state]}</span>

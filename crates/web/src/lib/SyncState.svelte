@@ -13,6 +13,7 @@
     if (live.state === 'lost') return ['warning', t.states.away];
     // A cached status says nothing about the present.
     if (!status || askedAt === 0 || problem) return ['', t.sync.unknown];
+    if (status.not_admitted) return ['warning', t.sync.removed];
     if (status.stalled_peers.length > 0) return ['warning', t.states.stalled];
     if (status.isolated) return ['warning', t.sync.isolated];
     const isLagging = status.members.some((member) => member.connected && member.ahead);

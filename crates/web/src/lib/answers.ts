@@ -2397,6 +2397,13 @@ export interface components {
             code?: components["schemas"]["WarningCode"] | null;
             /** @description For a problem: the invalid field, if the node names one. */
             path?: string | null;
+            /** @description Present if `reason` recommends command-line options. */
+            advice?: components["schemas"]["ImportAdvice"] | null;
+        };
+        ImportAdvice: {
+            cause: string;
+            remedy: string;
+            column?: string | null;
         };
         /** @description The result of an import. A dry run predicts it. */
         ImportResult: {
@@ -3878,6 +3885,10 @@ export interface components {
             today: string;
             /** @description Whether every policy edit awaits approval. */
             require_approval: boolean;
+            /** @description Whether users are barred from approving policies that they wrote or proposed. */
+            four_eyes: boolean;
+            /** @description Identifies these settings, for `If-Match`. */
+            etag: string;
         };
         /** @description Consecutive days on which a policy is in force at this office. */
         PolicySpan: {
@@ -4326,6 +4337,8 @@ export interface components {
             held: number;
             /** @description The reasons of the legal holds that the change ends. */
             released: string[];
+            /** @description Identifies all periods and holds before the change. With `If-Match`, the change applies only while they are the same. */
+            etag: string;
             /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
             /** @description The code of each warning, in the same order. */
@@ -4871,6 +4884,25 @@ export interface components {
             unconfirmed_since: number | null;
         };
         /** @description The status of a policy at one external system. */
+        SystemCondition: "gone" | "paused" | "failing" | "needs_attention" | "dead" | "retrying" | "late" | "missing" | "unknown" | "sending" | "maybe_missing" | "up_to_date";
+        SystemList: {
+            systems: components["schemas"]["SystemSummary"][];
+            next?: string;
+        };
+        SystemSummary: {
+            office: string;
+            office_name: string;
+            name: string;
+            condition: components["schemas"]["SystemCondition"];
+            pending: number;
+            dead: number;
+            missing: number;
+            missing_policies: components["schemas"]["MissingPolicy"][];
+        };
+        MissingPolicy: {
+            policy: string;
+            uid: string;
+        };
         SystemReach: {
             /** @description The system's name. */
             name: string;
@@ -5644,6 +5676,10 @@ export type SubscriptionList = components['schemas']['SubscriptionList'];
 export type SucceedBody = components['schemas']['SucceedBody'];
 export type SyncPreview = components['schemas']['SyncPreview'];
 export type System = components['schemas']['System'];
+export type MissingPolicy = components['schemas']['MissingPolicy'];
+export type SystemCondition = components['schemas']['SystemCondition'];
+export type SystemList = components['schemas']['SystemList'];
+export type SystemSummary = components['schemas']['SystemSummary'];
 export type SystemReach = components['schemas']['SystemReach'];
 export type SystemState = components['schemas']['SystemState'];
 export type SystemStatus = components['schemas']['SystemStatus'];

@@ -1,5 +1,6 @@
 // The one way to the node: same origin, JSON, and problems as errors whose message says what to do.
 
+import { isObject } from './patch';
 import { t } from './texts';
 
 /** What the node says of a request that it doesn't do (RFC 9457). */
@@ -8,6 +9,8 @@ export class Problem extends Error {
     readonly status: number,
     readonly kind: string,
     detail: string,
+    /** The invalid field, if the node names one. */
+    readonly path = '',
   ) {
     super(detail);
   }
@@ -32,6 +35,9 @@ export function inTurn<T>(task: () => Promise<T>): Promise<T> {
   turn = done.catch(() => {});
   return done;
 }
+
+/** The number of this page's writes that have succeeded, or whose answers were lost. */
+export let writeCount = 0;
 
 let onWritten = () => {};
 
@@ -65,6 +71,9 @@ export interface Answer<T> {
   etag: string;
 }
 
+/** A route takes the flag in its query or in its body. */
+const isDryRun = (path: string, body: unknown): boolean => /[?&](dry_run|preview)=true(&|$)/.test(path) || (isObject(body) && body.dry_run === true);
+
 export async function ask<T = unknown>(
   method: string,
   path: string,
@@ -77,12 +86,15 @@ export async function ask<T = unknown>(
     init.body = body instanceof Blob ? body : JSON.stringify(body);
     init.headers = { 'content-type': body instanceof Blob ? 'application/octet-stream' : 'application/json', ...init.headers };
   }
+  const mayWrite = method !== 'GET' && path !== '/v1/session' && path !== '/v1/merge';
+  const isWrite = mayWrite && !isDryRun(path, body);
   let response: Response;
   let text: string;
   try {
     response = await fetch(path, init);
     text = await response.text();
   } catch {
+    if (isWrite) writeCount++;
     throw new Problem(0, 'unreachable', t.problems.unreachable!);
   }
   const etag = (response.headers.get('etag') ?? '').replace(/^W\//, '').replaceAll('"', '');
@@ -92,9 +104,12 @@ export async function ask<T = unknown>(
   } catch {
     answer = text;
   }
-  if ((response.ok || response.status === 412) && method !== 'GET' && path !== '/v1/session' && path !== '/v1/merge' && (!response.ok || !/[?&]dry_run=true$/.test(path))) onWritten();
+  const hasWritten = isWrite && response.ok;
+  const isStale = mayWrite && response.status === 412;
+  if (hasWritten) writeCount++;
+  if (hasWritten || isStale) onWritten();
   if (response.ok) return { body: answer as T, text, etag };
-  const problem = (answer ?? {}) as { type?: string; detail?: string; warnings?: string[]; warning_codes?: string[] };
+  const problem = (answer ?? {}) as { type?: string; detail?: string; path?: string; warnings?: string[]; warning_codes?: string[] };
   const kind = (problem.type ?? '').replace('urn:fasti:problem:', '');
   if (kind === 'needs-confirmation' && onUnconfirmed) {
     await onUnconfirmed(problem.warnings ?? [], problem.warning_codes ?? []);
@@ -107,7 +122,7 @@ export async function ask<T = unknown>(
   }
   // What isn't the node's own word is a proxy's, which can't reach it.
   if (problem.detail === undefined) throw new Problem(response.status, 'unreachable', t.problems.unreachable!);
-  throw new Problem(response.status, kind, t.problems[kind] ?? problem.detail);
+  throw new Problem(response.status, kind, t.problems[kind] ?? problem.detail, problem.path);
 }
 
 export const get = async <T>(path: string, signal?: AbortSignal): Promise<T> =>

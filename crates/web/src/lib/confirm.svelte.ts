@@ -8,6 +8,8 @@ export interface Question {
   text?: string | undefined;
   /** Terms to read first. The caller brings their view, which is not in the first load. */
   terms?: Unseen & { View: Component<Unseen> };
+  /** The names of what the action affects. */
+  items?: string[] | undefined;
   /** The node's warnings about the action's effects. */
   warnings?: string[] | undefined;
   /** The label of the confirming button. */

@@ -6,7 +6,21 @@ const MOST = 40;
 /** Not while somebody waits for the page. */
 const PURGE_MS = 20_000;
 
+/** How long stored answers wait for the node to say who is signed in. After that, the connection counts as lost. */
+const CHECK_MS = 1500;
+
 const now = new Map<string, string>();
+
+/** False while nobody is signed in, so that a late answer is not kept. */
+let isAllowed = true;
+let checked: Promise<unknown> = Promise.resolve();
+
+export const allowKeeping = (allows: boolean) => void (isAllowed = allows);
+
+/** Shows no stored answer before the session's check, because access may have ended since the last visit. */
+export function withholdUntil(check: Promise<unknown>) {
+  checked = Promise.race([check.catch(() => {}), new Promise((done) => setTimeout(done, CHECK_MS))]);
+}
 
 interface Row {
   text: string;
@@ -49,8 +63,8 @@ export const atHand = (path: string): string | undefined => now.get(path);
 
 /** Of an earlier one. */
 export async function kept(path: string): Promise<string | undefined> {
-  const db = await open();
-  if (!db) return undefined;
+  const [db] = await Promise.all([open(), checked]);
+  if (!db || !isAllowed) return undefined;
   return new Promise((resolve) => {
     const asked = answers(db, 'readonly').get(path) as IDBRequest<Row | undefined>;
     asked.onsuccess = () => resolve(asked.result?.text);
@@ -59,6 +73,7 @@ export async function kept(path: string): Promise<string | undefined> {
 }
 
 export function keep(path: string, text: string) {
+  if (!isAllowed) return;
   const isKept = now.get(path) === text;
   now.delete(path);
   now.set(path, text);

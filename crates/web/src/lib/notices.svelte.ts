@@ -1,7 +1,7 @@
-// Short words on what has just happened: shown, and read out. What was done can be taken back from them for ten seconds, and by
-// Ctrl+Z for as long as the page is open.
+// Short messages about what has just happened, which are shown and read out. An act can be undone from its message, and the last
+// act also with Ctrl+Z.
 
-import { explain, inTurn } from './api';
+import { explain, inTurn, writeCount } from './api';
 import { hidesUndo } from './settings';
 import { t } from './texts';
 
@@ -12,8 +12,6 @@ export interface Notice {
   text: string;
   isError?: boolean;
   undo?: Undo | undefined;
-  /** Ctrl+Z stops at it, instead of undoing an earlier action. */
-  isFinal?: boolean;
   /** Stays until it is dismissed, because the user may be away. */
   isReminder?: boolean;
   /** Where more is said. */
@@ -22,11 +20,11 @@ export interface Notice {
 
 const SHOWN_MS = 10_000;
 const SHOWN_MAX = 3;
-const DONE_MAX = 50;
 
 class Notices {
   all = $state.raw<Notice[]>([]);
-  #done: Notice[] = [];
+  /** The last act that could be undone, if it has not been, and the page's number of writes after that act or its undoing. */
+  #last: { notice?: Notice; writeCount: number } = { writeCount: 0 };
 
   tell(text: string, undo?: Undo) {
     this.show({ text, undo });
@@ -36,7 +34,7 @@ class Notices {
   fail = (error: unknown) => this.show({ text: explain(error), isError: true });
 
   show(notice: Notice) {
-    if (notice.undo || notice.isFinal) this.#done = [...this.#done.slice(1 - DONE_MAX), notice];
+    if (notice.undo) this.#last = { notice, writeCount };
     const recent = this.all.filter((it) => it.text !== notice.text).slice(1 - SHOWN_MAX);
     this.all = [...this.all.filter((it) => (it.isReminder && this.all.indexOf(it) >= this.all.length - SHOWN_MAX) || recent.includes(it)), notice];
     const dismiss = () => this.dismiss(notice);
@@ -53,26 +51,40 @@ class Notices {
     this.all = [];
   }
 
-  /** Takes back this, or else what was done last: that may still be on its way. */
-  takeBack(notice?: Notice) {
-    void inTurn(() => this.#undo(notice ?? this.#done.at(-1)));
+  /** Leaves nothing of a user whose access has ended. */
+  forget() {
+    this.clear();
+    this.#last = { writeCount };
   }
 
-  async #undo(notice: Notice | undefined) {
-    if (!notice || !this.#done.includes(notice)) return this.tell(t.frame.nothingToUndo);
-    this.#forget(notice);
-    if (!notice.undo) return this.tell(t.frame.isFinal);
+  /** Undoes the act of a notice that is shown. */
+  takeBack(notice: Notice) {
+    if (!this.all.includes(notice)) return;
+    this.dismiss(notice);
+    void inTurn(() => this.#undo(notice));
+  }
+
+  /** Undoes the last act, which may still be on its way. It never reaches past a later write, such as an import. */
+  takeBackLast() {
+    void inTurn(async () => {
+      const { notice } = this.#last;
+      if (this.#last.writeCount !== writeCount) return this.tell(t.frame.lastIsFinal);
+      if (!notice) return this.tell(t.frame.nothingToUndo);
+      this.dismiss(notice);
+      await this.#undo(notice);
+    });
+  }
+
+  async #undo(notice: Notice) {
     try {
-      this.tell((await notice.undo()) ? t.frame.undone(notice.text) : t.frame.notUndone);
+      const isUndone = await notice.undo!();
+      this.#last = { writeCount };
+      this.tell(isUndone ? t.frame.undone(notice.text) : t.frame.notUndone);
     } catch (error) {
-      this.#done.push(notice);
+      // Ctrl+Z tries again.
+      this.#last = { notice, writeCount };
       this.fail(error);
     }
-  }
-
-  #forget(notice: Notice) {
-    this.#done = this.#done.filter((it) => it !== notice);
-    this.dismiss(notice);
   }
 }
 
@@ -83,7 +95,7 @@ export async function undoably(act: () => Promise<unknown>, done: string, back?:
   return inTurn(async () => {
     try {
       await act();
-      notices.show({ text: done, isFinal: !back, undo: back && (async () => (await back()) !== false) });
+      notices.tell(done, back && (async () => (await back()) !== false));
       return true;
     } catch (error) {
       notices.fail(error);

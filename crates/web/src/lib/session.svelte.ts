@@ -1,12 +1,12 @@
 // Who is logged in.
 
 import { ask, get, inTurn, whenLoggedOut } from './api';
-import { forgetAll } from './kept';
+import { allowKeeping, forgetAll, withholdUntil } from './kept';
 import type { Session } from './types';
 
 const STORED = 'fasti-session';
 
-/** Who was in last: what is kept shows at once, while the node is asked whether they still are. */
+/** The last user here. Their role is null once their session has ended. */
 function last(store = localStorage): Session | null {
   const text = store.getItem(STORED);
   return text === null ? null : (JSON.parse(text) as Session);
@@ -14,7 +14,7 @@ function last(store = localStorage): Session | null {
 
 class Login {
   /** Null until it is known. */
-  now = $state<Session | null>(last());
+  now = $state<Session | null>(last()?.role ? last() : null);
 
   /** Whether the node has said so since the page was loaded: only then is anything sent in their name by itself. */
   isConfirmed = $state(false);
@@ -24,10 +24,15 @@ class Login {
 
   isLeaving = false;
 
+  /** Whether a session has ended while the page showed it. */
+  hasExpired = $state(false);
+
   constructor() {
     // Who logs out in one tab does in all.
     addEventListener('storage', ({ key, newValue }) => {
-      if (key === STORED && newValue === null && this.#here) this.#beginAnew();
+      if (key !== STORED) return;
+      if (newValue === null && this.#here) this.#beginAnew();
+      else if (this.isKnown && !last()?.role) this.forget();
     });
   }
 
@@ -37,10 +42,19 @@ class Login {
     if (now.role && before && before.name !== now.name) return void this.#leaveNothing();
     if (now.role && this.#here && this.#here.name !== now.name) return this.#beginAnew();
     if (now.role && before && before.role !== now.role) void forgetAll();
+    if (!now.role) this.#endAccess(before);
+    allowKeeping(now.role !== null);
+    this.hasExpired = !now.role && (this.hasExpired || this.isKnown);
     this.now = now;
     this.isConfirmed = now.role !== null;
     if (now.role) this.hasCalendar = Boolean(now.name);
     if (now.role) for (const it of [localStorage, sessionStorage]) it.setItem(STORED, JSON.stringify(now));
+  }
+
+  /** Erases the node's answers, for every tab. Unsent input stays in its own tab, and shows only if the same user signs in again. */
+  #endAccess(before: Session | null) {
+    void forgetAll();
+    if (before) localStorage.setItem(STORED, JSON.stringify({ ...before, role: null }));
   }
 
   /** Who typed what this tab keeps. */
@@ -81,6 +95,13 @@ class Login {
     if (asked === this.#asked) this.#know(now);
   }
 
+  /** The page's first check of the session. */
+  start() {
+    const check = this.look();
+    withholdUntil(check);
+    return check;
+  }
+
   async begin(shown: { name: string; password: string } | { token: string } | { code: string }) {
     ++this.#asked;
     const { body } = await ask<Session>('POST', '/v1/session', shown);
@@ -93,10 +114,10 @@ class Login {
     await this.#leaveNothing();
   }
 
-  /** The node says how one gets in again. */
+  /** After a refusal. The node is asked first, because a new password replaces the cookie under a running request. */
   forget() {
-    if (this.now) this.#know({ ...this.now, role: null });
-    this.look().catch(() => {});
+    this.isConfirmed = false;
+    this.look().catch(() => this.now && this.#know({ ...this.now, role: null }));
   }
 }
 

@@ -69,13 +69,18 @@ function remind(texts: string[]) {
 /** Writes to a policy, and shows the warnings. */
 export async function writePolicy<T>(...[method, path, body, headers, expected = []]: Request): Promise<Answer<T>> {
   const answer = await ask<T & Warned>(method, path, body, headers);
-  remind(warningsOf(answer.body, (code) => !expected.includes(code)));
+  remindOfAll(answer.body, expected);
   return answer;
 }
 
 /** Says what became of the conflicts that a write touched, and which removed guests are not told. */
 export function remindOf(written: Warned) {
   remind(warningsOf(written, (code) => REMINDED.includes(code)));
+}
+
+/** Shows every warning of a write, except those with the codes that the caller handles. */
+export function remindOfAll(written: Warned, handled: string[] = []) {
+  remind(warningsOf(written, (code) => !handled.includes(code)));
 }
 
 /** Writes to an ordinary event. */

@@ -17,6 +17,7 @@
   import { reading } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
+  import { readSystems } from '../lib/systems';
   import { t } from '../lib/texts';
   import { words } from '../texts/network';
   import Cards from './Cards.svelte';
@@ -40,10 +41,12 @@
   const reach = $derived(status?.policy);
   const conflicts = readConflicts(() => (login.mayEdit ? reach?.uid : undefined));
   let heading: HTMLElement;
-  const mayHaveErrors = $derived(status?.systems.some(({ office, state, pending, dead }) => office === status.office && (state !== 'active' || pending + dead > 0)));
+  const summaries = readSystems();
+  const systems = $derived(summaries.value ?? []);
+  const mayHaveErrors = $derived(systems.some(({ office, condition }) => office === status?.office && condition !== 'up_to_date'));
   const subscriptions = reading(() => mayHaveErrors && '/v1/subscriptions', (list: { subscriptions: Subscription[] }) => list.subscriptions, () => false, 3 * EVERY_MS);
 
-  const offices = $derived(status ? officesOf(status, subscriptions.value ?? []) : []);
+  const offices = $derived(status ? officesOf(status, systems, subscriptions.value ?? []) : []);
   const online = $derived(offices.filter((office) => office.isOnline).length);
   const problems = $derived(offices.filter(hasProblem));
   // The header reads its status less often, and must not contradict the map.
@@ -58,8 +61,8 @@
   const Drawing = $derived(offices.length <= (width < 560 ? 5 : 6) ? Cards : Ring);
   const meters = $derived.by((): [label: string, count: number, of: number, unit: string][] => {
     if (reach) return [[words.receivedBy, reach.held_by, reach.offices.length, words.offices], [words.confirmedBy, reach.confirmed_by, reach.systems, words.systems]];
-    const systems = offices.flatMap((office) => office.systems).filter(({ tone }) => tone !== 'unknown');
-    return [[t.states.linked, online, offices.length, words.offices], [words.working, systems.filter(({ tone }) => tone !== 'bad').length, systems.length, words.systems]];
+    const upToDate = systems.filter(({ condition }) => condition === 'up_to_date').length;
+    return [[t.states.linked, online, offices.length, words.offices], [t.states.holds, upToDate, systems.length, words.systems]];
   });
 </script>
 
@@ -72,6 +75,9 @@
   {#if live.state === 'lost'}
     <!-- The last map would look current. -->
     <p class="note">{t.problems.unreachable}</p>
+  {:else if status?.not_admitted}
+    <!-- The others are out of reach, so their last states would mislead. -->
+    <p class="problem">{t.sync.notAdmitted} {words.askAdmin}</p>
   {:else if status}
     <div class="layout">
       <section class={['card map', { watching: reach }]} aria-label={words.map}>
@@ -107,8 +113,9 @@
           {#each problems.slice(0, PROBLEMS_MAX) as troubled (troubled.id)}
             <OfficeFacts office={troubled} isBrief />
           {:else}
-            <div class="fact"><Mark tone="good" /><p>{offices.length > 1 ? words.allWell : words.alone}</p></div>
+            {#if summaries.value}<div class="fact"><Mark tone="good" /><p>{offices.length > 1 ? words.allWell : words.alone}</p></div>{/if}
           {/each}
+          {#if summaries.problem}<p class="problem" role="alert">{summaries.problem}</p>{/if}
           {#if problems.length > PROBLEMS_MAX}<p class="quiet">{words.moreBelow(problems.length - PROBLEMS_MAX)}</p>{/if}
           {#if login.isOperator}<p class="manage"><a href={href('offices')}>{words.manageOffices}</a> <a href={href('systems')}>{words.manageSystems}</a></p>{/if}
         </section>

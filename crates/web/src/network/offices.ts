@@ -1,14 +1,28 @@
 // Formats a status as the offices and links that the map and the table show.
 
-import type { Member, Reach, Status, Subscription, System } from '../lib/answers';
+import type { Member, Reach, Status, Subscription, SystemCondition, SystemSummary } from '../lib/answers';
+import { STATES, queueOf } from '../lib/systems';
 import { t } from '../lib/texts';
-import { MINUTE, atMoment } from '../lib/time';
+import { atMoment } from '../lib/time';
 import { words } from '../texts/network';
-
-const BEHIND_AFTER = 5 * MINUTE;
 
 /** A color, which always comes with a text or a shape. */
 export type Tone = 'plain' | 'good' | 'waiting' | 'bad' | 'unknown';
+
+const TONES: Record<SystemCondition, Tone> = {
+  gone: 'bad',
+  paused: 'bad',
+  failing: 'bad',
+  needs_attention: 'bad',
+  dead: 'bad',
+  retrying: 'bad',
+  late: 'bad',
+  missing: 'bad',
+  unknown: 'unknown',
+  sending: 'waiting',
+  maybe_missing: 'waiting',
+  up_to_date: 'plain',
+};
 
 export interface SystemView {
   name: string;
@@ -42,12 +56,12 @@ export interface Link {
 }
 
 /** This office first, and then the others by name. */
-export function officesOf(status: Status, subscriptions: Subscription[]): OfficeView[] {
+export function officesOf(status: Status, allSystems: SystemSummary[], subscriptions: Subscription[]): OfficeView[] {
   const members = status.members.filter((member) => !member.unused_key).sort((a, b) => Number(b.self) - Number(a.self) || a.name.localeCompare(b.name, undefined, { numeric: true }));
   return members.map((member) => {
     const holds = status.policy?.offices.find(({ office }) => office === member.office)?.holds;
-    const systems = status.systems.filter(({ office }) => office === member.office);
-    const errorOf = ({ name }: System) => (member.self && subscriptions.find((own) => own.name === name)?.problem) || '';
+    const systems = allSystems.filter(({ office }) => office === member.office);
+    const errorOf = ({ name }: SystemSummary) => (member.self && subscriptions.find((own) => own.name === name)?.problem) || '';
     return {
       id: member.office,
       name: member.name,
@@ -84,31 +98,26 @@ function reasonsOf(member: Member, status: Status): string[] {
   return [contact(member.last_seen), ...behind, ...(error ? [words.dialError(error)] : [])];
 }
 
-/** Only the node declares a system `failing`. That can take hours for a single change, so its last error and an old delivery show too. */
-function faultOf({ state, pending, dead, unconfirmed_since }: System, member: Member, error: string) {
-  if (state === 'failing' || state === 'gone') return state;
-  if (dead > 0) return 'dead';
-  if (state === 'paused' || pending === 0 || !member.connected) return undefined;
-  if (error) return 'retrying';
-  return unconfirmed_since !== null && Date.now() - unconfirmed_since > BEHIND_AFTER ? 'behind' : undefined;
-}
-
-function systemOf(system: System, member: Member, reach: Reach | undefined, error: string): SystemView {
-  const view = (tone: Tone, state: string, reason = '') => ({ name: system.name, tone, state, reason });
-  const progress = reach?.offices.find(({ office }) => office === system.office)?.systems.find(({ name }) => name === system.name)?.status;
-  const fault = faultOf(system, member, error);
-  if (fault) {
-    const counts = [system.pending > 0 && t.systems.pending(system.pending), system.dead > 0 && t.systems.dead(system.dead)];
-    return view('bad', t.states[fault], [...counts, member.self ? error : words.reasonAt(member.name)].filter(Boolean).join(' · '));
+/** The node's verdict on a system, or on the chosen policy at that system. */
+function systemOf(system: SystemSummary, member: Member, reach: Reach | undefined, error: string): SystemView {
+  const { office, name, condition } = system;
+  const view = (tone: Tone, state: string, reason = '') => ({ name, tone, state, reason });
+  const isFault = TONES[condition] === 'bad' && condition !== 'missing';
+  if (!reach || isFault) {
+    const hasError = isFault && condition !== 'paused';
+    const cause = member.self ? error : words.reasonAt(member.name);
+    const facts = [queueOf(system), system.missing > 0 && t.systems.lacks(system.missing), hasError && cause];
+    return view(TONES[condition], t.states[STATES[condition]], facts.filter(Boolean).join(' · '));
   }
-  const missing = reach?.missing?.find((row) => row.office === system.office && row.system === system.name);
-  if (missing) return view('bad', words.missing, t.systems[missing.outdated ? 'outdated' : 'missing'](system.name, member.name));
+
+  const missing = reach.missing?.find((row) => row.office === office && row.system === name);
+  if (missing) return view('bad', words.missing, t.systems[missing.outdated ? 'outdated' : 'missing'](name, member.name));
+
+  const progress = reach.offices.find((row) => row.office === office)?.systems.find((row) => row.name === name)?.status;
   // A confirmation stays true while its office is offline. Any other report may be outdated.
   if (progress === 'confirmed') return view('good', words.confirmed);
-  if (!member.connected || progress === 'unknown') return view('unknown', t.sync.unknown);
-  if (system.state === 'paused') return view('waiting', t.states.paused);
-  if (progress === 'pending' || (!reach && system.pending > 0)) return view('waiting', words.pending);
-  return reach ? view('unknown', words.notSubscribed) : view('plain', t.states.active);
+  if (condition === 'unknown' || progress === 'unknown') return view('unknown', t.sync.unknown);
+  return progress === 'pending' ? view('waiting', words.pending) : view('unknown', words.notSubscribed);
 }
 
 /** One link for each pair of offices, unless the pair is known to have none. A missing link to an offline office is `down`. */

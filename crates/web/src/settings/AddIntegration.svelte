@@ -44,6 +44,7 @@
 
   async function submit(event: SubmitEvent) {
     event.preventDefault();
+    if (isBusy) return;
     const request = requestOf(service!, $state.snapshot(setup));
     if (service === 'google' && !setup.key) return void (problem = t.setup.wrongKey);
     [problem, isBusy] = [null, true];
@@ -57,12 +58,12 @@
       const path = `/v1/subscriptions/${created.id}`;
       added = { ...created, secret: service === 'webhook' ? created.secret : undefined };
       [service, setup, previewed, testResult] = [null, emptySetup(), null, ''];
-      // Removing a calendar or a feed would not undo what it has synced.
-      notices.tell(t.systems.added(created.name), !added.secret ? undefined : async () => (await ask('DELETE', path), (added = null), true));
+      notices.tell(t.systems.added(created.name));
       const { problem: reason } = await post<{ problem?: string }>(`${path}/test`);
       testResult = reason ? t.systems.silent(created.name, reason) : t.systems.answered(created.name);
     } catch (error) {
       problem = explain(error);
+      if (testResult === '') testResult = null;
     } finally {
       isBusy = false;
     }

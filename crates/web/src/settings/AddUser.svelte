@@ -5,34 +5,35 @@
 
 <script lang="ts">
   import type { AddedUser } from '../lib/answers';
-  import { ask, explain, post, segment } from '../lib/api';
+  import { post } from '../lib/api';
   import { notices } from '../lib/notices.svelte';
-  import { t } from '../lib/texts';
+  import { remindOfAll } from '../lib/surprises';
+  import { withAddresses } from './addresses';
+  import { explainWith } from './advice';
   import Credentials from './Credentials.svelte';
   import RoleWarning from './RoleWarning.svelte';
+  import { Submission } from './submission.svelte';
+  import { t } from './texts';
 
   const id = $props.id();
   let name = $state('');
   let email = $state('');
   let role = $state<(typeof ROLES)[number]>('staff');
   let added = $state<AddedUser | null>(null);
-  let problem = $state<string | null>(null);
+  const submission = new Submission();
 
-  async function add(event: SubmitEvent) {
-    event.preventDefault();
-    problem = null;
-    try {
-      const user = await post<AddedUser>('/v1/users', { name: name.trim(), role, ...(email && { addresses: [email] }) });
-      [added, name, email] = [user, '', ''];
-      notices.tell(t.systems.added(user.name), async () => (await ask('DELETE', `/v1/users/${segment(user.name)}`), (added = null), true));
-    } catch (error) {
-      problem = explain(error);
-    }
+  async function add() {
+    const user = { name: name.trim(), role, ...(email && { addresses: [email] }) };
+    added = await withAddresses((choice) => post<AddedUser>('/v1/users', { ...user, ...choice }));
+    name = email = '';
+    notices.tell(t.systems.added(added.name));
+    // `RoleWarning` has said what an approver cannot do here.
+    remindOfAll(added, ['access']);
   }
 </script>
 
 <p>{t.start.personWhy}</p>
-<form class="inline" onsubmit={add}>
+<form class="inline" onsubmit={submission.of(add, explainWith({ exists: t.remedies.userExists(t.users.reset) }))}>
   <label for="{id}-name">{t.login.name}</label>
   <input id="{id}-name" bind:value={name} required autocomplete="off" />
   <label for="{id}-email">{t.menu.mail}</label>
@@ -43,5 +44,5 @@
 </form>
 <p class="quiet" id="{id}-hint">{t.users.roles[role]}</p>
 <RoleWarning {role} />
-{#if problem}<p class="problem" role="alert">{problem}</p>{/if}
+{#if submission.problem}<p class="problem" role="alert">{submission.problem}</p>{/if}
 <Credentials user={added} />

@@ -54,8 +54,11 @@
     });
   }
 
+  let isAdding = false;
   async function add(event: SubmitEvent) {
     event.preventDefault();
+    if (isAdding) return;
+    isAdding = true;
     problem = null;
     try {
       made = { label, ...(await post<{ name: string; password: string }>('/v1/passwords', { label })) };
@@ -64,10 +67,11 @@
     } catch (error) {
       problem = explain(error);
     }
+    isAdding = false;
   }
 
   async function remove({ id, label }: Password) {
-    const isGone = await confirmRemoval(label, `/v1/passwords/${segment(id)}`, t.frame.isFinal, t.apps.takenBack(label));
+    const isGone = await confirmRemoval(label, `/v1/passwords/${segment(id)}`, { done: t.apps.takenBack(label) });
     if (isGone) await look();
     if (isGone && made?.label === label) made = null;
   }

@@ -6,7 +6,7 @@
   import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
   import type { Subscription } from '../lib/types';
-  import { changesOf, isSynced, parseGoogleKey, serviceOf, setupOf } from './integration';
+  import { changesOf, isSynced, needsKind, parseGoogleKey, serviceOf, setupOf } from './integration';
   import { t } from './texts';
 
   /** `saved` learns whether the address or the credentials changed. */
@@ -17,8 +17,6 @@
   const setup = $state({ ...before });
   const isMoved = $derived(setup.url !== before.url || setup.account !== before.account);
   const isOffered = $derived(['', 'policies', ...directory.calendars.map((calendar) => calendar.id)].includes(before.calendar));
-  /** An earlier release stored such a URL without a kind. It stays paused until it has one. */
-  const needsKind = system.kind === null && /^https?:/i.test(system.url);
   let problem = $state<string | null>(null);
   let isBusy = $state(false);
 
@@ -58,7 +56,7 @@
       <input id="{id}-url" inputmode="url" required aria-describedby={service === 'caldav' ? undefined : `${id}-hidden`} bind:value={setup.url} autocomplete="off" autocapitalize="none" spellcheck="false" />
       {#if service !== 'caldav'}<p class="quiet" id="{id}-hidden">{t.editing.hidden}</p>{/if}
     {/if}
-    {#if needsKind}
+    {#if needsKind(system)}
       {#each ['webhook', 'feed'] as const as kind (kind)}
         <label><input type="radio" name="{id}-kind" required value={kind} bind:group={setup.kind} /> {t.setup.services[kind]} <span class="quiet">{t.setup.purposes[kind]}</span></label>
       {/each}

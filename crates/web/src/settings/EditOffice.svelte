@@ -8,12 +8,12 @@
   import { readable } from '../lib/surprises';
   import { t } from '../lib/texts';
   import type { Member } from '../lib/types';
+  import OfficeRoles, { type OfficeRole } from './OfficeRoles.svelte';
 
   let { member, close }: { member: Member; close: () => void } = $props();
   const id = $props.id();
 
-  const ROLES = ['admin', 'office', 'auditor'] as const;
-  const before = untrack(() => ({
+  const before = untrack((): { name: string; role: OfficeRole; approver: boolean } => ({
     name: member.name,
     role: member.roles.includes('admin') ? 'admin' : member.roles.every((role) => role === 'auditor') ? 'auditor' : 'office',
     approver: member.roles.includes('approver'),
@@ -40,13 +40,7 @@
   <form class="policy-form" onsubmit={save}>
     <label for={id}>{t.network.itsName}</label>
     <input {id} bind:value={form.name} required autocomplete="off" />
-    <fieldset>
-      <legend>{t.network.may}</legend>
-      {#each ROLES as role (role)}
-        <label><input type="radio" name={id} value={role} bind:group={form.role} disabled={member.self} /> {t.network.roles[role]} <span class="quiet">{t.network.does[role]}</span></label>
-      {/each}
-      {#if form.role !== 'auditor'}<label><input type="checkbox" bind:checked={form.approver} /> {t.network.roles.approver} <span class="quiet">{t.network.does.approver}</span></label>{/if}
-    </fieldset>
+    <OfficeRoles bind:role={form.role} bind:approver={form.approver} isFixed={member.self} />
     {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
     <div class="buttons"><button class="primary">{t.event.add}</button><button type="button" onclick={close}>{t.policies.cancel}</button></div>
   </form>

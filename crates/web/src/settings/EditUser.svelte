@@ -2,38 +2,37 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import type { EditedUser, User } from '../lib/answers';
-  import { ask, explain, segment } from '../lib/api';
+  import { ask, segment } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
   import { notices } from '../lib/notices.svelte';
   import { isSame } from '../lib/patch';
-  import { t } from '../lib/texts';
+  import { withAddresses } from './addresses';
   import { ROLES } from './AddUser.svelte';
   import RoleWarning from './RoleWarning.svelte';
+  import { Submission } from './submission.svelte';
+  import { t } from './texts';
 
-  let props: { user: User; isSelf: boolean; close: () => void } = $props();
-  const { user, isSelf, close } = untrack(() => ({ ...props }));
+  let props: { user: User; isSelf: boolean; saved: (user: User, result: EditedUser) => void; close: () => void } = $props();
+  const { user, isSelf, saved, close } = untrack(() => ({ ...props }));
   const id = $props.id();
   const form = $state({ role: user.role, addresses: user.addresses.join(', '), responsible: user.responsible, disabled: user.disabled });
   const maySignOff = $derived(form.role !== 'reader' && form.role !== 'staff');
-  let problem = $state<string | null>(null);
+  const submission = new Submission();
 
-  async function save(event: SubmitEvent) {
-    event.preventDefault();
+  async function save() {
     const wanted = { ...form, addresses: form.addresses.split(/[\s,;]+/).filter(Boolean), responsible: form.responsible && maySignOff };
     const changes = Object.entries(wanted).filter(([field, value]) => !isSame(value, user[field as keyof User]));
     if (changes.length === 0) return close();
-    try {
-      const { body } = await ask<EditedUser>('PATCH', `/v1/users/${segment(user.id)}`, Object.fromEntries(changes));
-      notices.tell([t.event.saved(user.name), ...(body.warnings ?? [])].join(' '));
-      close();
-    } catch (error) {
-      problem = explain(error);
-    }
+
+    const { body } = await withAddresses((choice) => ask<EditedUser>('PATCH', `/v1/users/${segment(user.id)}`, { ...Object.fromEntries(changes), ...choice }));
+    notices.tell(t.event.saved(user.name));
+    close();
+    saved(user, body);
   }
 </script>
 
 <Dialog title={user.name} {close}>
-  <form class="setup" onsubmit={save}>
+  <form class="setup" onsubmit={submission.of(save)}>
     <label for="{id}-role">{t.start.may}</label>
     <select id="{id}-role" aria-describedby="{id}-rights" bind:value={form.role} disabled={isSelf}>{#each ROLES as role (role)}<option value={role}>{t.start.roles[role]}</option>{/each}</select>
     <p class="quiet" id="{id}-rights">{t.users.roles[form.role]}</p>
@@ -43,7 +42,7 @@
     <p class="quiet" id="{id}-first">{t.users.addressesHint}</p>
     {#if maySignOff}<label><input type="checkbox" bind:checked={form.responsible} /> {t.users.responsible}</label>{/if}
     {#if !isSelf}<label><input type="checkbox" bind:checked={form.disabled} /> {t.users.disabled}</label>{/if}
-    {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
+    {#if submission.problem}<p class="problem" role="alert">{submission.problem}</p>{/if}
     <div class="buttons">
       <button class="primary">{t.event.add}</button>
       <button type="button" onclick={close}>{t.event.leave}</button>

@@ -40,7 +40,7 @@
   }
 
   async function revoke(path: string) {
-    if (!(await confirmRemoval(t.feedLink.name, path, t.feedLink.stops))) return;
+    if (!(await confirmRemoval(t.feedLink.name, path, { text: t.feedLink.stops }))) return;
     if (made?.path === path) made = null;
     await load().catch(fail);
   }

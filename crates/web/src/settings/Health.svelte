@@ -1,6 +1,8 @@
 <!-- The results of `fasti doctor`, worst first. -->
 <script lang="ts">
   import { reading } from '../lib/read.svelte';
+  import { href } from '../lib/route.svelte';
+  import { CHECK_REMEDIES } from './advice';
   import { t } from './texts';
 
   const SEVERITIES = ['error', 'warning', 'ok'] as const;
@@ -29,9 +31,14 @@
 {#if sorted.length > 0}
   <ul class="checks">
     {#each sorted as { id, status, summary, remedy }, index (index)}
+      {const own = $derived(CHECK_REMEDIES[id])}
       <li data-check={id}>
         <span class={['badge', { good: status === 'ok', warning: status === 'warning', bad: status === 'error' }]}>{t.health.statuses[status]}</span>
-        <div lang="en">{@render withCode(summary)}{#if remedy}<p class="quiet">{@render withCode(remedy)}</p>{/if}</div>
+        <div>
+          <span lang="en">{@render withCode(summary)}</span>
+          {#if remedy && own}<p class="quiet"><a href={href(own.view)}>{t.menu[own.view]}</a>: {own.text}</p>
+          {:else if remedy}<p class="quiet" lang="en">{@render withCode(remedy)}</p>{/if}
+        </div>
       </li>
     {/each}
   </ul>

@@ -1,7 +1,7 @@
 <!-- Imports events or policies from a file, after a preview of the result. -->
 <script lang="ts">
   import type { ImportMessage, ImportResult, UserList } from '../lib/answers';
-  import { ask, confirmed, explain, withQuery } from '../lib/api';
+  import { ask, confirmed, withQuery } from '../lib/api';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import ReasonField from '../lib/ReasonField.svelte';
@@ -9,6 +9,7 @@
   import { login } from '../lib/session.svelte';
   import { confirmEffects, Declined } from '../lib/surprises';
   import { t } from './texts';
+  import { explainImport, importAdvice } from './advice';
   import ImportSheet from './ImportSheet.svelte';
 
   const id = $props.id();
@@ -80,7 +81,7 @@
     if (!file) return;
     [preview, imported, problem] = [null, null, null];
     const stop = new AbortController();
-    upload(file, true, stop.signal).then((answer) => stop.signal.aborted || ([preview, sheets] = [answer, answer.sheets]), (error: unknown) => stop.signal.aborted || (problem = explain(error)));
+    upload(file, true, stop.signal).then((answer) => stop.signal.aborted || ([preview, sheets] = [answer, answer.sheets]), (error: unknown) => stop.signal.aborted || (problem = explainImport(error)));
     return () => stop.abort();
   });
 
@@ -99,16 +100,21 @@
     choices.sheets = { ...Object.fromEntries(sheets.map((sheet) => [sheet.name, !sheet.deselected])), ...choices.sheets, [name]: isRead };
   }
 
+  function inOneLine(message: ImportMessage): string {
+    const { cause, remedy } = importAdvice(message);
+    return [message.item && `${message.item}:`, cause, remedy].filter(Boolean).join(' ');
+  }
+
   async function confirm() {
     [isImporting, problem] = [true, null];
     try {
       // The preview has found these effects, so the file need not be sent twice, and the question does not use up its time.
-      const effects = (preview?.unconfirmed ?? []).slice(0, MESSAGES_MAX).map(({ item, reason }) => (item ? `${item}: ${reason}` : reason));
+      const effects = (preview?.unconfirmed ?? []).slice(0, MESSAGES_MAX).map(inOneLine);
       if (effects.length > 0) await confirmEffects(effects);
       imported = await upload(file!, false, AbortSignal.timeout(IMPORT_MS), effects.length > 0);
       [file, preview, importReason] = [null, null, ''];
     } catch (error) {
-      if (!(error instanceof Declined)) problem = explain(error);
+      if (!(error instanceof Declined)) problem = explainImport(error);
     }
     isImporting = false;
   }
@@ -129,9 +135,14 @@
     <details open={isOpen}>
       <summary>{title} ({all.length.toLocaleString()})</summary>
       <ul>
-        {#each all.slice(0, MESSAGES_MAX) as { source, line, item, reason }, index (index)}
+        {#each all.slice(0, MESSAGES_MAX) as message, index (index)}
+          {const { source, line, item, advice } = $derived(message)}
+          {const { cause, remedy } = $derived(importAdvice(message))}
           {const place = $derived([source, line > 0 && t.importing.line(line), item].filter(Boolean).join(' · '))}
-          <li>{place && `${place}: `}<span lang="en">{reason}</span></li>
+          <li>
+            {place && `${place}: `}<span lang="en">{cause}</span> {remedy}
+            {#if advice?.column && !imported}<button type="button" class="small" onclick={() => (choices.columns[advice.column!] = 'auto')}>{t.remedies.forgetColumn}</button>{/if}
+          </li>
         {/each}
         {#if all.length > MESSAGES_MAX}<li>{t.calendar.more(all.length - MESSAGES_MAX)}</li>{/if}
       </ul>
@@ -213,6 +224,7 @@
       <option value="">{t.importing.automatic}</option>
       <option value="mdy">{t.importing.monthFirst}</option>
       <option value="dmy">{t.importing.dayFirst}</option>
+      <option value="ymd">{t.importing.yearFirst}</option>
     </select>
   {/if}
 </fieldset>

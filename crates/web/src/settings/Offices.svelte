@@ -11,6 +11,7 @@
   import { ago, atMoment } from '../lib/time';
   import type { Member, Status } from '../lib/types';
   import EditOffice from './EditOffice.svelte';
+  import Invitations from './Invitations.svelte';
   import Invite from './Invite.svelte';
   import { confirmRemoval } from './removal';
 
@@ -18,6 +19,7 @@
   const EVERY_MS = 2000;
   const status = reading(() => '/v1/status', (it: Status) => it, () => true, EVERY_MS);
   let isInviting = $state(false);
+  let invite = $state<ReturnType<typeof Invite>>();
   let editing = $state.raw<Member | null>(null);
 
   /** The number of policies or rooms that a confirmation names. */
@@ -35,7 +37,7 @@
     const { connected, policies, more_policies, sign_offs, resources } = await get<RemovalPreview>(`${path}/removal`);
     const titles = policies.map(({ title }) => title);
     const affected = t.network.affected(counted(titles, more_policies), sign_offs, counted(resources));
-    await confirmRemoval(name, path, `${t.network.sure(name)} ${affected} ${connected ? '' : t.network.losesChanges}`);
+    await confirmRemoval(name, path, { text: `${t.network.sure(name)} ${affected} ${connected ? '' : t.network.losesChanges}` });
   }
 
   function stateOf(member: Member) {
@@ -54,9 +56,11 @@
   {#if login.isOperator && isAdmin}<button type="button" class={['end', { primary: !isInviting }]} aria-expanded={isInviting} onclick={() => (isInviting = !isInviting)}>{t.network.invite}</button>{/if}
 </header>
 <!-- No dialog: a click beside it would take the ticket. -->
-{#if isInviting}<section class="card" aria-label={t.network.invite}><Invite /></section>{/if}
+{#if isInviting}<section class="card" aria-label={t.network.invite}><Invite bind:this={invite} /></section>{/if}
 {#if status.problem}<p class="problem" role="alert">{status.problem}</p>{/if}
-{#if status.value}
+{#if status.value?.not_admitted}
+  <p class="problem">{t.sync.notAdmitted}</p>
+{:else if status.value}
   {const now = $derived(status.value)}
   <dl class="facts">
     <div><dt>{t.network.offices}</dt><dd>{now.members.length.toLocaleString()}</dd></div>
@@ -98,6 +102,7 @@
       </tbody>
     </table>
   </div>
+  {#if mayEdit}<Invitations revoked={(name) => invite?.forget(name)} />{/if}
   <details class="quiet"><summary>{t.needs.details}</summary>{t.network.same} <code>{now.frontier.slice(0, 16)}</code></details>
 {/if}
 {#if editing}<EditOffice member={editing} close={() => (editing = null)} />{/if}

@@ -2,20 +2,24 @@
 <script lang="ts">
   import { ask, post, segment } from '../lib/api';
   import { hasAddOns } from '../lib/build';
+  import { directory } from '../lib/directory.svelte';
   import { notices, undoably } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { scrolls } from '../lib/scrolls';
   import { login } from '../lib/session.svelte';
   import State from '../lib/State.svelte';
-  import { t } from '../lib/texts';
-  import type { Status, Subscription } from '../lib/types';
+  import { STATES, queueOf, readSystems } from '../lib/systems';
+  import type { Subscription } from '../lib/types';
   import AddIntegration from './AddIntegration.svelte';
   import Attempts from './Attempts.svelte';
   import EditIntegration from './EditIntegration.svelte';
-  import { serviceOf } from './integration';
+  import HeldChanges from './HeldChanges.svelte';
+  import { needsKind, serviceOf } from './integration';
+  import Missing from './Missing.svelte';
   import Owed from './Owed.svelte';
   import Replay from './Replay.svelte';
   import { confirmRemoval } from './removal';
+  import { t } from './texts';
 
   /** Attempts are no changes of the calendar. */
   const EVERY_MS = 1500;
@@ -25,8 +29,10 @@
     () => true,
     EVERY_MS,
   );
-  const status = reading(() => '/v1/status', (it: Status) => it, () => true, EVERY_MS);
-  const elsewhere = $derived((status.value?.systems ?? []).filter((it) => it.office !== status.value?.office));
+  const summaries = readSystems();
+  const status = $derived(directory.status.value);
+  const elsewhere = $derived(status && !status.not_admitted ? (summaries.value ?? []).filter(({ office }) => office !== status.office) : []);
+  const summaryOf = (system: Subscription) => summaries.value?.find(({ office, name }) => office === status?.office && name === system.name);
 
   let isAdding = $state(false);
   let adding = $state<ReturnType<typeof AddIntegration>>();
@@ -66,11 +72,8 @@
   function remove(system: Subscription): Promise<boolean> {
     const queued = system.pending + system.dead;
     const text = queued > 0 ? `${t.systems.drops(queued)} ${t.frame.isFinal}` : t.frame.isFinal;
-    return confirmRemoval(system.name, to(system), text);
+    return confirmRemoval(system.name, to(system), { text });
   }
-
-  const waiting = ({ state, pending, dead }: Pick<Subscription, 'state' | 'pending' | 'dead'>) =>
-    [pending > 0 ? t.systems.pending(pending) : '', dead > 0 ? t.systems.dead(dead) : ''].filter((it) => it !== '').join(', ') || (state === 'failing' ? t.systems.noneQueued : t.systems.settled);
 </script>
 
 <header class="bar">
@@ -81,19 +84,22 @@
 {#if isAdding}
   <section class="card" aria-label={t.systems.add}><AddIntegration bind:this={adding} /></section>
 {/if}
-{#if systems.problem}<p class="problem" role="alert">{systems.problem}</p>{/if}
+{#if systems.problem ?? summaries.problem}<p class="problem" role="alert">{systems.problem ?? summaries.problem}</p>{/if}
 {#if systems.value?.length === 0}<p class="empty">{t.systems.none}</p>{/if}
 {#each systems.value ?? [] as system (system.id)}
+  {const summary = $derived(summaryOf(system))}
   <article class="card" aria-labelledby={system.id}>
     <header class="bar">
       <h2 id={system.id}>{system.name}</h2>
-      <State state={system.test_failed && !isOff(system) ? 'testFailed' : system.state} />
+      {#if summary}<State state={summary.condition === 'failing' && system.test_failed ? 'testFailed' : STATES[summary.condition]} />{/if}
       {#if login.isOperator && (isOff(system) || system.pending > 0 || (system.state === 'failing' && !system.test_failed))}
         <button type="button" class="primary" onclick={() => resume(system)}>{isOff(system) ? t.systems.resume : t.needs.deliver}</button>
       {/if}
     </header>
     <p class="quiet url">{system.url}</p>
-    {#if system.problem}<p class="url">{system.problem}</p>{/if}
+    {#if needsKind(system)}<p>{t.remedies.kind(t.event.edit)}</p>
+    {:else if summary?.condition === 'needs_attention' && login.isOperator}<HeldChanges {system} />
+    {:else if system.problem}<p class="url" lang="en">{system.problem}</p>{/if}
     {#if login.isOperator}
       <div class="buttons">
         {#if isEditable(system)}<button type="button" class="small" onclick={() => (edited = system)}>{t.event.edit}</button>{/if}
@@ -104,9 +110,10 @@
       </div>
     {/if}
     {#if system.pending + system.dead > 0}
-      <h3>{waiting(system)}</h3>
+      <h3>{queueOf(system)}</h3>
       <Owed {system} />
-    {:else if !system.problem}<p>{t.systems.settled}</p>{/if}
+    {/if}
+    {#if summary?.missing}<Missing system={summary} />{/if}
     <Attempts subscription={system.id} />
   </article>
 {/each}
@@ -119,11 +126,10 @@
         <thead><tr><th scope="col">{t.systems.system}</th><th scope="col">{t.systems.state}</th><th scope="col">{t.systems.waits}</th></tr></thead>
         <tbody>
           {#each elsewhere as system, index (index)}
-            {const isOnline = $derived(status.value?.members.some(({ office, connected }) => office === system.office && connected))}
             <tr>
               <th scope="row">{system.name} <span class="quiet">{system.office_name}</span></th>
-              <td><State state={isOnline ? system.state : 'away'} /></td>
-              <td>{isOnline ? waiting(system) : t.systems.unknown}</td>
+              <td><State state={STATES[system.condition]} /></td>
+              <td>{system.condition === 'unknown' ? t.systems.unknown : queueOf(system) || t.systems.noneQueued}</td>
             </tr>
           {/each}
         </tbody>

@@ -1,12 +1,13 @@
 <!-- Named API tokens for other systems. -->
 <script lang="ts">
   import type { AddedToken, TokenList, TokenScope } from '../lib/answers';
-  import { explain, post, segment } from '../lib/api';
+  import { post, segment } from '../lib/api';
   import { reading } from '../lib/read.svelte';
   import { t } from './texts';
   import { atMoment } from '../lib/time';
   import ToCopy from '../lib/ToCopy.svelte';
   import { confirmRemoval } from './removal';
+  import { Submission } from './submission.svelte';
 
   const SCOPES = ['read', 'metrics', 'integration', 'publisher'] as const;
   const DAY_S = 86_400;
@@ -16,28 +17,22 @@
   let scope = $state<TokenScope>('read');
   let days = $state<number | null>(null);
   let added = $state<AddedToken | null>(null);
-  let problem = $state<string | null>(null);
+  const submission = new Submission();
 
-  async function add(event: SubmitEvent) {
-    event.preventDefault();
-    problem = null;
-    try {
-      added = await post<AddedToken>('/v1/tokens', { name: name.trim(), scope, ttl_s: days && days * DAY_S });
-      name = '';
-    } catch (error) {
-      problem = explain(error);
-    }
+  async function add() {
+    added = await post<AddedToken>('/v1/tokens', { name: name.trim(), scope, ttl_s: days && days * DAY_S });
+    name = '';
   }
 
   async function remove(token: string) {
-    if ((await confirmRemoval(token, `/v1/tokens/${segment(token)}`, t.tokens.removal)) && added?.name === token) added = null;
+    if ((await confirmRemoval(token, `/v1/tokens/${segment(token)}`, { text: t.tokens.removal })) && added?.name === token) added = null;
   }
 </script>
 
 <h1>{t.menu.tokens}</h1>
 <section class="card" aria-label={t.tokens.add}>
   <p>{t.tokens.about}</p>
-  <form class="setup" onsubmit={add}>
+  <form class="setup" onsubmit={submission.of(add)}>
     <label for="{id}-name">{t.rooms.name}</label>
     <input id="{id}-name" bind:value={name} required maxlength="48" autocomplete="off" placeholder="hr-system" />
     <label for="{id}-scope">{t.tokens.scope}</label>
@@ -47,7 +42,7 @@
     <input id="{id}-days" type="number" min="1" max="3653" bind:value={days} />
     <button class="primary">{t.tokens.add}</button>
   </form>
-  {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
+  {#if submission.problem}<p class="problem" role="alert">{submission.problem}</p>{/if}
   <div role="status">{#if added}<ToCopy name={added.name} text={added.token} /><p>{t.tokens.once}</p>{/if}</div>
 </section>
 {#if tokens.problem}<p class="problem" role="alert">{tokens.problem}</p>{/if}

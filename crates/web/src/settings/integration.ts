@@ -86,6 +86,9 @@ const SCHEMES: Record<string, Service> = { microsoft: 'outlook', google: 'google
 /** Null for a target that the web UI does not set up, such as a broker. */
 export const serviceOf = ({ kind, url }: Subscription): Service | null => kind ?? SCHEMES[url.split(':')[0]!.toLowerCase()] ?? null;
 
+/** An earlier release stored such a URL without a kind. It stays paused until it has one. */
+export const needsKind = ({ kind, url }: Subscription): boolean => kind === null && /^https?:/i.test(url);
+
 /** The form for editing. The node returns no credentials, so those fields are empty. */
 export function setupOf(system: Subscription): Setup {
   const { name, url, calendars, direction, approved, options } = system;

@@ -1,12 +1,12 @@
-<!-- Logging in: with an app password, with the node's token, or by a link that is good once. -->
+<!-- Signing in: with a password, with the node's token, or at an identity provider. -->
 <script lang="ts">
-  import { untrack } from 'svelte';
   import { Problem, explain } from '../lib/api';
   import { route } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
 
-  let { code, isDialog = false }: { code?: string | undefined; isDialog?: boolean } = $props();
+  /** `reason` says why the user must sign in. */
+  let { reason }: { reason: string | null } = $props();
   let name = $state('');
   let password = $state('');
   let token = $state('');
@@ -19,28 +19,18 @@
     try {
       await login.begin(shown);
     } catch (error) {
-      const status = error instanceof Problem && !('code' in shown) ? error.status : 0;
+      const status = error instanceof Problem ? error.status : 0;
       const wrong = 'token' in shown ? t.login.wrongToken : t.login.wrong;
       problem = status === 401 ? wrong : status === 429 ? t.password.wait : explain(error);
     } finally {
       isBusy = false;
     }
   }
-
-  // The link is good once, so it must not stay in the address, where it would be used again.
-  $effect(() => {
-    if (code === undefined) return;
-    const once = code;
-    route.replace(...untrack(() => route.parts.slice(2)));
-    void begin({ code: once }).then(async () => {
-      if (login.now === null) await login.look();
-    });
-  });
 </script>
 
-{#if !isDialog}<h1>{t.login.title}</h1>{/if}
-{#if !isDialog && login.now?.office_name}<p>{t.login.office(login.now.office_name)}</p>{/if}
-{#if problem}<p class="problem" role="alert">{problem}</p>{/if}
+<h1 tabindex="-1" {@attach (heading) => void (reason && heading.focus())}>{t.login.title}</h1>
+{#if login.now?.office_name}<p>{t.login.office(login.now.office_name)}</p>{/if}
+{#if problem ?? reason}<p class="problem" role="alert">{problem ?? reason}</p>{/if}
 {#if login.now?.sign_on}
   <p><a class="button primary" href="/sign-on" onclick={() => route.leave()}>{t.login.signOn}</a></p>
   <details class="sign-in">
