@@ -28,8 +28,7 @@ use crate::{Outbox, Queue, former, origin, reconcile, restored};
 const NEEDS_KIND: &str =
     "this URL may be a webhook or a feed; edit the subscription with --kind webhook or --kind feed";
 /// The problem of a subscription with [`Pause::TokenExpired`].
-const NEEDS_TOKEN: &str =
-    "its API token has expired; to resume it, add a token of the same name with fasti token add";
+const NEEDS_TOKEN: &str = "its API token has expired; to resume it, add a token of the same name";
 
 impl Outbox {
     /// Finds a subscription by its name or its ID.

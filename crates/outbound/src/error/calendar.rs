@@ -29,7 +29,9 @@ pub enum CalendarError {
     #[error("this account has no calendar; create one first")]
     NoCalendars,
     /// CalDAV discovery cannot select exactly one calendar. Contains the names of the account's calendars.
-    #[error("this account has several calendars; choose one of {0:?} with --option name=NAME")]
+    #[error(
+        "this account has several calendars; give one of {0:?} as the calendar's name (the option `name`)"
+    )]
     Ambiguous(Vec<String>),
     /// A response lacks a property that CalDAV discovery needs.
     #[error("{path} has no {property} property: use the calendar's full URL")]
