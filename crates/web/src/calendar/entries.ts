@@ -101,11 +101,11 @@ export function occurrencesOf({ events, occurrences, editable, collisions = [] }
   const colliding = new Map<string, typeof collisions>();
   for (const found of collisions) colliding.set(idOf(found), [...(colliding.get(idOf(found)) ?? []), found]);
   const unlocked = editable && new Set(editable);
-  const series = new Map(events.map((view) => [view.uid, { ...view, event: contentOf(view), label: labelOf(view), labeled: view.event.title }]));
+  const series = new Map(events.map((view) => [view.uid, { ...view, event: contentOf(view) }]));
   return occurrences.map((it) => {
-    const { etag, office, approval, label, labeled, event: master } = series.get(it.uid)!;
-    const own = it.event ? contentOf({ event: it.event, approval }) : (it.recurrence_id === null ? master : { ...master, start: it.recurrence_id });
-    return { ...it, etag, office, approval, label, labeled, master, collisions: colliding.get(idOf(it)), isLocked: unlocked?.has(it.uid) === false, event: { ...own, recurrenceRules: master.recurrenceRules ?? [] } };
+    const { etag, office, approval, labels, event: master } = series.get(it.uid)!;
+    const own = it.event ? contentOf({ event: it.event }) : (it.recurrence_id === null ? master : { ...master, start: it.recurrence_id });
+    return { ...it, etag, office, approval, labels, master, collisions: colliding.get(idOf(it)), isLocked: unlocked?.has(it.uid) === false, event: { ...own, recurrenceRules: master.recurrenceRules ?? [] } };
   });
 }
 
@@ -134,7 +134,7 @@ export function entriesOf(occurrences: Occurrence[], all: Booking[]): SavedEntry
     const has = (state: Booking['state']) => booked.some((it) => it.state === state);
     return {
       id,
-      title: roomLabelOn(occurrence.labeled, event.start?.slice(0, 10) ?? '', !has('settled') && !has('tentative')) + (occurrence.label ?? '') + (event.title ?? ''),
+      title: roomLabelOn(occurrence, event.start?.slice(0, 10) ?? '', !has('settled') && !has('tentative')) + labelOf(occurrence) + (event.title ?? ''),
       start: occurrence.start,
       end: occurrence.end,
       isWholeDays: isWholeDays(event),

@@ -7,7 +7,7 @@ import { dayAfter, readersLocale } from '../lib/time';
 import type { Agenda } from '../lib/types';
 import { datesOf } from '../policies/dates';
 import { dueTime, midnightOf, withMoment } from '../policies/midnight';
-import { contentOf, isAmendment, isFirstProposal, isPart, isPolicy, isPolicyMeeting, isProposedPart, parentOf } from './effective';
+import { isAmendment, isFirstProposal, isPart, isPolicy, isPolicyMeeting, parentOf } from './effective';
 import type { SavedEntry } from './entries';
 
 /** In the order in which a day lists them, so a crowded day leaves out the last ones. */
@@ -38,7 +38,7 @@ export function proposalFlags(view: Agenda['events'][number]): Flag[] {
   if (!isPolicy(view.event) || !isFirstProposal(view) || view.event.status === 'cancelled') return [];
 
   const policy = view.event['fasti:policy']?.id ?? view.uid;
-  const title = `${contentOf(view).title ?? policy} (${t.policies.stages.proposed})`;
+  const title = `${view.event.title ?? policy} (${t.policies.stages.proposed})`;
   return edgeFlags(title, datesOf(view.event), { href: href('policies', policy), kind: 'proposed' });
 }
 
@@ -56,7 +56,7 @@ export const isPolicyDate = ({ occurrence: { uid }, isCancelled }: SavedEntry): 
 export function entryFlag({ title, start, occurrence }: SavedEntry): Flag {
   const day = start.slice(0, 10);
   const policy = parentOf(occurrence.master) ?? '';
-  const kind = isProposedPart(occurrence.labeled) ? 'proposed' : 'adopted';
+  const kind = isFirstProposal(occurrence) ? 'proposed' : 'adopted';
   if (isAmendment(occurrence.uid)) return { day, kind, text: withMoment(title, midnightOf(day)), href: href('policies', policy, day) };
   return { day, kind, text: title, href: href('policies', policy) };
 }

@@ -11,7 +11,7 @@ import { TIMES, look, lookEffective } from './writes';
 
 /** Refuses if the meeting was rescheduled since the user saw it. Other attendees' responses do not matter. */
 async function send(seen: Occurrence, response: Response, recurrence_id: string | undefined) {
-  const { event, etag } = await (hasVersions(seen) ? lookEffective(seen.uid, seen.approval) : look(seen.uid));
+  const { event, etag } = await (hasVersions(seen) ? lookEffective(seen.uid) : look(seen.uid));
   const ownStart = (series: Occurrence['master']) => series.recurrenceOverrides?.[recurrence_id ?? '']?.start;
   if ([...TIMES, 'duration'].some((name) => !isSame(event[name], seen.master[name])) || ownStart(event) !== ownStart(seen.master)) throw new Error(t.policies.stale);
   await ask('POST', `/v1/events/${segment(seen.uid)}/rsvp`, { response, recurrence_id }, hasVersions(seen) ? {} : { 'if-match': `"${etag}"` });

@@ -8,7 +8,7 @@ import { dayZone } from '../lib/rooms';
 import { affectsPolicy, writeAndWarn, writePolicy } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { localAt, momentIn } from '../lib/time';
-import type { ApprovalStatus, Booking, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
+import type { Booking, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
 import { contentOf, hasVersions } from './effective';
 
 /** Somebody else changed the very same thing. */
@@ -52,9 +52,9 @@ export async function look(uid: string): Promise<Seen> {
 }
 
 /** The version that calendars show, without labels and notes. */
-export async function lookEffective(uid: string, approval?: ApprovalStatus): Promise<Seen> {
+export async function lookEffective(uid: string): Promise<Seen> {
   const { body, etag } = await ask<CalendarEvent>('GET', withQuery(path(uid), { version: 'effective' }));
-  return { event: contentOf({ event: body, approval }), etag };
+  return { event: contentOf({ event: body }), etag };
 }
 
 /** Changes an event that looked so when its reader decided on it. Gives how it looks then, and what takes it back. */
@@ -82,11 +82,11 @@ export async function change(uid: string, seen: Seen, patch: JsonObject, reason?
 
 /** Changes an event from the calendar. The patch applies to the effective version, but undo restores the working copy. */
 export async function changeShown(occurrence: Occurrence, patch: JsonObject, over?: Seen): ReturnType<typeof change> {
-  const { uid, approval } = occurrence;
+  const { uid } = occurrence;
   if (!hasVersions(occurrence)) return change(uid, over ?? seenOf(occurrence), patch);
   const before = await look(uid);
   const done = await change(uid, over ?? seenOf(occurrence), patch);
-  const [after, seen] = await Promise.all([look(uid), lookEffective(uid, approval && { ...approval, changed: done.isPending })]);
+  const [after, seen] = await Promise.all([look(uid), lookEffective(uid)]);
   announceWrite();
   // The node can write more than the patch, such as a policy's days. If nothing changed, an earlier response was lost.
   const written = difference(before.event, after.event, ['updated']);

@@ -27,10 +27,10 @@ export interface Choice {
 }
 
 const FREE_TIMES_MAX = 2;
-const LABELS: Record<string, string> = { Title: t.event.title, Description: t.event.notes, Location: t.event.place, Status: t.systems.state, Time: t.needs.time, Dates: t.needs.dates };
+const SUBJECTS: Record<string, string> = { title: t.event.title, description: t.event.notes, location: t.event.place, status: t.systems.state, time: t.needs.time, dates: t.needs.dates };
 
-export function labelOf(conflict: Conflict, { label, field, amendment }: Card): string {
-  const name = isOfRemoval(conflict) ? '' : field ? labelOfTerm(field) : Object.hasOwn(LABELS, label) ? LABELS[label] : label;
+export function labelOf(conflict: Conflict, { label, subject = '', field, amendment }: Card): string {
+  const name = isOfRemoval(conflict) ? '' : field ? labelOfTerm(field) : (SUBJECTS[subject] ?? label);
   return [name, amendment && t.timeline.amendment(atWall(amendment, true))].filter(Boolean).join(' · ');
 }
 

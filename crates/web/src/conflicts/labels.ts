@@ -1,8 +1,9 @@
-// Puts the node's English label for a term into the web UI's words.
+// Names a term in the web UI's words.
 
-import { t } from '../lib/texts';
 import { withReadableDays } from '../lib/time';
+import { termName } from '../policies/text';
 
-const NAMES = new Map([['First day', t.policies.first], ['Last day', t.policies.last], ['Title', t.policies.name], ['Text', t.policies.text]]);
-
-export const readableLabel = (label: string): string => NAMES.get(label) ?? withReadableDays(label);
+/** Only the node's English `label` names a term that has no `field`, or that is limited to some days by `day`. */
+export function nameOfTerm(label: string, field: string | undefined, day: string | undefined): string {
+  return field && !day ? termName(field) : withReadableDays(label);
+}

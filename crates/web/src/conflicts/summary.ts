@@ -21,7 +21,7 @@ export const awaitsUser = ({ choices }: Conflict): boolean => choices.some(({ ke
 export const isOutdated = (conflict: Conflict): boolean => Boolean(conflict.card?.amendment) && offers(conflict, 'as-written');
 
 /** Whether an amendment's conflict outlasted an erasure. Its choice `earlier` then takes the preceding period's whole value. */
-export const outlastedErasure = (conflict: Conflict): boolean => offers(conflict, 'earlier') && conflict.values[1]?.what === 'before the amendment';
+export const outlastedErasure = ({ card }: Conflict): boolean => card?.outlasted_erasure === true;
 
 /** Whether two authors changed one term from different days. After a rejection or an erasure, both choices are by one author instead. */
 export function hasRivalAmendment({ card }: Conflict): boolean {

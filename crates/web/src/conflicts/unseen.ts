@@ -9,10 +9,10 @@ import { pathOf } from '../policies/requests';
 import { textOf } from '../policies/text';
 import { loadParser } from '../wording/parser.svelte';
 import type { Card, Offer } from './choices';
-import { readableLabel } from './labels';
+import { nameOfTerm } from './labels';
 
-/** The node's label for a text that no amendment changes. */
-const TEXT_LABEL = 'Text';
+/** Whether a term is a text that no amendment changes. */
+const isOnlyText = ({ field, from, until }: ChangedTerm): boolean => field === 'description' && !from && !until;
 
 /** `preview` is the approval's dry run, and `adopted` the field's adopted value. There are no changes if the card shows everything. */
 export async function unseenTerms(card: Card, offer: Offer, preview: SideApproval, adopted: unknown): Promise<Unseen> {
@@ -21,21 +21,21 @@ export async function unseenTerms(card: Card, offer: Offer, preview: SideApprova
   if (preview.whole) return firstProposal(preview, chosenText);
 
   // The node only quotes a text's changed passages. The whole texts add their headings and column names.
-  const quotes = preview.others.filter(({ label }) => label === card.label);
+  const quotes = preview.others.filter(({ field, from, until }) => field === card.field && from === card.amendment && !until);
   if (quotes.length === 0 || chosenText === undefined || typeof adopted !== 'string') return { changes: differencesOfTerms(preview.others) };
-  const text = { ...differenceOfTexts(adopted, chosenText), name: readableLabel(card.label) };
+  const text = { ...differenceOfTexts(adopted, chosenText), name: nameOfTerm(card.label, card.field, card.amendment) };
   return { changes: [text, ...differencesOfTerms(preview.others.filter((term) => !quotes.includes(term)))] };
 }
 
 /** Shows a policy whose terms are all new. */
 export function wholePolicy(terms: ChangedTerm[], text: string): Unseen {
-  const facts = terms.filter(({ label }) => label !== TEXT_LABEL);
+  const facts = terms.filter((term) => !isOnlyText(term));
   // All of it is new, so marks would only make it harder to read.
   return { changes: differencesOfTerms(facts.map((term) => ({ ...term, before: term.after }))), text };
 }
 
 async function firstProposal(preview: SideApproval, chosenText: string | undefined): Promise<Unseen> {
-  if (!preview.others.some(({ label }) => label === TEXT_LABEL)) return wholePolicy(preview.others, '');
+  if (!preview.others.some(isOnlyText)) return wholePolicy(preview.others, '');
 
   // The node words a text without its formatting.
   const { content } = await get<Policy>(pathOf(preview));

@@ -45,16 +45,14 @@ function contentOf({ keep }: Offer, policy: Policy): CalendarEvent | undefined {
   return (keep === 'restore' ? adoptedOf(policy) : policy.approved.find(({ version }) => version === keep))?.content;
 }
 
-const decisionLabels = (): Record<string, string> => ({ ...t.policies.stages, withdrawn: t.policies.stages.revoked });
-
 function withdrawal({ title, values }: Conflict, offer: Offer): Choice {
   const { by } = offer;
   // Only the node words the other decisions, such as a replacement.
-  const decision = values.find(({ entry }) => entry === by?.entry)?.what;
+  const side = values.find(({ entry }) => entry === by?.entry);
   return {
     offer,
     name: by ? signer(by) : '',
-    note: decision && (decisionLabels()[decision] ?? decision),
+    note: side?.decision === 'withdrawn' ? t.policies.stages.revoked : side?.what,
     result: { excerpts: by ? [plain(t.needs.noVersion)] : [] },
     button: t.withdrawal.policy.button,
     question: t.policies.sure(title),

@@ -1,6 +1,7 @@
 <!-- Finding events and policies, from anywhere. -->
 <script lang="ts">
-  import { contentOf, isAmendment, isPolicy, isPolicyMeeting, labelOf, parentOf } from '../calendar/effective';
+  import { isAmendment, isPolicy, isPolicyMeeting, labelOf, parentOf, roomLabelOn } from '../calendar/effective';
+  import type { Labels } from './answers';
   import { explain, get, segment, withQuery } from './api';
   import Dialog from './Dialog.svelte';
   import { excerptOf, hasAllWords } from './matches';
@@ -9,11 +10,11 @@
   import { login } from './session.svelte';
   import { t } from './texts';
   import { atWall } from './time';
-  import type { ApprovalStatus, CalendarEvent, Policy } from './types';
+  import type { CalendarEvent, Policy } from './types';
   import { uniqueBy } from './unique';
 
   let { close }: { close: () => void } = $props();
-  type Found = { uid: string; event: CalendarEvent; approval?: ApprovalStatus; id?: string; excerpt?: string; isChange?: boolean };
+  type Found = { uid: string; event: CalendarEvent; labels?: Labels; id?: string; excerpt?: string; isChange?: boolean };
   type Results = { events: Found[]; next?: string | undefined };
   const PAUSE_MS = 150;
 
@@ -66,7 +67,7 @@
 
   const isDeleted = (it: Found) => it.event.status === 'cancelled';
 
-  const labeled = (view: Found): Found => ({ uid: view.uid, event: { ...view.event, title: labelOf(view) + (contentOf(view).title ?? view.uid) } });
+  const labeled = (view: Found): Found => ({ uid: view.uid, event: { ...view.event, title: roomLabelOn(view, '', false) + labelOf(view) + (view.event.title ?? view.uid) } });
   const policyOf = (event: CalendarEvent) => event['fasti:policy']?.id ?? parentOf(event);
 
   /** A policy's meetings, deadlines and amendments repeat its title, and open its page. Only one with a name of its own is listed too. */

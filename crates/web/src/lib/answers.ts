@@ -663,6 +663,12 @@ export interface components {
         ChangedTerm: {
             /** @description Its name in English, with the days if the values differ only on some. */
             label: string;
+            /** @description Its payload field, as in an effect, or `status`. */
+            field?: string;
+            /** @description The first day on which the values differ. Absent if there is no limit. */
+            from?: string;
+            /** @description The last day on which they differ. Absent if there is no limit. */
+            until?: string;
             /** @description The earlier value. Of a policy's text, only the paragraphs that differ. */
             before: string;
             /** @description The working copy's value. */
@@ -859,6 +865,8 @@ export interface components {
         ConflictCard: {
             /** @description The subject in English, such as `Text from 2027-03-01`, `budget` or a room's name. */
             label: string;
+            /** @description A code for the common subjects: `title`, `description`, `location`, `status`, `time`, or a policy's `dates`. */
+            subject?: string;
             /** @description For a policy's field: its name in a payload. */
             field?: string;
             /** @description The first day of the amendment that has the conflict. */
@@ -873,6 +881,8 @@ export interface components {
             may_approve?: boolean;
             /** @description With `awaits_approval`: the ETag of the working copy that the card describes. */
             etag?: string;
+            /** @description Whether an amendment had this conflict when the policy's history was erased. The choice `earlier` then takes a whole value. */
+            outlasted_erasure?: boolean;
             /** @description Whether one side is a plain value and another is an object. */
             value_and_object?: boolean;
             /** @description For a pending change: the policy's open conflicts, of which the working copy shows only one side. */
@@ -913,6 +923,8 @@ export interface components {
             value: unknown;
             /** @description A short label. */
             what: string;
+            /** @description The approver's decision, if this side is one. */
+            decision?: components["schemas"]["Decision"];
             /** @description The office that wrote it. */
             office: components["schemas"]["Id"];
             /** @description The office's name. */
@@ -1602,6 +1614,8 @@ export interface components {
             before: string | null;
             /** @description The new value. Null if it was removed. */
             after: string | null;
+            /** @description Only for a standing: the old and the new one, such as `in_force`. An approver's `cancelled` is `revoked` or `rejected`. */
+            codes?: (string | null)[];
             /** @description Whether it applies only after an approval. */
             pending: boolean;
             /** @description The effect in one line, such as `Erie, from 2027-03-01: suspended -> in force`. */
@@ -1983,6 +1997,8 @@ export interface components {
             office?: components["schemas"]["Id"];
             /** @description The approval state. Absent unless the event was proposed or decided on. */
             approval?: components["schemas"]["ApprovalStatus"];
+            /** @description Only with `Prefer: omit-labels`: the labels that calendars show before the title. Absent if there are none. */
+            labels?: components["schemas"]["Labels"];
             /** @description The event in JSCalendar format. */
             event: components["schemas"]["Event"];
         };
@@ -2729,6 +2745,13 @@ export interface components {
             /** @description The admin, and the time. */
             by: components["schemas"]["Signature"];
         };
+        /** @description The facts that calendars show as labels before an event's title. */
+        Labels: {
+            /** @description The label of a policy, which its meetings and deadlines have too. */
+            review?: components["schemas"]["ReviewLabel"];
+            /** @description Present if the event lacks its room. */
+            room?: components["schemas"]["RoomLabel"];
+        };
         /**
          * Format: int64
          * @description A numbered set of features. Each level includes the lower ones. A released level never changes.
@@ -3196,6 +3219,10 @@ export interface components {
         OverruledValue: {
             /** @description The field in English, such as `Text from 2027-03-01`. */
             label: string;
+            /** @description For a policy's field: its name in a payload. */
+            field?: string;
+            /** @description The first day of the amendment that had the value. */
+            amendment?: string;
             /** @description The value's author. */
             by: components["schemas"]["Signature"];
             /** @description The value as text, shortened if it is long. Of a policy's text, only the passages that differ. */
@@ -4348,6 +4375,14 @@ export interface components {
             /** @description The reason, up to 2,000 bytes. All offices can read it. */
             note?: string | null;
         };
+        /**
+         * @description Why a policy's title has a label.
+         *
+         *     - `proposed`: It is a first proposal.
+         *     - `disputed`: Approvers made conflicting decisions.
+         * @enum {string}
+         */
+        ReviewLabel: "proposed" | "disputed";
         /** @description The credentials that a request ended. */
         Revocations: {
             revoked: components["schemas"]["UserCredential"][];
@@ -4387,6 +4422,15 @@ export interface components {
              * @example ann@example.org
              */
             attendee?: string | null;
+        };
+        /** @description The days on which an event lacks its room. */
+        RoomLabel: {
+            /** @description True if another booking has the room, and false if it is not booked. */
+            taken: boolean;
+            /** @description The first three days. Empty if all occurrences lack the room. */
+            days: string[];
+            /** @description Whether there are further days. */
+            more: boolean;
         };
         /**
          * @description An attendee's response.
@@ -5548,6 +5592,7 @@ export type KeepBody = components['schemas']['KeepBody'];
 export type Kept = components['schemas']['Kept'];
 export type KeptField = components['schemas']['KeptField'];
 export type KeyReplacement = components['schemas']['KeyReplacement'];
+export type Labels = components['schemas']['Labels'];
 export type Level = components['schemas']['Level'];
 export type ListedDocument = components['schemas']['ListedDocument'];
 export type ListedErasure = components['schemas']['ListedErasure'];
@@ -5648,10 +5693,12 @@ export type ResourceList = components['schemas']['ResourceList'];
 export type RestoreEventBody = components['schemas']['RestoreEventBody'];
 export type RetentionPreview = components['schemas']['RetentionPreview'];
 export type RetractSignOffBody = components['schemas']['RetractSignOffBody'];
+export type ReviewLabel = components['schemas']['ReviewLabel'];
 export type Revocations = components['schemas']['Revocations'];
 export type RevokedTicket = components['schemas']['RevokedTicket'];
 export type Role = components['schemas']['Role'];
 export type RsvpBody = components['schemas']['RsvpBody'];
+export type RoomLabel = components['schemas']['RoomLabel'];
 export type RsvpResponse = components['schemas']['RsvpResponse'];
 export type SearchResults = components['schemas']['SearchResults'];
 export type SeriesParts = components['schemas']['SeriesParts'];

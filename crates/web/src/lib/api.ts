@@ -82,6 +82,8 @@ export async function ask<T = unknown>(
   signal = AbortSignal.timeout(PATIENCE_MS),
 ): Promise<Answer<T>> {
   const init: RequestInit = { method, headers: { 'x-requested-with': 'fasti', ...headers }, signal };
+  // The page words an event's labels itself.
+  if (method === 'GET') init.headers = { ...init.headers, prefer: ['omit-labels', headers.prefer].filter(Boolean).join(', ') };
   if (body !== undefined) {
     init.body = body instanceof Blob ? body : JSON.stringify(body);
     init.headers = { 'content-type': body instanceof Blob ? 'application/octet-stream' : 'application/json', ...init.headers };

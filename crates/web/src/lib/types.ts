@@ -1,7 +1,7 @@
 // What the page works with: the node's answers, whose shapes answers.ts has from the API's description, and what it makes
 // of them.
 
-import type { ApprovalStatus, Collision, Event, Occurrence as Time } from './answers';
+import type { ApprovalStatus, Collision, Event, Labels, Occurrence as Time } from './answers';
 
 export type {
   Agenda,
@@ -35,12 +35,10 @@ export interface Occurrence extends Time {
   office: string | undefined;
   /** Undefined unless the event was proposed or decided on. */
   approval?: ApprovalStatus | undefined;
-  /** Shown before the title, such as "[Proposed] ". */
-  label?: string;
+  /** The series' labels, which are shown before the title. */
+  labels?: Labels | undefined;
   /** Whether the user is staff, and the event is not theirs. */
   isLocked?: boolean;
-  /** The series' title as the node sent it, with its labels. */
-  labeled?: string | undefined;
   /** The taken rooms and required meetings that it collides with. */
   collisions?: Collision[] | undefined;
   event: Event;

@@ -9,7 +9,7 @@
   import { t } from '../lib/texts';
   import type { Policy } from '../lib/types';
   import { datesOf } from './dates';
-  import { differencesOf } from './differences';
+  import { differencesOf, isCancellation } from './differences';
   import Differences from './Differences.svelte';
   import { isOwn } from './pending';
   import type { Numbered } from './progress';
@@ -50,7 +50,7 @@
 {#if approval && versions.length > 0 && !isRevert}<button type="button" class={['screen', { small: isSmall }]} onclick={() => ask().catch(notices.fail)}>{t.review.revert}…</button>{/if}
 {#if preview}
   {const { effects = [], warnings = [], omitted_effects } = $derived(preview)}
-  {const cancels = $derived(effects.some((effect) => effect.policy === policy.policy && effect.kind === 'standing' && effect.after?.startsWith('cancel')))}
+  {const cancels = $derived(effects.some((effect) => effect.policy === policy.policy && isCancellation(effect)))}
   <Dialog title={t.review.revert} close={() => (preview = undefined)}>
     <form class="policy-form" onsubmit={revert}>
       <p class={{ note: cancels, warn: cancels }}>{cancels ? t.review.revertCancels : t.review.reverts}</p>

@@ -6,7 +6,7 @@
 // 2. Each part that changed becomes a `Difference`.
 // 3. That has a `Passage` for each changed value, paragraph or table, whose `Piece`s are runs of kept, removed or added words.
 
-import { readableLabel } from '../conflicts/labels';
+import { nameOfTerm } from '../conflicts/labels';
 import type { ChangedParagraph, ChangedTerm, Duty, Effect, Standing } from '../lib/answers';
 import { isObject } from '../lib/patch';
 import { t } from './texts';
@@ -86,13 +86,11 @@ function daysOf({ from, until }: Effect): string {
 
 /** Terms that the node has worded itself, as for an approved event that is no policy. */
 export function differencesOfTerms(terms: ChangedTerm[]): Difference[] {
-  return terms.map(({ label, before, after }) => {
-    // A label such as "Text from 2030-01-01" is more than a field's name.
-    const readable = readableLabel(label);
-    const name = readable === label ? termName(label) : readable;
+  return terms.map(({ label, field, from, until, before, after }) => {
+    const name = nameOfTerm(label, field, from ?? until);
     // A first proposal has nothing to compare with, and repeats its values instead.
     const isNew = before === after;
-    if (/^(Text|description)( |$)/.test(label)) return { ...differenceOfQuotes(isNew ? [] : before.split(OMISSION), after.split(OMISSION)), name };
+    if (field === 'description') return { ...differenceOfQuotes(isNew ? [] : before.split(OMISSION), after.split(OMISSION)), name };
     if (isNew) return { key: label, name, passages: [unmarked(withReadableDays(after))] };
     return { key: label, name, passages: changedValue({ value: withReadableDays(before) }, { value: withReadableDays(after) }) };
   });
@@ -116,34 +114,33 @@ function differenceOfQuotes(before: string[], after: string[]): Difference {
   return differenceOfTexts(markdownOf(before), markdownOf(after));
 }
 
-/** The value is `cancelled` whoever ended the policy. Only the text names an approver's act, as in "…: in force -> revoked". */
-function refusalOf({ kind, text }: Effect, version: Version): string | undefined {
-  if (kind !== 'standing') return undefined;
-  const word = text.split(': ').at(-1)?.split(' -> ')[version];
-  return word === 'revoked' || word === 'rejected' ? t.policies.stages[word] : undefined;
+/** Whether an effect cancels its policy, by anyone's act. */
+export const isCancellation = ({ codes }: Effect): boolean => ['cancelled', 'revoked', 'rejected'].includes(codes?.[AFTER] ?? '');
+
+/** Empty while the policy does not exist. */
+function standingName(code: string | null | undefined): string {
+  if (code === 'revoked' || code === 'rejected') return t.policies.stages[code];
+  return code ? t.timeline.standings[code as Standing] : '';
 }
 
 function partsOf(effect: Effect, version: Version, first: string): Part[] {
   const { kind, field, values } = effect;
   const onlyPart = (value: string): Part[] => [{ key: kind, name: effectName(effect), value }];
 
-  const refusal = refusalOf(effect, version);
-  if (refusal) return onlyPart(refusal);
+  if (kind === 'standing') return onlyPart(standingName(effect.codes?.[version]));
   if (!values) return wordsOf(effect, version);
 
   const value = values[version];
   if (kind === 'term') return partsOfTerm(field, value, first);
   if (value === null) return onlyPart('');
-  if (kind === 'standing') return onlyPart(t.timeline.standings[value as Standing]);
   const { state, due } = value as Duty;
   return onlyPart(`${t.timeline.duties[state]} · ${t.signOff.due(atWall(due, true))}`);
 }
 
-/** The node's own wording of a value, with a day or a standing as it reads elsewhere. */
+/** The node's own wording of a value, with a day as it reads elsewhere. */
 function wordsOf(effect: Effect, version: Version): Part[] {
   const text = [effect.before, effect.after][version] ?? '';
-  const standing = effect.kind === 'standing' ? t.timeline.standings[text.replace(' ', '_').replace('canceled', 'cancelled') as Standing] : undefined;
-  const value = standing ?? (isDay(text) ? atWall(text, true) : text);
+  const value = isDay(text) ? atWall(text, true) : text;
   return [{ key: effect.field === 'description' ? 'text' : effect.kind, name: effectName(effect), value }];
 }
 

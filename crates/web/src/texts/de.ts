@@ -643,7 +643,7 @@ const de: Texts = {
     sure: (title) => `„${title}“ widerrufen? Die Regelung gilt ab heute in keinem Amt mehr, und ihre verbleibenden Besprechungen und Fristen entfallen.`,
     drop: 'Die Änderung verwerfen',
     dropped: 'Es steht wieder da, was genehmigt ist.',
-    labels: { proposed: 'Vorgeschlagen', disputed: 'Strittig' },
+    labels: { proposed: 'Vorgeschlagen', disputed: 'Strittig', roomTaken: 'Raum belegt', roomNotBooked: 'Raum nicht gebucht' },
     statuses: { confirmed: 'bestätigt', tentative: 'mit Vorbehalt', cancelled: 'abgesagt' },
     type: 'Veröffentlicht als',
     types: { policy_end: 'Ende der Regelung', policy_cancel: 'Absage' },

@@ -610,7 +610,7 @@ const en = {
     sure: (title: string) => `Revoke “${title}”? It stops applying at every office today, and its remaining meetings and deadlines are canceled.`,
     drop: 'Discard change',
     dropped: 'The approved version was restored.',
-    labels: { proposed: 'Proposed', disputed: 'Disputed' },
+    labels: { proposed: 'Proposed', disputed: 'Disputed', roomTaken: 'Room taken', roomNotBooked: 'Room not booked' },
     statuses: { confirmed: 'confirmed', tentative: 'tentative', cancelled: 'canceled' },
     type: 'Published as',
     types: { policy_end: 'End of the policy', policy_cancel: 'Cancellation' } as Record<string, string>,

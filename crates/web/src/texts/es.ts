@@ -643,7 +643,7 @@ const es: Texts = {
     sure: (title) => `¿Revocar «${title}»? Deja de aplicarse hoy en todas las oficinas, y se cancelan sus reuniones y plazos restantes.`,
     drop: 'Descartar el cambio',
     dropped: 'Vuelve a decir lo aprobado.',
-    labels: { proposed: 'Propuesta', disputed: 'En disputa' },
+    labels: { proposed: 'Propuesta', disputed: 'En disputa', roomTaken: 'Sala ocupada', roomNotBooked: 'Sala sin reservar' },
     statuses: { confirmed: 'confirmada', tentative: 'provisional', cancelled: 'cancelada' },
     type: 'Publicada como',
     types: { policy_end: 'Fin de la norma', policy_cancel: 'Cancelación' },

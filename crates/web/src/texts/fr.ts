@@ -643,7 +643,7 @@ const fr: Texts = {
     sure: (title) => `Révoquer « ${title} » ? La règle cesse de s’appliquer aujourd’hui dans tous les bureaux, et ses réunions et échéances restantes sont annulées.`,
     drop: 'Abandonner le changement',
     dropped: 'Le texte approuvé est rétabli.',
-    labels: { proposed: 'Proposée', disputed: 'Contestée' },
+    labels: { proposed: 'Proposée', disputed: 'Contestée', roomTaken: 'Salle occupée', roomNotBooked: 'Salle non réservée' },
     statuses: { confirmed: 'confirmée', tentative: 'provisoire', cancelled: 'annulée' },
     type: 'Publiée comme',
     types: { policy_end: 'Fin de la règle', policy_cancel: 'Annulation' },

@@ -1,6 +1,6 @@
 // What others did since this browser was here last.
 
-import { contentOf, isPart, isPolicy } from '../calendar/effective';
+import { isPart, isPolicy } from '../calendar/effective';
 import type { ChangeList } from '../lib/answers';
 import { get, segment, withQuery } from '../lib/api';
 import { directory } from '../lib/directory.svelte';
@@ -85,7 +85,7 @@ async function told(uid: string, entries: Set<string>): Promise<Happened | null>
     const approval = await get<Policy>(`/v1/policies/${segment(uid)}`);
     const edited = approval.changed ? t.policies.proposedChange : fields.has('@type') ? t.policies.publishedIt : t.policies.wrote;
     const what = decisionWords(last) ?? edited;
-    return { uid, time: last.time, href: href('policies', uid), text: `${contentOf({ event, approval }).title ?? uid}: ${signer(last)} ${what}` };
+    return { uid, time: last.time, href: href('policies', uid), text: `${event.title ?? uid}: ${signer(last)} ${what}` };
   }
   // It came and went unseen.
   if (fields.has('@type') && event.status === 'cancelled') return null;
