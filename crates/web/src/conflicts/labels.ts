@@ -1,9 +1,12 @@
-// Names a term in the web UI's words.
+// Names the common terms in the web UI's words. Today's page needs this, and does not load the names of all terms.
 
+import { t } from '../lib/texts';
 import { withReadableDays } from '../lib/time';
-import { termName } from '../policies/text';
 
-/** Only the node's English `label` names a term that has no `field`, or that is limited to some days by `day`. */
-export function nameOfTerm(label: string, field: string | undefined, day: string | undefined): string {
-  return field && !day ? termName(field) : withReadableDays(label);
+const NAMES = new Map([['start_date', t.policies.first], ['end_date', t.policies.last], ['title', t.policies.name], ['description', t.policies.text]]);
+
+/** The node's English `label` names any other term, and one that `day` limits to some days. */
+export function nameOfTerm(label: string, field = '', day?: string): string {
+  const name = day ? undefined : NAMES.get(field);
+  return name ?? withReadableDays(label);
 }

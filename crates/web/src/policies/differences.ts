@@ -6,7 +6,6 @@
 // 2. Each part that changed becomes a `Difference`.
 // 3. That has a `Passage` for each changed value, paragraph or table, whose `Piece`s are runs of kept, removed or added words.
 
-import { nameOfTerm } from '../conflicts/labels';
 import type { ChangedParagraph, ChangedTerm, Duty, Effect, Standing } from '../lib/answers';
 import { isObject } from '../lib/patch';
 import { t } from './texts';
@@ -87,7 +86,8 @@ function daysOf({ from, until }: Effect): string {
 /** Terms that the node has worded itself, as for an approved event that is no policy. */
 export function differencesOfTerms(terms: ChangedTerm[]): Difference[] {
   return terms.map(({ label, field, from, until, before, after }) => {
-    const name = nameOfTerm(label, field, from ?? until);
+    // A label such as "Text from 2030-01-01" is more than a field's name.
+    const name = field && !from && !until ? termName(field) : withReadableDays(label);
     // A first proposal has nothing to compare with, and repeats its values instead.
     const isNew = before === after;
     if (field === 'description') return { ...differenceOfQuotes(isNew ? [] : before.split(OMISSION), after.split(OMISSION)), name };
