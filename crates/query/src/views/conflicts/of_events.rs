@@ -48,7 +48,7 @@ pub(super) fn field(state: State<'_>, uid: &str, path: &str) -> ConflictView {
         path: path.to_owned(),
         values,
         choices,
-        ..base(state, uid, ConflictKind::Field, problem)
+        ..base(uid, ConflictKind::Field, problem)
     }
 }
 
@@ -105,7 +105,7 @@ pub(super) fn guest(state: State<'_>, uid: &str, path: &str) -> Option<ConflictV
             choice(Value::Null, format!("{name} stays removed")),
             choice(edited, format!("{name} remains a participant, as edited")),
         ],
-        ..base(state, uid, ConflictKind::Field, problem)
+        ..base(uid, ConflictKind::Field, problem)
     })
 }
 
@@ -140,7 +140,7 @@ pub(super) fn canceled(state: State<'_>, uid: &str) -> ConflictView {
         ),
     ];
     let problem = "it was canceled and edited concurrently".into();
-    ConflictView { values, choices, ..base(state, uid, ConflictKind::Cancelled, problem) }
+    ConflictView { values, choices, ..base(uid, ConflictKind::Cancelled, problem) }
 }
 
 /// A changed occurrence that its series no longer has.
@@ -183,7 +183,7 @@ pub(super) fn orphan(state: State<'_>, actor: &Actor, uid: &str, id: &str) -> Co
     ConflictView {
         values: values.into_iter().flatten().collect(),
         choices: nearest.into_iter().chain(others).collect(),
-        ..base(state, uid, ConflictKind::Occurrence, problem)
+        ..base(uid, ConflictKind::Occurrence, problem)
     }
 }
 
@@ -218,17 +218,12 @@ pub(super) fn moved(
             choice("follow", format!("{effect} ({deciders})")),
             choice("cancel", format!("{room} is released; the event stays as it is ({deciders})")),
         ],
-        ..base(state, uid, ConflictKind::Moved, problem)
+        ..base(uid, ConflictKind::Moved, problem)
     })
 }
 
 /// A view without values or choices.
-pub(super) fn base(
-    state: State<'_>,
-    uid: &str,
-    kind: ConflictKind,
-    problem: String,
-) -> ConflictView {
+pub(super) fn base(uid: &str, kind: ConflictKind, problem: String) -> ConflictView {
     ConflictView {
         id: String::new(),
         kind,

@@ -64,7 +64,7 @@ pub(super) fn contested(state: State<'_>, uid: &str) -> Option<ConflictView> {
         id: policy_id(uid, &policy.version),
         values,
         choices: choices(policy),
-        ..base(state, uid, kind, problem.into())
+        ..base(uid, kind, problem.into())
     })
 }
 
@@ -88,7 +88,7 @@ pub(super) fn removal(state: State<'_>, uid: &str, path: &str) -> Option<Conflic
             choice("keep", "keep the amendment, as edited"),
             choice("remove", "remove the amendment"),
         ],
-        ..base(state, uid, ConflictKind::Field, problem)
+        ..base(uid, ConflictKind::Field, problem)
     })
 }
 
@@ -112,7 +112,7 @@ pub(super) fn outdated_amendment(state: State<'_>, uid: &str, path: &str) -> Opt
             conflict_value(state.log, found.rival, found.preceding, label),
         ],
         choices,
-        ..base(state, uid, ConflictKind::Field, problem)
+        ..base(uid, ConflictKind::Field, problem)
     })
 }
 

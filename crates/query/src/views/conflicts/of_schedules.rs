@@ -47,7 +47,7 @@ pub(super) fn time(state: State<'_>, uid: &str, id: &str) -> ConflictView {
     } else {
         format!("concurrent edits gave the occurrence at {id} a time that no office wrote")
     };
-    ConflictView { values, choices, ..base(state, uid, ConflictKind::Time, problem) }
+    ConflictView { values, choices, ..base(uid, ConflictKind::Time, problem) }
 }
 
 /// A series that was split while another office edited or split it.
@@ -88,7 +88,7 @@ pub(super) fn split(state: State<'_>, uid: &str) -> ConflictView {
     }
 
     let problem = "the series was split while another office edited or split it".into();
-    ConflictView { values, choices, ..base(state, uid, ConflictKind::Time, problem) }
+    ConflictView { values, choices, ..base(uid, ConflictKind::Time, problem) }
 }
 
 /// An occurrence that one office canceled while another edited it.
@@ -113,7 +113,7 @@ pub(super) fn dropped(state: State<'_>, uid: &str, id: &str) -> Option<ConflictV
             choice(Status::CANCELED, "this occurrence stays canceled"),
             choice(TAKES_PLACE, "this occurrence takes place, as edited"),
         ],
-        ..base(state, uid, ConflictKind::Cancelled, problem)
+        ..base(uid, ConflictKind::Cancelled, problem)
     })
 }
 
