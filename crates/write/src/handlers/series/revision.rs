@@ -163,7 +163,7 @@ impl Revision {
             names.extend([START, TIME_ZONE]);
         }
         change_override(event, self.chosen_id, |own| {
-            own.retain(|pointer, _| !names.contains(&member_of(pointer)))
+            own.retain(|pointer, _| !names.contains(&member_of(pointer)));
         });
     }
 
@@ -245,7 +245,7 @@ pub(super) fn of_occurrence(
 pub(super) fn without(series: &Object, id: DateTime) -> Object {
     let mut event = series.clone();
     change_override(&mut event, id, |own| {
-        *own = Object::from_iter([(EXCLUDED.to_owned(), json!(true))])
+        *own = Object::from_iter([(EXCLUDED.to_owned(), json!(true))]);
     });
     event
 }
