@@ -22,10 +22,10 @@ const AREAS: [(&str, &str); 10] = [
     ),
     (
         "Events and calendars",
-        "events search undo calendars conflicts merge stream changes import export",
+        "events edits search undo calendars conflicts merge stream changes import export",
     ),
-    ("Resources and bookings", "resources bookings"),
-    ("Subscriptions and deliveries", "subscriptions sync-preview deliveries"),
+    ("Resources and bookings", "resources bookings availability"),
+    ("Subscriptions and deliveries", "subscriptions systems sync-preview deliveries"),
     ("Tokens", "tokens"),
     ("Feeds", "feeds automerge"),
     ("Users and sessions", "users people me privacy passwords credentials session sign-on"),
