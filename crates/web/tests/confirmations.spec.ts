@@ -3,6 +3,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { expect, test } from '@playwright/test';
+import { look } from './look';
 import { Office, nodes } from './office';
 
 const CLEARS = 'clears a late, overdue or missed mark';
@@ -30,7 +31,7 @@ test('a save and its approval clear an overdue mark only after a confirmation', 
   const queries: string[] = [];
   dan.page.on('request', (request) => {
     const { pathname, search } = new URL(request.url());
-    if (pathname === '/v1/publish') queries.push(search);
+    if (pathname.endsWith('/save')) queries.push(search);
   });
 
   await dan.go('policies/LATE');
@@ -38,6 +39,7 @@ test('a save and its approval clear an overdue mark only after a confirmation', 
   await dan.page.getByLabel('Sign-off due').fill('2080-06-01');
   await dan.button('Save and request approval').click();
   await expect(dan.page.getByRole('dialog')).toContainText(/clears a late, overdue or missed mark.*overdue since Jun 1, 2020 → open until Jun 1, 2080/);
+  await look(dan.page, 'confirmation', true);
   await dan.choose('Cancel');
   expect(await core.get('/v1/policies/LATE')).toMatchObject({ changed: false });
 

@@ -109,15 +109,41 @@ test('an approver who can approve one of two changes is not told to wait', async
   await expect(decision(ben)).not.toContainText('Waiting');
 });
 
-test('withdrawing a request names the colleagues whose changes go with it', async () => {
+test('a request that was approved meanwhile is not sent back', async () => {
+  await adopt('RACE');
+  await propose(ana, 'RACE', { description: text('remotly') });
+  await ben.review('RACE');
+  await ben.button('Correct and send back…').click();
+  await ben.page.getByLabel('Text', { exact: true }).fill(text('remotely'));
+  await core.approve('RACE');
+  await core.api.delete('/v1/users/Ann');
+  await ben.button('Save and send back').click();
+  await expect(ben.page.getByRole('main').getByRole('alert')).toContainText('This was just updated');
+  expect(await core.get('/v1/policies/RACE')).toMatchObject({ changed: false, content: { description: text('remotly') } });
+  await ben.button('Cancel').click();
+});
+
+test('sending back without an edit claims no correction', async () => {
+  await propose(ana, 'PLAIN', { title: 'Plain', start_date: '2020-01-01' });
+  await ben.review('PLAIN');
+  await ben.button('Correct and send back…').click();
+  await ben.button('Save and send back').click();
+  await ben.dismiss('was sent back to its author');
+  expect((await core.get('/v1/policies/PLAIN')).rejected).toMatchObject([{ reason: 'Please check this, and request approval again.' }]);
+});
+
+test('withdrawing a change keeps a colleague’s, which its user can then approve', async () => {
   await adopt('JOINT');
   await propose(ben, 'JOINT', { title: 'Fees' });
   await propose(ana, 'JOINT', { fee: 2 });
   await ana.review('JOINT');
   await ana.button('Withdraw').click();
-  await expect(ana.page.getByRole('dialog')).toContainText(/This discards the pending changes of .*Ben \(Core\)/);
   await ana.choose('Withdraw');
-  await expect.poll(() => core.get('/v1/policies/JOINT')).toMatchObject({ changed: false });
+  await ana.dismiss('Your change was withdrawn');
+  await expect(ana.button('Withdraw')).toBeHidden();
+  await look(ana.page, 'withdrawn');
+  await ana.approveShown();
+  expect((await core.get('/v1/policies/JOINT/terms')).payload).toMatchObject({ title: 'Fees', fee: 1 });
 });
 
 test('a withdrawn change is on nobody’s list, and a change that was only retracted says so', async () => {

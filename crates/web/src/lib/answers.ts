@@ -276,6 +276,13 @@ export interface components {
             retracted_by?: components["schemas"]["Signature"];
             /** @description What the caller takes over by proposing with `If-Match`. Absent in a list of policies, and if there is nothing. */
             take_over?: components["schemas"]["TakeOver"];
+            /**
+             * @description Like `etag`, but it also changes with each proposal and decision. The routes under this policy accept it in `If-Match`.
+             *     Absent in a list of policies.
+             */
+            revision?: string;
+            /** @description What the caller may do. Absent in a list of policies, and if the request has no user. */
+            rights?: components["schemas"]["PolicyRights"];
             /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
             effects?: components["schemas"]["Effect"][];
             /**
@@ -3683,6 +3690,13 @@ export interface components {
             retracted_by?: components["schemas"]["Signature"];
             /** @description What the caller takes over by proposing with `If-Match`. Absent in a list of policies, and if there is nothing. */
             take_over?: components["schemas"]["TakeOver"];
+            /**
+             * @description Like `etag`, but it also changes with each proposal and decision. The routes under this policy accept it in `If-Match`.
+             *     Absent in a list of policies.
+             */
+            revision?: string;
+            /** @description What the caller may do. Absent in a list of policies, and if the request has no user. */
+            rights?: components["schemas"]["PolicyRights"];
         };
         /** @description A file that is part of a policy. */
         PolicyDocument: {
@@ -3903,6 +3917,19 @@ export interface components {
              * @description The number of further effects. Absent if the list is complete.
              */
             omitted_effects?: number;
+        };
+        /** @description What the caller may do with a policy, beyond the actions in `may`. */
+        PolicyRights: {
+            /** @description Who lacks the approver role. Absent if the caller is an approver. */
+            missing_role?: "office" | "user";
+            /** @description Whether the caller can end an open proposal. */
+            retract: boolean;
+            /** @description Whether the caller can revoke the policy. */
+            revoke: boolean;
+            /** @description The names of the `pending_changes` that the four-eyes rule lets the caller approve. */
+            approvable_changes: string[];
+            /** @description The names of the `pending_changes` that the caller discards as their own. */
+            own_changes: string[];
         };
         /** @description The network's settings for policies. */
         PolicySettings: {

@@ -11,8 +11,9 @@
   import NewPolicy from './NewPolicy.svelte';
   import { awaitsDecision, mayApprove, mayPropose } from './pending';
   import { canAmend, draftOf, type Draft } from './proposal';
-  import { attempt, update } from './requests';
+  import { attempt, savePolicy } from './requests';
   import StayDialog from './StayDialog.svelte';
+  import { suspendedOn, type Stay } from './stays';
   import { withdrawalsOf } from './withdrawal';
 
   interface Props {
@@ -41,7 +42,7 @@
   const suspenders = $derived(directory.offices.filter(({ name, roles }) => name === policy.created_by || roles.includes('approver')));
   const maySuspend = $derived(suspenders.some(({ self }) => self));
 
-  const restore = () => attempt(() => update(policy, { start_date: datesOf(policy.content).start }, 'policy_start'), t.authoring.saved(policy.title));
+  const restore = () => attempt(() => savePolicy(policy, { type: 'policy_start', terms: { start_date: datesOf(policy.content).start } }), t.authoring.saved(policy.title));
   const items = $derived.by(() => {
     const all: [isOffered: unknown, label: string, run: () => unknown, isDanger?: boolean][] = [
       [isUnsubmitted && !isDraft, t.policies.propose, () => propose(policy)],
@@ -50,11 +51,17 @@
       [isDated && maySuspend, `${t.authoring.suspend}…`, () => (dialog = 'suspend')],
       [isDated, `${t.authoring.replace}…`, () => (dialog = 'replace')],
       [isDated && shown && (maySuspend || !('fasti:suspended' in shown)), `${t.authoring.remove}…`, async () => (await removeAmendment(policy, shownDay!)) && saved(true), true],
-      [isDraft && !isDiscarded && policy.proposed.length === 0, t.authoring.discard, () => attempt(() => update(policy, {}, 'policy_cancel'), t.authoring.discarded), true],
+      [isDraft && !isDiscarded && policy.proposed.length === 0, t.authoring.discard, () => attempt(() => savePolicy(policy, { type: 'policy_cancel', terms: {} }), t.authoring.discarded), true],
       [withdrawalsOf(policy).includes('policy'), `${t.withdrawal.policy.button}…`, () => withdraw(policy, 'policy'), true],
     ];
     return all.filter(([isOffered]) => isOffered);
   });
+
+  /** A stay begins today, at the offices that are suspended already. */
+  function newStay(suspends: boolean): Stay {
+    const from = policy.terms!.on;
+    return { from, last: '', suspended: suspends && (suspendedOn(policy.content, from) || true) };
+  }
 
   function place() {
     const { bottom, right } = opener!.getBoundingClientRect();
@@ -82,4 +89,4 @@
     </div>
   {/if}
 </div>
-{#if dialog === 'replace'}<NewPolicy predecessor={policy} {close} />{:else if dialog}<StayDialog {policy} suspends={dialog === 'suspend'} {close} {saved} />{/if}
+{#if dialog === 'replace'}<NewPolicy predecessor={policy} {close} />{:else if dialog}<StayDialog {policy} stay={newStay(dialog === 'suspend')} {close} {saved} />{/if}

@@ -12,7 +12,9 @@
   let { policy, versions }: { policy: Policy; versions: Numbered[] } = $props();
   const id = $props.id();
 
-  const approvers = $derived(policy.approved.flatMap(({ by }) => by));
+  /** Approving a successor ends the predecessor's approval, although its terms apply until the successor starts. */
+  const former = $derived(policy.former_approval && policy.stage !== 'revoked' ? [policy.former_approval] : []);
+  const approvers = $derived([...policy.approved.flatMap(({ by }) => by), ...former]);
   const published = $derived(versions.find(({ current, approved }) => current && !approved));
   const reasons = $derived(policy.reasons?.filter((reason) => !isForEditOrProposal(reason, policy)) ?? []);
 </script>

@@ -7,7 +7,7 @@
   import { isSame } from '../lib/patch';
   import ReasonField from '../lib/ReasonField.svelte';
   import { Declined } from '../lib/surprises';
-  import { isDay } from '../lib/time';
+  import { atWall, isDay } from '../lib/time';
   import type { Policy } from '../lib/types';
   import { isUnadopted } from './amendments';
   import Clashes from './Clashes.svelte';
@@ -16,7 +16,6 @@
   import PolicyFields from './PolicyFields.svelte';
   import { canAmend, draftOf, firstDayOf, needsDay, save, type Draft } from './proposal';
   import { isStale } from './requests';
-  import { sendBack } from './sendBack';
   import { t } from './texts';
 
   let { policy, draft = $bindable(), saved, cancel }: { policy: Policy; draft: Draft; saved: (isRequest: boolean) => Promise<void>; cancel: () => void } = $props();
@@ -26,6 +25,10 @@
   const requiresDay = $derived(asksDay && needsDay(draft));
   const day = $derived(draft.amendment ?? firstDayOf(draft));
   const hasOtherTerms = $derived(isDay(day) && !isSame(formOf(draft.seen.event), draftOf(policy, day).form));
+  /** Such an amendment would replace the original terms on all days. One that exists already can stay there. */
+  const isBeforeFirstDay = $derived(requiresDay && draft.isAmendment && isDay(draft.from) && draft.from < draft.form.first && draft.from !== draft.amendment);
+  const tooEarly = $derived(isBeforeFirstDay ? t.policyForm.beforeFirstDay(atWall(draft.form.first, true)) : '');
+  const defaultDay = $derived([policy.terms?.on ?? '', draft.form.first].sort().at(-1));
   /** The period that the form was opened on. */
   const firstPeriod = untrack(() => draft.period);
   let clashes = $state.raw<Clash[]>([]);
@@ -56,7 +59,7 @@
     const [current, wanted, submits] = [policy, $state.snapshot(draft) as Draft, event.submitter?.id !== `${id}-draft`];
     [isBusy, problem] = [true, null];
     try {
-      clashes = await inTurn(() => (wanted.sendsBack ? sendBack(current, wanted, choices) : save(current, wanted, choices, submits)));
+      clashes = await inTurn(() => save(current, wanted, choices, submits));
       if (clashes.length > 0) return;
       await saved(submits && !wanted.sendsBack);
       notices.tell((wanted.sendsBack ? t.sendBack.sent : submits ? t.policies.proposed : t.authoring.saved)(wanted.form.title));
@@ -76,8 +79,8 @@
       <fieldset class="from-when">
         <legend>{t.authoring.fromWhen}</legend>
         <div class="choices">
-          {#if !draft.amendment}<label><input type="radio" name="{id}-when" required={requiresDay} aria-describedby="{id}-amends" checked={draft.isAmendment === true} onchange={() => amendFrom(draft.from || policy.terms?.on)} /> {t.authoring.fromDate}</label>{/if}
-          <input type="date" aria-label={t.timeline.appliesFrom} required={requiresDay && draft.isAmendment} bind:value={() => draft.from, amendFrom} />
+          {#if !draft.amendment}<label><input type="radio" name="{id}-when" required={requiresDay} aria-describedby="{id}-amends" checked={draft.isAmendment === true} onchange={() => amendFrom(draft.from || defaultDay)} /> {t.authoring.fromDate}</label>{/if}
+          <input type="date" aria-label={t.timeline.appliesFrom} required={requiresDay && draft.isAmendment} bind:value={() => draft.from, amendFrom} {@attach (input) => input.setCustomValidity(tooEarly)} />
           <span id="{id}-amends" class="quiet">{t.authoring.amends}</span>
         </div>
         {#if !draft.amendment}
@@ -86,6 +89,7 @@
             <span id="{id}-corrects" class="quiet">{t.authoring.corrects}</span>
           </div>
         {/if}
+        {#if tooEarly}<p class="note warn" role="status">{tooEarly}</p>{/if}
         {#if hasOtherTerms && !isBusy}<p class="note">{t.authoring.otherTerms}</p>{/if}
       </fieldset>
     {/if}

@@ -1,16 +1,15 @@
 <!-- Writes a new policy, and saves it as a draft, submits it or publishes it. -->
 <script lang="ts">
   import { untrack } from 'svelte';
-  import { patchEvent } from '../calendar/writes';
   import type { PolicySettings } from '../lib/answers';
-  import { Problem, explain, get } from '../lib/api';
+  import { explain } from '../lib/api';
   import { confirm } from '../lib/confirm.svelte';
   import Dialog from '../lib/Dialog.svelte';
   import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import ReasonField from '../lib/ReasonField.svelte';
   import { route } from '../lib/route.svelte';
-  import { Declined, writePolicy } from '../lib/surprises';
+  import { Declined } from '../lib/surprises';
   import { t } from '../lib/texts';
   import { atWall } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
@@ -18,7 +17,7 @@
   import { adoptedOf, amendmentsOf, contentOn } from './amendments';
   import { completed, formOf, payloadOf, type Form } from './form';
   import PolicyFields from './PolicyFields.svelte';
-  import { isStale, pathOf, publish } from './requests';
+  import { createPolicy, isStale } from './requests';
 
   let { close, predecessor }: { close: () => void; predecessor?: Policy } = $props();
 
@@ -38,20 +37,14 @@
   let isBusy = $state(false);
 
   async function create(number: string, form: Form, action: string) {
-    const isTaken = await get(pathOf({ uid: number })).then(() => true, (error: unknown) => (error instanceof Problem && error.status === 404 ? false : Promise.reject(error)));
-    if (isTaken) throw new Error(t.policies.numberTaken(number));
     if (action === 'publish' && !(await confirm({ title: form.title, text: t.authoring.publishes, action: t.authoring.publishNow }))) return;
-    // A submitted policy is a draft too, so that it reaches no calendar or system before its approval.
-    const payload = { ...payloadOf(number, form), 'fasti:review': action === 'publish' ? undefined : 'draft' };
-    const { uid } = await publish({ type: 'policy_start', payload, reason: draft.now.reason }, { 'if-none-match': '*' });
-    // The policy exists now, so submitting the form again would not help.
-    try {
-      if (Object.keys(form.documents).length > 0) await patchEvent(uid, { links: form.documents });
-      if (action === 'submit') await writePolicy('POST', `${pathOf({ uid })}/propose`, {});
-      notices.tell(action === 'publish' ? t.policies.published(number) : (action === 'submit' ? t.policies.proposed : t.authoring.saved)(form.title));
-    } catch (error) {
-      notices.fail(t.authoring.incomplete(explain(error)));
-    }
+    await createPolicy(number, {
+      terms: { ...payloadOf(number, form), 'fasti:review': action === 'draft' ? 'draft' : undefined },
+      ...(Object.keys(form.documents).length > 0 && { patch: { links: form.documents } }),
+      then: action === 'submit' ? 'propose' : undefined,
+      reason: draft.now.reason,
+    });
+    notices.tell(action === 'publish' ? t.policies.published(number) : (action === 'submit' ? t.policies.proposed : t.authoring.saved)(form.title));
     draft.now = structuredClone(empty);
     close();
     route.go('policies', number);

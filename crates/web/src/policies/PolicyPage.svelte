@@ -1,4 +1,4 @@
-<!-- Loads a policy, and shows the page that the address names: its text, its review, a version or the history. An open editor comes first. -->
+<!-- Loads a policy, and shows the page that the address names: its text, its review, a version or the history. A form stays on the page where it was opened. -->
 <script lang="ts">
   import { untrack } from 'svelte';
   import { segment, withQuery } from '../lib/api';
@@ -6,7 +6,6 @@
   import { isSame } from '../lib/patch';
   import { reading } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
-  import { t } from '../lib/texts';
   import { typed } from '../lib/typed.svelte';
   import type { Policy, Report } from '../lib/types';
   import { isUnadopted } from './amendments';
@@ -14,10 +13,11 @@
   import { completed, formOf } from './form';
   import { forms } from './forms.svelte';
   import History from './History.svelte';
-  import type { Seen } from './pending';
+  import { awaitsDecision, describeRequest, proposalsOf, type Seen } from './pending';
   import { numberedOf } from './progress';
   import type { Draft } from './proposal';
   import ReviewPage from './ReviewPage.svelte';
+  import { t } from './texts';
   import Version from './Version.svelte';
 
   /** `back` is the address of the list. */
@@ -35,7 +35,23 @@
   const number = $derived(/^v\d+$/.test(page) ? Number(page.slice(1)) : undefined);
   const versions = $derived(read.value && !isUnadopted(read.value) ? numberedOf(report.value) : []);
   const isSubpage = $derived(number !== undefined || ['history', 'proposed', 'review'].includes(page));
-  const edit = (started: Draft) => (draft.now = started);
+
+  const isEdited = ({ form, seen, reason }: Draft) => Boolean(reason) || !isSame(form, formOf(seen.event));
+  const hasUnsavedEdits = $derived(draft.now !== null && isEdited($state.snapshot(draft.now) as Draft));
+  /** The page that shows the form. One from an earlier visit opens again, but not in place of a review. */
+  let formPage = $state(untrack(() => (hasUnsavedEdits && !isSubpage ? page : undefined)));
+
+  function edit(started: Draft) {
+    if (draft.now) cancel();
+    [draft.now, formPage] = [started, page];
+  }
+
+  /** An approver who continues a correction from the review has seen the request as it is now. */
+  function continueEditing(policy: Policy) {
+    const hasReviewed = page === 'review' && proposalsOf(policy.pending_changes).length < 2;
+    if (draft.now?.sendsBack && hasReviewed) draft.now.sendsBack = policy.revision ?? policy.etag;
+    formPage = page;
+  }
 
   /** A review continues after a look at the history or a version. */
   let lastSeen: Seen | undefined;
@@ -61,9 +77,15 @@
   function cancel() {
     const old = $state.snapshot(draft.now)!;
     draft.now = null;
-    if (!isSame(old.form, formOf(old.seen.event))) notices.tell(t.authoring.canceled, async () => ((draft.now = old), true));
+    if (!isSame(old.form, formOf(old.seen.event))) notices.tell(t.authoring.canceled, async () => (([draft.now, formPage] = [old, page]), true));
   }
 </script>
+
+{#snippet unsavedEdits(policy: Policy)}
+  {#if hasUnsavedEdits}
+    <p class="callout screen"><span>{t.policyForm.unsaved}</span> <button type="button" class="small" onclick={() => continueEditing(policy)}>{t.policyForm.resume}</button></p>
+  {/if}
+{/snippet}
 
 <nav class="crumbs screen" aria-label={t.reading.location}>
   <a href={back}>{t.policies.all}</a>
@@ -76,11 +98,14 @@
     <History {policy} {versions} />
   {:else if number !== undefined || page === 'proposed'}
     {#key number}<Version {policy} {versions} {number} />{/key}
-  {:else if draft.now}
+  {:else if draft.now && formPage === page}
+    {#if awaitsDecision(policy)}<p class="callout"><span>{describeRequest(policy)}</span> <a class="button small" href={href('policies', id, 'review')} onclick={() => (formPage = undefined)}>{t.needs.read}</a></p>{/if}
     {#if forms.loaded}<forms.loaded.Editor {policy} bind:draft={draft.now} {saved} {cancel} />{/if}
   {:else if page === 'review'}
-    {#if isReviewReady && read.askedAt > 0}<ReviewPage {policy} {versions} {edit} {resume} refresh={() => read.fresh()} />{/if}
+    {@render unsavedEdits(policy)}
+    {#if isReviewReady && read.askedAt > 0}<ReviewPage {policy} {versions} {edit} {saved} {resume} refresh={() => read.fresh()} />{/if}
   {:else}
+    {@render unsavedEdits(policy)}
     <Document {policy} {report} {versions} {edit} {saved} isFresh={read.askedAt > 0} />
   {/if}
 {/if}

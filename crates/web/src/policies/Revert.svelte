@@ -11,14 +11,13 @@
   import { datesOf } from './dates';
   import { differencesOf, isCancellation } from './differences';
   import Differences from './Differences.svelte';
-  import { isOwn } from './pending';
+  import { isApprover, isOwn } from './pending';
   import type { Numbered } from './progress';
   import { attempt } from './requests';
-  import { isApprover } from './rights';
 
   let { policy, versions, isSmall = false }: { policy: Policy; versions: Numbered[]; isSmall?: boolean } = $props();
 
-  const approval = $derived(policy.disputed || !isApprover() ? undefined : policy.approved[0]?.by.find(isOwn));
+  const approval = $derived(policy.disputed || !isApprover(policy) ? undefined : policy.approved[0]?.by.find(isOwn));
   /** A revert approves an earlier version again. Reverting that would approve the pending change without a review. */
   const isRevert = $derived(policy.changed && versions.slice(0, -1).some(({ version }) => version === policy.approved[0]?.version));
   let preview = $state.raw<UndoResult & { time: string }>();

@@ -32,12 +32,10 @@
     /** False until the user has read the current version. */
     isRead: boolean;
     isBusy: boolean;
-    /** A first approval of any change also covers the published terms. */
-    wrotePublished: boolean;
     approve: (only: Proposal) => void;
     reject: (only: Proposal) => void;
   }
-  let { policy, conflicts, history, isRead, isBusy, wrotePublished, approve, reject }: Props = $props();
+  let { policy, conflicts, history, isRead, isBusy, approve, reject }: Props = $props();
   const id = $props.id();
 
   const adopted = $derived(policy.changed ? adoptedOf(policy)?.content : undefined);
@@ -96,7 +94,7 @@
                 {const obstacle = $derived(obstacleOf(proposal, proposals, conflicts))}
                 {#if obstacle}<p class="note screen">{obstacle}</p>{/if}
                 <div class="buttons screen">
-                  {#if !obstacle && mayApprovePart(policy, proposal, wrotePublished)}<button type="button" class={['small', { primary: conflicts.length === 0 }]} disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={(click) => isBusy || isRepeated(click) || approve(proposal)}>{t.review.approveOne}</button>{/if}
+                  {#if !obstacle && mayApprovePart(policy, proposal)}<button type="button" class={['small', { primary: conflicts.length === 0 }]} disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={(click) => isBusy || isRepeated(click) || approve(proposal)}>{t.review.approveOne}</button>{/if}
                   <button type="button" class="danger small" disabled={!isRead && !isBusy} aria-disabled={isBusy} onclick={() => isBusy || reject(proposal)}>{t.review.rejectOne}…</button>
                 </div>
               {/if}

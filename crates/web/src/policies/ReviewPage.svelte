@@ -17,29 +17,29 @@
   import Conflicts from './Conflicts.svelte';
   import Decision from './Decision.svelte';
   import * as decisions from './decisions';
-  import { awaitsDecision, describeRequest, isOwn, mayApprove, type Proposal, type Seen } from './pending';
+  import { awaitsDecision, describeRequest, isApprover, mayApprove, type Proposal, type Seen } from './pending';
   import type { Numbered } from './progress';
   import type { Draft } from './proposal';
   import RejectDialog from './RejectDialog.svelte';
   import { pathOf } from './requests';
   import Revert from './Revert.svelte';
   import Review from './Review.svelte';
-  import { isApprover } from './rights';
 
   interface Props {
     policy: Policy;
     versions: Numbered[];
     edit: (draft: Draft) => void;
+    saved: (isRequest: boolean) => Promise<void>;
     /** Returns the state of a review that is under way, or else keeps this one. */
     resume: (seen: Seen) => Seen;
     /** Reads the policy again. */
     refresh: () => Promise<void>;
   }
-  let { policy, versions, edit, resume, refresh }: Props = $props();
+  let { policy, versions, edit, saved, resume, refresh }: Props = $props();
 
   const id = route.parts[1]!;
   const history = reading(() => login.mayEdit && withQuery(`/v1/events/${segment(policy.uid)}/history`, { limit: 100 }), (page: EventHistory) => page);
-  const duties = reading(() => isApprover() && '/v1/duties', (list: DutyList) => list.duties);
+  const duties = reading(() => isApprover(policy) && '/v1/duties', (list: DutyList) => list.duties);
   const conflicts = readConflicts(() => policy.uid);
   const clashes = $derived(conflicts.all.filter((conflict) => !isOfVersions(conflict)));
   const queue = $derived(duties.value?.filter(({ kind, subject }) => kind === 'approve' && subject !== policy.policy) ?? []);
@@ -56,7 +56,6 @@
     setTimeout(() => history.again(), 1);
   }
 
-  const wrotePublished = $derived(policy.approved.length === 0 && versions.some(({ by }) => isOwn(by)));
   let isBusy = $state(false);
   /** The user's decision that ended the request. */
   let outcome = $state<'approved' | 'rejected'>();
@@ -127,9 +126,9 @@
         </section>
       {/if}
       <Conflicts {policy} conflicts={conflicts.all.filter(({ kind }) => kind !== 'approval')} problem={conflicts.problem} resolved={afterChoice(isRead)} decide={(action) => decide(action, 'approved')} />
-      <Review {policy} conflicts={clashes} history={history.value?.edits ?? []} {isRead} {isBusy} {wrotePublished} {approve} reject={startRejecting} />
+      <Review {policy} conflicts={clashes} history={history.value?.edits ?? []} {isRead} {isBusy} {approve} reject={startRejecting} />
     {/if}
   </article>
-  {#if !isDone}<aside class="screen"><Decision {policy} conflicts={clashes} {isRead} {isBusy} {wrotePublished} {isDeadlocked} bind:reason={approvalReason.now} {approve} reject={startRejecting} {edit} {decide} /></aside>{/if}
+  {#if !isDone}<aside class="screen"><Decision {policy} conflicts={clashes} {isRead} {isBusy} {isDeadlocked} bind:reason={approvalReason.now} {approve} reject={startRejecting} {edit} {saved} {decide} /></aside>{/if}
 </div>
 {#if rejecting}<RejectDialog bind:reason={reason.now} only={rejecting.only?.title} isChange={adoptedOf(rejecting.seen) !== undefined || (rejecting.seen.terms?.standing ?? 'draft') !== 'draft'} {reject} close={() => (rejecting = undefined)} />{/if}

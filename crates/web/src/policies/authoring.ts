@@ -8,6 +8,6 @@ export { removeAmendment } from './removal';
 export { default as Editor } from './Editor.svelte';
 export { default as MeetingDialog } from './MeetingDialog.svelte';
 export { default as NewPolicy } from './NewPolicy.svelte';
-export { draftOf, pendingDraftOf } from './proposal';
+export { correctionOf, draftOf, pendingDraftOf } from './proposal';
 export { revisionsOf } from './revisions';
-export { correctionOf } from './sendBack';
+export { default as StayDialog } from './StayDialog.svelte';

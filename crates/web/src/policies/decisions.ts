@@ -1,26 +1,25 @@
 // Confirms and sends decisions on a policy. Each function returns whether its decision was made.
 
-import { change } from '../calendar/writes';
 import { conflictsOf } from '../conflicts/list.svelte';
 import { isOfVersions, isOutdated, summaryOf } from '../conflicts/summary';
 import { wholePolicy } from '../conflicts/unseen';
 import UnseenTerms from '../conflicts/UnseenTerms.svelte';
 import type { TakeOver } from '../lib/answers';
-import { confirmed, get, inTurn, post, withQuery } from '../lib/api';
+import { ask, confirmed, inTurn, withQuery } from '../lib/api';
 import { confirm } from '../lib/confirm.svelte';
 import { notices } from '../lib/notices.svelte';
-import { replacing } from '../lib/patch';
+import { difference } from '../lib/patch';
 import { warningsOf, writePolicy, type Warned } from '../lib/surprises';
-import type { Conflict, JsonObject, Policy } from '../lib/types';
+import type { Conflict, Policy } from '../lib/types';
 import { signer } from '../views/said';
-import { adoptedOf, contentOn } from './amendments';
+import { contentOn } from './amendments';
 import { differencesOfTerms } from './differences';
-import { isOwn, type Proposal } from './pending';
-import { attempt, ifMatch, isStale, pathOf, send } from './requests';
+import { changeAuthorsOf, type Proposal } from './pending';
+import { attempt, ifMatch, isStale, pathOf, savePolicy } from './requests';
 import { listOf } from './schedule';
 import { textOf } from './text';
 import { t } from './texts';
-import { verbOf, withdrawalsOf, type Withdrawal } from './withdrawal';
+import { verbOf, type Withdrawal } from './withdrawal';
 
 /** With its ETag, the proposal takes over other users' rejected edits. So it shows those first. */
 export async function propose(policy: Policy): Promise<boolean> {
@@ -63,34 +62,46 @@ export function reject(policy: Policy, only: Proposal | undefined, reason: strin
 export async function withdraw(policy: Policy, kind: Withdrawal): Promise<boolean> {
   const [{ title }, { button, done }, path] = [policy, t.withdrawal[kind], `${pathOf(policy)}/${verbOf(kind)}`];
   const text = kind === 'policy' ? t.policies.sure(title) : kind === 'request' ? t.authoring.retracts : t.rejection.cancels;
-  const warnings = await dryRun(path);
+  const warnings = await dryRun(policy, path);
   if (!warnings) return false;
   const answer = await confirm({ title, text, warnings, action: button, isDanger: true, hasReason: true });
   if (!answer) return false;
-  return attempt(async () => {
-    // The proposal may have been approved meanwhile.
-    if (!withdrawalsOf(await get<Policy>(pathOf(policy))).includes(kind)) throw new Error(t.policies.stale);
-    await send(withQuery(path, answer));
-  }, done(title));
+  return attempt(() => ask('POST', withQuery(path, answer), {}, ifMatch(policy)), done(title));
 }
 
-/** `action` is the button's label: an author withdraws a change, and any other editor discards it. */
-export async function discardChange(policy: Policy, action: string): Promise<boolean> {
-  const { uid, etag, content, title } = policy;
-  const patch = replacing(content, adoptedOf(policy)!.content) as JsonObject;
-  const authors = policy.changed_by ?? [];
-  const text = authors.every(isOwn) ? t.authoring.drops : t.authoring.dropsOthers(listOf([...new Set(authors.map(signer))]));
-  const answer = await confirm({ title, text, action, isDanger: true, hasReason: true });
+/** An author withdraws their own changes. Any other editor discards all of them. */
+export async function discardChanges(policy: Policy, whose: 'own' | 'all'): Promise<boolean> {
+  const all = whose === 'all';
+  const text = all ? t.authoring.dropsOthers(listOf([...new Set(changeAuthorsOf(policy).map(signer))])) : t.authoring.drops;
+  const answer = await confirm({ title: policy.title, text, action: all ? t.policies.drop : t.withdrawal.request.button, isDanger: true, hasReason: true });
   if (!answer) return false;
-  const discard = async () => notices.tell(t.policies.dropped, (await change(uid, { etag, event: content }, patch, answer.reason)).undo);
-  return inTurn(discard).then(() => true, (error: unknown) => (notices.fail(error), false));
+
+  try {
+    const { body: left } = await inTurn(() => writePolicy<Policy>('POST', `${pathOf(policy)}/discard`, { all, reason: answer.reason }, ifMatch(policy)));
+    notices.tell(left.changed ? t.sendBack.withdrawn : t.policies.dropped, () => proposeAgain(left, policy));
+    return true;
+  } catch (error) {
+    notices.fail(isStale(error) ? t.policies.stale : error);
+    return false;
+  }
+}
+
+/** Undoes a discard. False if the policy has changed since. */
+async function proposeAgain(left: Policy, before: Policy): Promise<boolean> {
+  try {
+    await savePolicy(left, { patch: difference(left.content, before.content), then: 'propose' });
+    return true;
+  } catch (error) {
+    if (isStale(error)) return false;
+    throw error;
+  }
 }
 
 /** The node's warnings. If the dry run fails, so would the decision: it then shows the error, and returns null. */
-async function dryRun(path: string): Promise<string[] | null> {
+async function dryRun(policy: Policy, path: string): Promise<string[] | null> {
   try {
     // The decision itself asks for a confirmation, so its dry run must not be refused.
-    return warningsOf(await post<Warned>(confirmed(`${path}?dry_run=true`)));
+    return warningsOf((await ask<Warned>('POST', confirmed(`${path}?dry_run=true`), {}, ifMatch(policy))).body);
   } catch (error) {
     notices.fail(isStale(error) ? t.policies.stale : error);
     return null;

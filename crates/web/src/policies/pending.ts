@@ -10,6 +10,7 @@ import { uniqueBy } from '../lib/unique';
 import { signer } from '../views/said';
 import { requestName } from './differences';
 import { listOf } from './schedule';
+import { isStayChange } from './stays';
 import { termName } from './text';
 
 /** Pending changes that are decided together. */
@@ -38,8 +39,17 @@ export const isOwn = ({ office, person }: Signature): boolean => office === logi
 /** A request for the approved version needs no decision. */
 const proposersOf = ({ state, changed, proposed }: Policy) => (state === 'approved' && !changed ? [] : proposed.flatMap(({ by }) => by));
 
+/** Whether both the user and their office have the role. Only the answer about a single policy says so. */
+export const isApprover = ({ rights }: Policy): boolean => rights !== undefined && !rights.missing_role;
+
+/** The authors of the pending changes. A user who has withdrawn their own beside a colleague's is none. */
+export function changeAuthorsOf({ changed_by = [], pending_changes = [] }: Policy): Signature[] {
+  const writers = pending_changes.flatMap(({ by }) => by.map(signer));
+  return writers.length > 0 ? changed_by.filter((by) => writers.includes(signer(by))) : changed_by;
+}
+
 /** The known authors and proposers of the open request. */
-export const authorsOf = (policy: Policy): Signature[] => [...(policy.changed_by ?? []), ...proposersOf(policy)];
+export const authorsOf = (policy: Policy): Signature[] => [...changeAuthorsOf(policy), ...proposersOf(policy)];
 
 export const awaitsDecision = (policy: Policy): boolean => policy.changed || policy.disputed || proposersOf(policy).length > 0;
 
@@ -50,7 +60,7 @@ export const mayApprove = (policy: Policy): boolean => Boolean(policy.may?.inclu
 export const mayPropose = (policy: Policy): boolean => Boolean(policy.may?.includes('propose')) && !isSettled(policy) && policy.proposed.length === 0;
 
 /** What awaits a decision, and from whom. `authors` leaves out those whose values a conflict hides. */
-export function describeRequest(policy: Policy, authors = policy.changed_by ?? []): string {
+export function describeRequest(policy: Policy, authors = changeAuthorsOf(policy)): string {
   const names = (all: Signature[]) => listOf([...new Set(all.map(signer))]) || t.needs.somebody;
   if (policy.disputed) return t.needs.disputed(policy.title);
   if (policy.changed) return t.review.changeBy(names(authors));
@@ -61,9 +71,16 @@ const dayOf = ({ name }: PendingChange) => (isDay(name.slice(0, 10)) ? name.slic
 const editsOf = ({ by }: PendingChange) => by.map(({ entry }) => entry).join();
 const signersOf = ({ by }: PendingChange) => by.map(signer).sort().join();
 
-/** One save stays whole, because it also changes later amendments. So does an amendment that its authors saved several times. */
+function belongTogether(a: PendingChange, b: PendingChange): boolean {
+  // One save stays whole, because it also changes later amendments.
+  if (editsOf(a) === editsOf(b)) return true;
+  if (signersOf(a) !== signersOf(b)) return false;
+  // Without its end, a stay would look open-ended, and the end alone changes nothing.
+  if (isStayChange(a.name) && isStayChange(b.name)) return true;
+  return dayOf(a) !== '' && dayOf(a) === dayOf(b);
+}
+
 export function proposalsOf(changes: PendingChange[] = []): Proposal[] {
-  const belongTogether = (a: PendingChange, b: PendingChange) => editsOf(a) === editsOf(b) || (dayOf(a) !== '' && dayOf(a) === dayOf(b) && signersOf(a) === signersOf(b));
   let groups: PendingChange[][] = [];
   for (const change of changes) {
     const related = groups.filter((group) => group.some((other) => belongTogether(change, other)));
@@ -101,8 +118,8 @@ export function obstacleOf(proposal: Proposal, all: Proposal[], conflicts: Confl
   return earlier.length > 0 ? t.review.decideFirst(listOf(earlier.map(({ title }) => title))) : describeBlocks(conflicts, proposal);
 }
 
-/** Whether an approver may approve a proposal by itself, once nothing must be decided before it. A first approval also covers the published terms. */
-export const mayApprovePart = ({ may = [] }: Policy, { by }: Proposal, wrotePublished: boolean): boolean => may.includes('approve') || (may.includes('reject') && !wrotePublished && !by.some(isOwn));
+/** Whether an approver may approve a proposal by itself, once nothing must be decided before it. */
+export const mayApprovePart = ({ rights }: Policy, { names }: Proposal): boolean => names.every((name) => rights?.approvable_changes.includes(name));
 
 /** Whether a reason is for an edit or a proposal, and not for a decision. A publisher's edit shares the time of its approval. */
 export const isForEditOrProposal = ({ decision, by: { time } }: Reason, { approved }: Policy): boolean =>
@@ -122,6 +139,14 @@ export function lastReview(history: HistoryEntry[]): { rejection: HistoryEntry; 
   // Another office's request is no revision of the refused one.
   const isRevised = history.slice(history.indexOf(rejection) + 1).some(({ decision, office }) => decision === undefined && office === refused?.office);
   return refused && isRevised ? { rejection, entry: refused.entry } : undefined;
+}
+
+/** The entries before and after the correction that came with a rejection. One save writes the edits, their proposal and the rejection. */
+export function correctionIn(history: HistoryEntry[], rejection: Signature): { from: string; to: string } | undefined {
+  const isOfSave = (entry: HistoryEntry) => entry.time === rejection.time && signer(entry) === signer(rejection);
+  const before = history[history.findIndex(isOfSave) - 1];
+  const proposal = history.filter((entry) => isOfSave(entry) && entry.decision === 'proposed').at(-1);
+  return before && proposal && { from: before.entry, to: proposal.entry };
 }
 
 /** Whether an entry is the edit that a rejection wrote. */

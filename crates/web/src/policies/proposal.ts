@@ -1,8 +1,6 @@
 // Saves the policy form as a draft, or as a change that awaits approval.
 
-import { change } from '../calendar/writes';
-import { get, segment, withQuery } from '../lib/api';
-import { writePolicy } from '../lib/surprises';
+import { get } from '../lib/api';
 import { t } from '../lib/texts';
 import type { CalendarEvent, JsonObject, Policy } from '../lib/types';
 import { adoptedOf, amendedDay, amendmentsOf, contentOn, isUnadopted } from './amendments';
@@ -10,7 +8,8 @@ import { datesOf } from './dates';
 import { nameOf } from './documents';
 import { changedFields, changes, datedChanges, formOf, isUndated, type Form } from './form';
 import { mergeForms, type Clash, type Side } from './merge';
-import { ifMatch, pathOf, update, type Written } from './requests';
+import { pathOf, savePolicy, type Edits } from './requests';
+import { sendBackWith } from './sendBack';
 
 export interface Draft {
   /** The terms that the form started from. */
@@ -27,12 +26,9 @@ export interface Draft {
   /** The day of the amendment that is being edited. Choosing another day moves it. */
   amendment?: string;
   reason?: string | undefined;
-  /** Whether an approver corrects a request, and rejects it with the same save. */
-  sendsBack?: boolean;
+  /** Present if an approver corrects a request, and rejects it with the same save: the revision that they reviewed. */
+  sendsBack?: string;
 }
-
-/** Sending back ends the deadlock that the correction causes. */
-const EXPECTED_IN_SEND_BACK = ['four_eyes'];
 
 /** Starts from the working copy's terms on that day, or today. A change to a policy that has not begun is a correction by default. */
 export function draftOf({ content, terms }: Policy, day?: string): Draft {
@@ -47,6 +43,12 @@ export function draftOf({ content, terms }: Policy, day?: string): Draft {
 export function pendingDraftOf(policy: Policy): Draft {
   const amendment = policy.changed && canAmend(policy) ? amendedDay((adoptedOf(policy) ?? policy).content, policy.content) : undefined;
   return amendment ? { ...draftOf(policy, amendment), isAmendment: true, amendment } : draftOf(policy);
+}
+
+/** Opens the request's terms. Unless the request is an amendment, the correction changes the same period. */
+export function correctionOf(policy: Policy): Draft {
+  const draft = pendingDraftOf(policy);
+  return { ...draft, isAmendment: draft.isAmendment ?? false, sendsBack: policy.revision ?? policy.etag };
 }
 
 /** An ordinary event can be approved too, but cannot be published or amended. */
@@ -66,9 +68,10 @@ export const firstDayOf = (draft: Draft): string => (amends(draft) ? draft.from 
 /** Merges the form into the latest version. If a clash has no choice, it saves nothing and returns all clashes. */
 export async function save(policy: Policy, draft: Draft, choices: Record<string, Side>, submits: boolean): Promise<Clash[]> {
   const latest = await get<Policy>(pathOf(policy));
-  if (isUnadopted(policy) !== isUnadopted(latest)) throw new Error(t.policies.stale);
+  const isReviewed = !draft.sendsBack || draft.sendsBack === (latest.revision ?? latest.etag);
+  if (!isReviewed || isUnadopted(policy) !== isUnadopted(latest)) throw new Error(t.policies.stale);
   const [from, isAmendment] = [canAmend(latest) ? firstDayOf(draft) : '', amends(draft)];
-  const { seen: { event }, form: theirs } = draftOf(latest, draft.amendment ?? from);
+  const { form: theirs } = draftOf(latest, draft.amendment ?? from);
   const base = { ...baseOf(draft) };
   // A new amendment's due date opens its own request, so it cannot clash with another period's.
   const isNew = isAmendment && !draft.amendment && !amendmentsOf(latest.content).some(([day]) => day === from);
@@ -76,38 +79,44 @@ export async function save(policy: Policy, draft: Draft, choices: Record<string,
   const { form, clashes } = await mergeForms(base, draft.form, theirs, choices);
   if (clashes.some(({ key }) => !choices[key])) return clashes;
 
-  const moved = draft.amendment && draft.amendment !== from ? move(latest.content, draft.amendment, from) : undefined;
-  const fields = changedFields(form, theirs);
-  // A save can take several requests, and only one of them has the reason.
-  let reason = draft.reason?.trim() || undefined;
-  const expected = draft.sendsBack ? EXPECTED_IN_SEND_BACK : undefined;
-  let [etag, patch] = [latest.etag, changes(form, theirs)];
-  if (Object.keys({ ...fields, ...patch, ...moved }).length === 0 && (!latest.changed || latest.proposed.length > 0) && clashes.length === 0 && !isUnadopted(latest)) throw new Error(t.authoring.unchanged);
-  if (canAmend(latest)) {
-    const review = { 'fasti:review': submits ? 'proposal' : undefined };
-    const removed = Object.entries(theirs.documents).find(([id]) => !(id in form.documents));
-    if (removed && isAmendment) throw new Error(t.authoring.undatedDocument(nameOf(removed[1])));
-    if (!isAmendment && from === theirs.first && amendmentsOf(latest.content).every(([day]) => day > from) && Object.keys(fields).length > 0) {
-      // A publication from the first day would be an amendment. Only a patch reaches the original terms.
-      const terms = { ...(patch['fasti:policy'] as JsonObject), documents: fields['fasti:documents'], replaces: fields['fasti:replaces'], ...review };
-      const { body } = await writePolicy<Written>('PATCH', withQuery(`/v1/events/${segment(latest.uid)}`, { reason }), { ...patch, 'fasti:policy': terms }, ifMatch(latest), expected);
-      if (submits) await update({ ...latest, etag: body.etag }, review, 'policy_update', undefined, expected);
-      return [];
-    }
-    if (moved || Object.keys(fields).length > 0) {
-      const dated = from && !Object.keys(fields).every(isUndated) ? { 'fasti:from': from } : {};
-      ({ etag } = await update(latest, { ...fields, ...review, ...dated, 'fasti:amendments': moved }, 'policy_update', reason, expected));
-      if (!patch.links) return [];
-      reason = undefined;
-    }
-    // A payload has no inline documents.
-    patch = patch.links ? { links: patch.links, 'fasti:policy': review } : {};
+  const edits = canAmend(latest) ? editsOf(latest, draft, form, theirs) : nonEmpty({ patch: changes(form, theirs) });
+  const reason = draft.reason?.trim() || undefined;
+  if (draft.sendsBack) {
+    await sendBackWith(latest, edits, reason);
+    return [];
   }
-  if (Object.keys(patch).length > 0) ({ etag } = (await change(latest.uid, { etag, event }, patch, submits ? undefined : reason)).seen);
-  else if (reason && !submits) throw new Error(t.authoring.unchanged);
-  // With an ETag, the proposal would take over other users' edits that this form has not marked.
-  if (submits) await writePolicy('POST', withQuery(`${pathOf(latest)}/propose`, { reason }), {}, latest.take_over ? {} : ifMatch({ etag }), expected);
+
+  if (Object.keys(edits).length === 0) {
+    const needsProposal = latest.changed && latest.proposed.length === 0;
+    if (!needsProposal && clashes.length === 0 && !isUnadopted(latest)) throw new Error(t.authoring.unchanged);
+    // Only an edit or a proposal can store a reason.
+    if (reason && !submits) throw new Error(t.authoring.unchanged);
+  }
+  await savePolicy(latest, { ...edits, then: submits ? 'propose' : undefined, reason });
   return [];
+}
+
+const nonEmpty = (edits: Edits): Edits => Object.fromEntries(Object.entries(edits).filter(([, fields]) => Object.keys(fields).length > 0));
+
+/** The edits that turn the latest version's form, `theirs`, into the merged one. */
+function editsOf(latest: Policy, draft: Draft, form: Form, theirs: Form): Edits {
+  const from = firstDayOf(draft);
+  const fields = changedFields(form, theirs);
+  const patch = changes(form, theirs);
+  const removed = Object.entries(theirs.documents).find(([id]) => !(id in form.documents));
+  if (removed && amends(draft)) throw new Error(t.authoring.undatedDocument(nameOf(removed[1])));
+
+  const correctsOriginal = !amends(draft) && from === theirs.first && amendmentsOf(latest.content).every(([day]) => day > from);
+  if (correctsOriginal && Object.keys(fields).length > 0) {
+    // A publication from the first day would be an amendment. Only a patch reaches the original terms.
+    const terms = { ...(patch['fasti:policy'] as JsonObject), documents: fields['fasti:documents'], replaces: fields['fasti:replaces'] };
+    return { patch: { ...patch, 'fasti:policy': terms } };
+  }
+
+  const dated = from && !Object.keys(fields).every(isUndated) ? { 'fasti:from': from } : {};
+  const moved = draft.amendment && draft.amendment !== from ? { 'fasti:amendments': move(latest.content, draft.amendment, from) } : {};
+  // A payload has no inline documents.
+  return nonEmpty({ terms: { ...fields, ...dated, ...moved }, patch: patch.links ? { links: patch.links } : {} });
 }
 
 /** The value of `fasti:amendments` that moves one to another day. Its text builds on its neighbors', so it cannot pass them. */

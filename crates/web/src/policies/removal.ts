@@ -4,7 +4,7 @@ import { confirm } from '../lib/confirm.svelte';
 import { t } from '../lib/texts';
 import { atWall } from '../lib/time';
 import type { Policy } from '../lib/types';
-import { attempt, update } from './requests';
+import { attempt, savePolicy } from './requests';
 
 /** After a confirmation, proposes to remove the amendment of a day. Returns whether it did. */
 export async function removeAmendment(policy: Policy, day: string): Promise<boolean> {
@@ -12,6 +12,6 @@ export async function removeAmendment(policy: Policy, day: string): Promise<bool
   const answer = await confirm({ title, text: t.authoring.removes, action: t.authoring.remove, isDanger: true, hasReason: true });
   if (!answer) return false;
 
-  const fields = { 'fasti:amendments': { [day]: null }, 'fasti:review': 'proposal' };
-  return attempt(() => update(policy, fields, 'policy_update', answer.reason), t.policies.proposed(policy.title));
+  const terms = { 'fasti:amendments': { [day]: null } };
+  return attempt(() => savePolicy(policy, { terms, then: 'propose', reason: answer.reason }), t.policies.proposed(policy.title));
 }

@@ -7,15 +7,17 @@ import { datesOf } from './dates';
 import { formOf } from './form';
 import { mergeForms } from './merge';
 import { draftOf, type Draft } from './proposal';
+import { staysIn, suspendedOn, type Stay } from './stays';
 
 export interface Revision {
   /** The amendment's day. Empty for the original terms. */
   day: string;
-  /** Absent if the change removed the amendment. */
+  /** Absent if the change removed the amendment, or is a stay. */
   draft?: Draft;
+  stay?: Stay;
 }
 
-/** One draft for each period with changes of its own that the working copy lacks. */
+/** One draft for each period with changes of its own that the working copy lacks, and each such stay. */
 export async function revisionsOf(policy: Policy, declined: CalendarEvent): Promise<Revision[]> {
   const adopted = (adoptedOf(policy) ?? policy).content;
   const { start } = datesOf(adopted);
@@ -36,5 +38,6 @@ export async function revisionsOf(policy: Policy, declined: CalendarEvent): Prom
     const edits = clashes.length > 0 ? { base, form: wanted } : { form };
     return { day, draft: { ...draft, ...edits, isAmendment: day !== '' && !daysOf(policy.content).includes(day) } };
   });
-  return (await Promise.all(revisions)).flat();
+  const stays = staysIn(adopted, declined).filter(({ from, suspended }) => !isSame(suspendedOn(policy.content, from), suspended));
+  return [...(await Promise.all(revisions)).flat(), ...stays.map((stay) => ({ day: stay.from, stay }))];
 }
