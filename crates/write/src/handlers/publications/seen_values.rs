@@ -13,7 +13,7 @@ use fasti_events::event::{Leaf, LeafExt as _, unflatten};
 use fasti_policy::fields::FROM;
 use fasti_policy::term_edits::Edited;
 use fasti_policy::write_back::{History as _, record_of};
-use fasti_policy::{self as policy, PolicyEvent, amendments, paths};
+use fasti_policy::{self as policy, PolicyEvent, amendments, marks, paths};
 use fasti_replication::log::graph::Index;
 use fasti_replication::statement::annotation::Annotation;
 use fasti_state::calendars::documents::edit_of;
@@ -50,14 +50,18 @@ pub(super) fn stated(
     let mut all = Vec::new();
     for path in &edited.paths {
         let (_, field) = paths::split(path);
-        let in_base = edited.base.get(path).map_or(Value::Null, Leaf::to_json);
-        let stored = Leaf::of(&in_base).and_then(|leaf| history.stored_form(field, &leaf));
-        all.push((paths::target(path, from), stored.unwrap_or(in_base)));
 
-        // An edit that replaces the object `limits` has also seen its members, such as `limits/meals`.
+        // An edit that replaces the object `limits` has seen its members, such as `limits/meals`, and not its absence.
         let prefix = format!("{path}/");
-        for (member, leaf) in edited.base.iter().filter(|(name, _)| name.starts_with(&prefix)) {
-            all.push((paths::target(member, from), leaf.to_json()));
+        let members: Vec<&String> = marks::under(&edited.base, &prefix).collect();
+        for member in &members {
+            all.push((paths::target(member, from), edited.base[*member].to_json()));
+        }
+
+        if members.is_empty() {
+            let in_base = edited.base.get(path).map_or(Value::Null, Leaf::to_json);
+            let stored = Leaf::of(&in_base).and_then(|leaf| history.stored_form(field, &leaf));
+            all.push((paths::target(path, from), stored.unwrap_or(in_base)));
         }
     }
     all
