@@ -282,7 +282,8 @@ fn a_value_in_another_form_clashes_with_a_colleagues_clear() {
 fn a_first_day_without_an_end_clashes_with_a_colleagues_earlier_last_day() {
     let drafted = json!(["2080-01-01", null]);
     let published = json!(["2020-04-01", "2070-01-31"]);
-    for (age, shown, other) in [(3, &published, "2080-01-01"), (1, &drafted, "2070-01-31")] {
+    let cases = [(3, &published, &drafted, "2080-01-01"), (1, &drafted, &published, "2070-01-31")];
+    for (age, shown, other, losing_day) in cases {
         let node = TestNode::start_yesterday();
         let office = User::office(&node);
         office.publish("A", json!({ "start_date": "2020-04-01" }));
@@ -295,7 +296,16 @@ fn a_first_day_without_an_end_clashes_with_a_colleagues_earlier_last_day() {
 
         let now = terms(&office, "");
         assert_eq!(json!([now["start_date"], now["end_date"]]), *shown);
-        assert!(on_offer(&office).contains(other), "{}", on_offer(&office));
+
+        let conflict = office.get("/v1/conflicts")["conflicts"][0].take();
+        let resolve = format!("POST /v1/conflicts/{}/resolve", conflict["id"].as_str().unwrap());
+        let mut keeps = conflict["choices"].as_array().unwrap().iter().map(|one| &one["keep"]);
+        let keep = keeps.find(|keep| keep.to_string().contains(losing_day)).unwrap();
+        office.ok(&resolve, json!({ "keep": keep }));
+
+        let chosen = terms(&office, "");
+        assert_eq!(json!([chosen["start_date"], chosen["end_date"]]), *other);
+        assert_eq!(on_offer(&office), "[]");
     }
 }
 

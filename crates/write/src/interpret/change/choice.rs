@@ -9,10 +9,13 @@ use fasti_events::overrides;
 use fasti_events::participant::PARTICIPANTS;
 use fasti_events::policy_terms::Policy;
 use fasti_events::time_fields::{self, EXCLUDED, FIRST_DAY, LAST_DAY};
-use fasti_policy::{amendments, marks, selection, text};
+use fasti_policy::{amendments, marks, parse_day, selection, text};
+use fasti_replication::log::graph::Index;
 use fasti_state::State;
 use fasti_state::rules::adoption::Scope;
 use fasti_state::rules::conflicts::{nested, outdated, sides};
+use fasti_state::rules::history;
+use fasti_state::rules::record::PolicyRecord;
 use jiff::civil::Date;
 use serde_json::Value;
 
@@ -127,6 +130,7 @@ fn in_field(
 
     let mut edits = event::merge_patch(fields, &patch_for(path, value))?;
     if [FIRST_DAY, LAST_DAY].contains(&path) {
+        restore_crossed_day(state, target, path, &mut edits);
         edits = target.complete(edits)?;
     }
     edits.entry(path.to_owned()).or_insert_with(|| fields.get(path).cloned());
@@ -142,6 +146,39 @@ fn in_field(
         text::fit(fields, &mut edits, state.log.capacity().bytes);
     }
     Ok(edits)
+}
+
+/// If an offered day crosses the policy's other day, adds the other day that its author had.
+///
+/// Denver ends a policy in June, and a draft that lacks this moves its start to September. Choosing June also restores the start.
+fn restore_crossed_day(
+    state: State<'_>,
+    target: &EditTarget<'_>,
+    path: &str,
+    edits: &mut FieldEdits,
+) {
+    let after = event::edited(target.fields().clone(), edits);
+    let day = |path: &str| parse_day(after.get(path)?.as_str()?);
+    let is_crossed = day(FIRST_DAY).zip(day(LAST_DAY)).is_some_and(|(first, last)| last < first);
+    if !is_crossed {
+        return;
+    }
+
+    let record = PolicyRecord::now(state, target.uid());
+    let mut offered = sides::of(record.scope, target.uid(), path).into_iter();
+    let Some((chosen, _)) = offered.find(|(_, leaf)| leaf.as_ref() == after.get(path)) else {
+        return;
+    };
+
+    // Choosing a published day must not publish a proposal that preceded it.
+    let is_proposal = record.lifecycle.holds_back(chosen);
+    let is_of_side = |at: Index| {
+        let counts = is_proposal || !record.lifecycle.holds_back(at);
+        counts && state.log.graph().is_ancestor(at, &[chosen])
+    };
+    let Some(side) = history::fields_at(state, target.uid(), is_of_side) else { return };
+    let other = if path == FIRST_DAY { LAST_DAY } else { FIRST_DAY };
+    edits.insert(other.to_owned(), side.get(other).cloned());
 }
 
 /// Refuses a value for a guest who was removed. The conflict in a guest's field stays open if an editor who could not see it

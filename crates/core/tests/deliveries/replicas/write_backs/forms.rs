@@ -73,6 +73,9 @@ fn a_first_day_without_an_end_clashes_with_an_unseen_earlier_last_day() {
     network.write_back(&delivery, json!({ "start_date": "2080-01-01" }));
 
     assert_eq!(network.stored()["start_date"], "2080-01-01");
-    let disputed = network.disputed().to_string();
-    assert!(disputed.contains("2070-01-31"), "{disputed}");
+
+    network.keep(json!("2070-01-31"));
+    let stored = network.stored();
+    assert_eq!(stored["start_date"], json!(delivery.payload)["start_date"]);
+    assert_eq!(stored["end_date"], "2070-01-31");
 }
