@@ -25,6 +25,12 @@ impl Unadopted {
         self.0.extend(own.map(|marker| (marker, policy)));
     }
 
+    /// A value that needs no approval is public even if it loses, because the document shows a conflict's other values.
+    pub(crate) fn publish(&mut self, value: &Value) {
+        let public = markers(value.to_string().as_bytes());
+        self.0.retain(|marker, _| !public.contains(marker));
+    }
+
     /// Call it whenever a policy may have changed, because a later write can hide that a text was adopted.
     pub(crate) fn update(&mut self, world: &mut World) {
         for policy in BTreeSet::from_iter(self.0.values().copied()) {

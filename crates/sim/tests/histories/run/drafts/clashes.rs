@@ -95,7 +95,12 @@ impl Run {
         self.findings.compare(STATUS, &response.text(), 200, response.status);
 
         let outcomes = items(&response.json["outcomes"]);
-        self.has_needed_approval |= outcomes.iter().any(|outcome| outcome["pending"] == true);
+        let is_pending = outcomes.iter().any(|outcome| outcome["pending"] == true);
+        self.has_needed_approval |= is_pending;
+        if !is_pending {
+            self.unadopted.publish(&clash.drafted);
+        }
+
         self.record(response);
         if let Some(Some((_, notes))) = self.responses.last_mut() {
             *notes += &format!(" {ANSWERED} {:?}", clash.timing);
