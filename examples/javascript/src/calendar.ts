@@ -192,7 +192,7 @@ export class Calendar extends Observable {
       if (!mayHaveErasedText && draft.moveToCopy(copy)) continue;
 
       stranded.push(draft);
-      const record = draft.reduceToValues();
+      const record = draft.reduceToValues(copy);
       if (record) this.#addReplacedDraft(record);
     }
     copy.store(this.#store);

@@ -9,7 +9,7 @@ import { changeLog, deleteDraft, newRecord, saveRecord, timeOf, withPaths, withT
 import type { OpenRecord, Path, ReplacedRecord, Submission } from './draft-record.js';
 import { editable } from './editing.js';
 import { FastiError } from './error.js';
-import { entriesOf, originOf } from './history.js';
+import { entriesOf, headsWithEntries, originOf } from './history.js';
 import type { Edit, EditableDocument, Policies } from './model.js';
 import { apply, baseInCopy, baseWithout, hasPlace, hasValue, type TimedEdit } from './moving.js';
 import { Observable } from './observable.js';
@@ -192,15 +192,14 @@ export class Draft extends Observable {
     const isAllSent = wasAnswered && edits.length === 0;
     if (isAllSent || !edits.every((edit) => hasPlace(copy.policies, edit))) return false;
 
-    const base = baseInCopy(copy, { edits, entries: entriesOf(this.#doc), wasAnswered });
-    if (this.#undoesLostChange(copy, base, edits)) return false;
+    if (this.#undoesLostChange(copy, edits)) return false;
 
-    this.#moveTo(copy, base);
+    this.#moveTo(copy, baseInCopy(copy, { edits, entries: entriesOf(this.#doc), wasAnswered }));
     return true;
   }
 
   /** @internal Stores only the unsent values, and returns their record if there are any. The caller then ends the draft. */
-  reduceToValues(): ReplacedRecord | undefined {
+  reduceToValues(fresh: Copy): ReplacedRecord | undefined {
     const { name, created, submission, wasAnswered } = this.#record;
     const edits = this.#timedEdits(this.#unsentPaths);
     if (edits.length === 0) {
@@ -209,7 +208,8 @@ export class Draft extends Observable {
     }
 
     const entries = entriesOf(this.#doc);
-    const record: ReplacedRecord = { kind: 'replaced', name, created, edits, reason: submission?.reason, entries, wasAnswered };
+    const undoesLostChange = this.#undoesLostChange(fresh, edits);
+    const record: ReplacedRecord = { kind: 'replaced', name, created, edits, reason: submission?.reason, entries, wasAnswered, undoesLostChange };
     saveRecord(this.#host.store, record);
     changeLog(this.#host.store, name).clear();
     return record;
@@ -299,13 +299,14 @@ export class Draft extends Observable {
   }
 
   /**
-   * Whether a value would be no edit on a new base. For example, an office loses a limit's change from 1 to 2, and Ann sets it back to 1.
+   * Whether a value would be no edit in a fresh copy. For example, an office loses a limit's change from 1 to 2, and Ann sets it back to 1.
    * If another office still has that change, her edit must not have vanished when it returns. A replaced document's changes never do.
    */
-  #undoesLostChange(copy: Copy, base: Automerge.Heads, edits: Edit[]): boolean {
+  #undoesLostChange(copy: Copy, edits: Edit[]): boolean {
     if (copy.url !== this.#record.document) return false;
     const cloned = Automerge.view(this.#doc, this.#record.base).policies;
-    const fresh = Automerge.view(copy.readOnly, base).policies;
+    const kept = headsWithEntries(copy.readOnly, new Set(entriesOf(this.#doc)));
+    const fresh = Automerge.view(copy.readOnly, kept).policies;
     return edits.some((edit) => hasValue(fresh, edit) && !hasValue(cloned, edit));
   }
 

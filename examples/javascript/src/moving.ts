@@ -18,6 +18,8 @@ export interface Unsent {
   entries: string[];
   /** Whether an office has answered an earlier submit of the draft. */
   wasAnswered: boolean;
+  /** Whether a value takes back a change that the offices have lost. */
+  undoesLostChange?: boolean;
 }
 
 /**
@@ -25,15 +27,16 @@ export interface Unsent {
  * section offline, while Bob corrects its last one. On the current version, her text would undo his correction. On her own, the office
  * merges the two.
  */
-export function baseInCopy(copy: Copy, { edits, entries, wasAnswered }: Unsent): Heads {
+export function baseInCopy(copy: Copy, { edits, entries, wasAnswered, undoesLostChange }: Unsent): Heads {
   const original = headsWithEntries(copy.readOnly, new Set(entries));
   if (equals(original, copy.heads)) return copy.heads;
   const { policies } = view(copy.readOnly, original);
 
   // An erasure can have removed that version of the policy.
   const isMissing = edits.some((edit) => !hasPlace(policies, edit));
-  // A value that undoes the draft's own earlier submit would be no change there.
-  const hasUndo = wasAnswered && edits.some((edit) => hasValue(policies, edit));
+  // A value that undoes the draft's own earlier submit, or a lost change, would be no change there.
+  const mayUndo = wasAnswered || undoesLostChange;
+  const hasUndo = mayUndo && edits.some((edit) => hasValue(policies, edit));
   return isMissing || hasUndo ? copy.heads : original;
 }
 
