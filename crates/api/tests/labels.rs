@@ -1,6 +1,7 @@
 //! Typed members stand beside each label and sentence that a program would otherwise have to read.
 
 use fasti_test_node::TestNode;
+use jiff::{ToSpan as _, Zoned};
 use serde_json::{Value, json};
 
 use crate::common::user::User;
@@ -63,21 +64,26 @@ fn a_rooms_label_has_its_days() {
     let node = TestNode::start();
     let office = User::office(&node);
     office.ok("POST /v1/resources", json!({ "name": "Hall" }));
+    // A series is booked only for the near future.
+    let first = Zoned::now().date() + 30.days();
     let daily = |title: &str, hour: u8, count: u8| {
         json!({
-            "title": title, "start": format!("2090-04-03T{hour}:00:00"), "timeZone": "Etc/UTC", "duration": "PT1H",
+            "title": title, "start": format!("{first}T{hour}:00:00"), "timeZone": "Etc/UTC", "duration": "PT1H",
             "recurrenceRules": [{ "frequency": "daily", "count": count }],
         })
     };
     for (title, hour, held, wanted) in [("All", 10, 2, 2), ("Two", 12, 2, 6), ("Five", 14, 5, 6)] {
-        let first = json!({ "resource": "Hall", "event": daily("First", hour, held) });
-        office.ok("POST /v1/bookings", first);
+        let holder = json!({ "resource": "Hall", "event": daily("First", hour, held) });
+        office.ok("POST /v1/bookings", holder);
         let second = json!({ "resource": "Hall", "event": daily(title, hour, wanted) });
         office.ok("POST /v1/bookings?confirm=true", second);
     }
 
-    let agenda = without_labels(&office, AGENDA);
-    let days = ["2090-04-03", "2090-04-04", "2090-04-05"];
+    let agenda = without_labels(
+        &office,
+        &format!("/v1/events?expand=true&from={first}&to={first}&zone=UTC"),
+    );
+    let days = [0, 1, 2].map(|later: i32| (first + later.days()).to_string());
     for (title, days, more) in
         [("All", &days[..0], false), ("Two", &days[..2], false), ("Five", &days[..], true)]
     {

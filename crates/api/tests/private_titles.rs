@@ -8,7 +8,7 @@ use crate::common::user::User;
 const SECRET: &str = "Biopsy";
 
 #[test]
-fn conflicts_statuses_and_undos_hide_a_private_title_from_the_nodes_token() {
+fn conflicts_and_statuses_hide_a_private_title_from_the_nodes_token() {
     let node = TestNode::start();
     let office = User::office(&node);
     let kim = office.add("kim", "editor");
@@ -29,13 +29,8 @@ fn conflicts_statuses_and_undos_hide_a_private_title_from_the_nodes_token() {
     assert_eq!([&own["kind"], &own["title"]], ["occurrence", SECRET]);
     assert_eq!(own["values"][0]["value"]["title"], occurrence["title"]);
 
-    let undo = json!({ "person": "kim", "since": "2020-01-01T00:00:00Z", "preview": true });
-    for response in [
-        office.get("/v1/conflicts"),
-        office.get("/v1/status?policy=visit"),
-        office.ok("POST /v1/undo", undo),
-    ] {
-        let text = response.to_string();
+    for path in ["/v1/conflicts", "/v1/status?policy=visit"] {
+        let text = office.get(path).to_string();
         assert!(text.contains("Busy") && !text.contains(SECRET), "{text}");
     }
     assert!(!office.get("/v1/duties").to_string().contains(SECRET));

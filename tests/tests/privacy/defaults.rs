@@ -92,6 +92,8 @@ fn no_default_output_has_a_marked_secret() {
     });
 
     let ann = add_user(denver, "ann");
+    // A namesake, so that both offices answer the same requests.
+    add_user(boston, "ann");
     write_private_events(denver, &ann, cluster.root());
     book_privately(denver, &ann);
     write_unadopted_terms(denver);
