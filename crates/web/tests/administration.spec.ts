@@ -328,7 +328,8 @@ test('removing an office first shows what it affects, and that office says that 
   await expect.poll(async () => (await denver.get('/v1/status')).not_admitted, { timeout: 60_000 }).not.toBeNull();
   for (const view of ['offices', 'network']) {
     await denver.go(view);
-    await expect(denver.page.getByRole('main')).toContainText('This office was removed from the network');
+    await expect(denver.page.getByText('This office was removed from the network')).toBeVisible();
+    await expect(denver.page.getByRole('main')).toContainText('To return to the network');
     await expect(denver.page.locator('body')).not.toContainText(/All offices are online|will sync later|In sync|Up to date/);
   }
   await look(denver.page, 'removed-office', true);

@@ -173,7 +173,7 @@ test('a policy names a late integration until everything is resent', async () =>
   }
 });
 
-test('an integration is up to date only when the node says so, at both offices', async () => {
+test('an integration is up to date only when the node says so, at both offices', { tag: '@slow' }, async () => {
   const { page } = denver;
   await denver.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'EARLY', title: 'Early', start_date: '2090-01-01' } });
   for (const { name } of (await denver.get('/v1/subscriptions')).subscriptions) await denver.api.delete(`/v1/subscriptions/${name}`);
@@ -193,6 +193,7 @@ test('an integration is up to date only when the node says so, at both offices',
   await expect(card).toContainText('Missing policies');
   await expect(card).not.toContainText('Up to date');
   await look(page, 'integration-missing', true);
+  await expect(card.getByRole('link', { name: 'EARLY' })).toBeVisible();
   const { systems } = await denver.get('/v1/systems');
   for (const { policy } of systems[0].missing_policies) await denver.button(`Resend: ${policy}`).click();
   await expect(card).toContainText('Up to date');
@@ -274,7 +275,7 @@ test('a disabled user sees nothing more, in any tab, and the browser keeps no an
   }
 });
 
-test('a used sign-in link says so', async () => {
+test('a used sign-in link says so', { tag: '@slow' }, async () => {
   const { path } = await core.post('/v1/session/link', {});
   await core.api.post('/v1/session', { data: { code: path.split('/').at(-1) } });
   await core.page.goto(path as string);

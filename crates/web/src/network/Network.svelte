@@ -77,7 +77,7 @@
     <p class="note">{t.problems.unreachable}</p>
   {:else if status?.not_admitted}
     <!-- The others are out of reach, so their last states would mislead. -->
-    <p class="problem">{t.sync.notAdmitted} {words.askAdmin}</p>
+    <p class="note">{t.network.toReturn}</p>
   {:else if status}
     <div class="layout">
       <section class={['card map', { watching: reach }]} aria-label={words.map}>

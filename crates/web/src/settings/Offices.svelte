@@ -59,7 +59,7 @@
 {#if isInviting}<section class="card" aria-label={t.network.invite}><Invite bind:this={invite} /></section>{/if}
 {#if status.problem}<p class="problem" role="alert">{status.problem}</p>{/if}
 {#if status.value?.not_admitted}
-  <p class="problem">{t.sync.notAdmitted}</p>
+  <p class="note">{t.network.toReturn}</p>
 {:else if status.value}
   {const now = $derived(status.value)}
   <dl class="facts">

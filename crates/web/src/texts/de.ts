@@ -515,6 +515,7 @@ const de: Texts = {
   },
   network: {
     affected: (policies, signOffs, rooms) => `Betroffene Regelungen: ${policies}. Bescheinigungen: ${signOffs}. Räume: ${rooms}.`,
+    toReturn: 'Für die Rückkehr ins Netzwerk braucht dieses Amt eine neue Einladung oder einen neuen Schlüssel von einem Admin-Amt.',
     losesChanges: 'Es ist offline; nicht übertragene Änderungen gehen verloren.',
     invite: 'Amt einladen',
     ticket: 'Jedes Amt betreibt Fasti auf einem eigenen Server. Mit einem Einladungscode tritt ein Amt bei.',

@@ -482,6 +482,7 @@ const en = {
   },
   network: {
     affected: (policies: string, signOffs: number, rooms: string) => `Policies affected: ${policies}. Sign-offs: ${signOffs}. Rooms: ${rooms}.`,
+    toReturn: 'To return to the network, this office needs a new invitation or key from an admin office.',
     losesChanges: 'It is offline, so its unsynced changes will be lost.',
     invite: 'Invite an office',
     ticket: 'Each office runs Fasti on its own server. An invite code lets one office join.',

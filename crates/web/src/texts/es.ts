@@ -515,6 +515,7 @@ const es: Texts = {
   },
   network: {
     affected: (policies, signOffs, rooms) => `Normas afectadas: ${policies}. Certificaciones: ${signOffs}. Salas: ${rooms}.`,
+    toReturn: 'Para volver a la red, esta oficina necesita una nueva invitación o clave de una oficina administradora.',
     losesChanges: 'Está sin conexión: sus cambios no sincronizados se perderán.',
     invite: 'Invitar a una oficina',
     ticket: 'Cada oficina ejecuta Fasti en su propio servidor. Un código de invitación permite unirse a una oficina.',

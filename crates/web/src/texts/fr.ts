@@ -515,6 +515,7 @@ const fr: Texts = {
   },
   network: {
     affected: (policies, signOffs, rooms) => `Règles concernées : ${policies}. Attestations : ${signOffs}. Salles : ${rooms}.`,
+    toReturn: 'Pour revenir dans le réseau, ce bureau a besoin d’une nouvelle invitation ou clé d’un bureau administrateur.',
     losesChanges: 'Il est hors ligne : ses modifications non synchronisées seront perdues.',
     invite: 'Inviter un bureau',
     ticket: 'Chaque bureau exécute Fasti sur son propre serveur. Un code d’invitation permet à un bureau de rejoindre le réseau.',
