@@ -2,8 +2,13 @@
 
 mod generated;
 
+use std::sync::LazyLock;
+
+use fasti_calendar::Zone;
 use fasti_model::command::Status;
 use fasti_test_node::TestNode;
+use jiff::civil::Date;
+use jiff::{Timestamp, ToSpan as _};
 use serde_json::{Value, json};
 
 use crate::common::Got;
@@ -18,6 +23,20 @@ fn weekly() -> Value {
         "title": "Talk", "start": START, "duration": "PT1H", "timeZone": "UTC",
         "recurrenceRules": [{ "frequency": "weekly", "until": "2090-01-27T23:59:59" }],
     })
+}
+
+/// A local time some days from the day on which the tests began.
+fn in_days(days: i64, time: &str) -> String {
+    static TODAY: LazyLock<Date> = LazyLock::new(|| Zone::utc().to_local(Timestamp::now()).date());
+    format!("{}T{time}:00", *TODAY + days.days())
+}
+
+/// Four weekly meetings that are near enough to be booked.
+fn upcoming() -> Value {
+    let mut event = weekly();
+    event["start"] = json!(in_days(1, "10:00"));
+    event["recurrenceRules"] = json!([{ "frequency": "weekly", "count": 4 }]);
+    event
 }
 
 fn with_guest(mut event: Value, address: &str) -> Value {
@@ -197,18 +216,19 @@ fn responses_and_reminders_survive_a_split_and_return_with_an_undo() {
 fn rooms_change_with_their_occurrences_and_return_with_an_undo() {
     let node = TestNode::start();
     let user = User::office(&node);
+    let third = in_days(15, "10:00");
     for name in ["Gym", "Lawn", "Hall"] {
         user.ok("POST /v1/resources", json!({ "name": name }));
     }
-    user.ok("POST /v1/bookings", json!({ "resource": "Gym", "uid": "talk", "event": weekly() }));
-    let to = |room: &str, scope: &str| json!({ "recurrence_id": THIRD, "scope": scope, "release": "Gym", "book": room });
-    let delete = |scope: &str| json!({ "recurrence_id": THIRD, "scope": scope, "delete": true });
+    user.ok("POST /v1/bookings", json!({ "resource": "Gym", "uid": "talk", "event": upcoming() }));
+    let to = |room: &str, scope: &str| json!({ "recurrence_id": third, "scope": scope, "release": "Gym", "book": room });
+    let delete = |scope: &str| json!({ "recurrence_id": third, "scope": scope, "delete": true });
 
     for (request, expected) in [
         (to("Lawn", "one"), "Gym Gym Lawn Gym"),
         (to("Lawn", "following"), "Gym Gym Lawn Lawn"),
         (to("Lawn", "all"), "Lawn Lawn Lawn Lawn"),
-        (from(THIRD, "following", json!({ "start": "2090-01-20T10:30:00" })), "Gym Gym Gym Gym"),
+        (from(&third, "following", json!({ "start": in_days(15, "10:30") })), "Gym Gym Gym Gym"),
         (delete("one"), "Gym Gym Gym"),
         (delete("following"), "Gym Gym"),
         (delete("all"), ""),
@@ -223,27 +243,37 @@ fn rooms_change_with_their_occurrences_and_return_with_an_undo() {
     edit(
         &user,
         "talk",
-        json!({ "recurrence_id": START, "scope": "all", "release": "Gym", "book": "Hall" }),
+        json!({ "recurrence_id": in_days(1, "10:00"), "scope": "all", "release": "Gym", "book": "Hall" }),
     );
     assert_eq!(rooms(&user), "Hall Hall Hall Hall");
+
+    // A room that a colleague has released since stays free.
+    let renamed = edit(&user, "talk", json!({ "patch": { "title": "Walk" } }));
+    user.ok("DELETE /v1/bookings/talk?resource=Hall", Value::Null);
+    assert_eq!(undo(&user, &renamed).status, 200);
+    assert_eq!(rooms(&user), "Hall Hall");
 }
 
 #[test]
 fn a_refused_edit_writes_nothing_and_a_retry_writes_once() {
     let node = TestNode::start();
     let user = User::office(&node);
+    let third = in_days(15, "10:00");
     for name in ["Gym", "Lawn"] {
         user.ok("POST /v1/resources", json!({ "name": name }));
     }
-    user.ok("POST /v1/bookings", json!({ "resource": "Gym", "uid": "talk", "event": weekly() }));
-    user.ok("POST /v1/bookings", json!({ "resource": "Lawn", "uid": "rival", "event": weekly() }));
+    user.ok("POST /v1/bookings", json!({ "resource": "Gym", "uid": "talk", "event": upcoming() }));
+    user.ok(
+        "POST /v1/bookings",
+        json!({ "resource": "Lawn", "uid": "rival", "event": upcoming() }),
+    );
     let etag = || user.send("GET /v1/events/talk", Value::Null).header("etag").to_owned();
     let stale = etag();
     user.ok("PATCH /v1/events/talk", json!({ "description": "A colleague's" }));
     let current = etag();
 
     let send = |etag: &str, more: Value| {
-        let mut body = from(THIRD, "following", json!({ "title": "Walk" }));
+        let mut body = from(&third, "following", json!({ "title": "Walk" }));
         body.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
         let headers =
             [("content-type", "application/json"), ("if-match", etag), ("idempotency-key", "once")];
@@ -255,7 +285,7 @@ fn a_refused_edit_writes_nothing_and_a_retry_writes_once() {
     assert_eq!(send(&current, json!({ "release": "Lawn" })).status, 412);
     assert_eq!(send(&current, json!({ "book": "Lawn" })).status, 412);
     assert_eq!(send(&current, json!({ "release": "Gym", "book": "Lawn" })).status, 409);
-    assert_eq!(send(&current, json!({ "recurrence_id": "2090-01-21T10:00:00" })).status, 422);
+    assert_eq!(send(&current, json!({ "recurrence_id": in_days(16, "10:00") })).status, 422);
     assert_eq!(entries(), before);
 
     let edited = send(&current, json!({})).json();

@@ -2,7 +2,9 @@
 //!
 //! The list knows nothing of rules, overrides or parts. Each meeting has its usual values, and those that a user gave it alone.
 
-use fasti_base::error::{Condition, Object};
+use std::ops::Range;
+
+use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::time::Rng;
 use fasti_calendar::Zone;
 use fasti_model::command::{AgendaQuery, EditEvent, EditScope, Put, UndoEdit, Version};
@@ -147,12 +149,7 @@ impl Series {
     fn with(&self, index: usize, scope: EditScope, form: &Form) -> Vec<Meeting> {
         let chosen = &self.meetings[index];
         let mut meetings = self.meetings.clone();
-        let covered = match scope {
-            EditScope::One => 0..0,
-            EditScope::Following => index..meetings.len(),
-            EditScope::All => 0..meetings.len(),
-        };
-        for meeting in &mut meetings[covered] {
+        for meeting in &mut meetings[self.covered(index, scope)] {
             if let Some(start) = form.start {
                 self.move_along(meeting, chosen, start);
             }
@@ -171,6 +168,26 @@ impl Series {
             own.title.clone_from(title);
         }
         meetings
+    }
+
+    /// Whether a weekly series' meetings move to a weekday on which it already meets. A rule names each weekday only once.
+    fn joins_weekdays(&self, index: usize, scope: EditScope, form: &Form) -> bool {
+        let chosen = &self.meetings[index];
+        let Some(start) = form.start else { return false };
+        if self.is_daily || start.date() == chosen.start.date() {
+            return false;
+        }
+        let covered = &self.meetings[self.covered(index, scope)];
+        covered.iter().any(|meeting| meeting.usual_start.weekday() == start.weekday())
+    }
+
+    /// The meetings whose usual values an edit changes.
+    fn covered(&self, index: usize, scope: EditScope) -> Range<usize> {
+        match scope {
+            EditScope::One => 0..0,
+            EditScope::Following => index..self.meetings.len(),
+            EditScope::All => 0..self.meetings.len(),
+        }
     }
 
     /// A new time is for all meetings, and a new day for those on the chosen one's usual weekday.
@@ -288,7 +305,14 @@ fn run(seed: u64) -> usize {
             new_uid: format!("part-{step}"),
             condition: Condition::Always,
         };
-        let edited = node.ask(request).unwrap_or_else(|error| panic!("{error}: {trail:#?}"));
+        let may_be_refused =
+            form.as_ref().is_some_and(|form| series.joins_weekdays(index, scope, form));
+        let edited = match node.ask(request) {
+            Ok(edited) => edited,
+            // The next comparison shows that nothing has changed.
+            Err(CommandError::Invalid { .. }) if may_be_refused => continue,
+            Err(error) => panic!("{error}: {trail:#?}"),
+        };
         let earlier = std::mem::replace(&mut series.meetings, meetings);
         edits += 1;
         if form.is_some() {

@@ -44,10 +44,11 @@ pub fn undo(tx: &mut Transaction<'_>, id: &str) -> Result<EditedEvent, CommandEr
         edit.events.iter().partition(|changed| changed.before.fields.is_empty());
     let mut pending = false;
     for changed in existing {
+        let rooms = rooms_to_book(changed, &snapshot(tx, &changed.uid));
         release_added_rooms(tx, changed)?;
         pending |= restore(tx, changed)?;
-        for room in &changed.before.rooms {
-            book_again(tx, &changed.uid, *room, &created)?;
+        for room in rooms {
+            book_again(tx, &changed.uid, room, &created)?;
         }
     }
     for changed in created {
@@ -115,6 +116,16 @@ fn restore(tx: &mut Transaction<'_>, changed: &ChangedEvent) -> Result<bool, Com
         tx.set_personal(uid, &before.personal);
     }
     Ok(is_pending)
+}
+
+/// The rooms that the edit released, and those whose times it may have changed. One that was released since stays free.
+fn rooms_to_book(changed: &ChangedEvent, now: &EventSnapshot) -> BTreeSet<ResourceId> {
+    let ChangedEvent { before, after, .. } = changed;
+    let mut rooms = &before.rooms - &after.rooms;
+    if before.fields != after.fields {
+        rooms.extend(before.rooms.intersection(&now.rooms));
+    }
+    rooms
 }
 
 fn release_added_rooms(
