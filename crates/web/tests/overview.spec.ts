@@ -128,7 +128,7 @@ test('5,000 policies and 40 offices are searched, paged and printed', async () =
       const late = number % 80 === 0 ? [number % 7] : [];
       const dates = { start: dayFromToday(-20), end: null, implement_by: dayFromToday(-5), deadlines: {} };
       const progress = { applies_to: all, received: all.filter((office) => office !== number % 900), confirmed: [], signed_off: all.filter((office) => !late.includes(office) && office !== number % 900), overdue: late };
-      const duties = { open: [], late: [], missed: [], standings: [], signed_on: [], due_on: [], amendments: [], sign_off_days: [] };
+      const duties = { open: [], late: [], missed: [], standings: all.map(() => 'in_force'), signed_on: [], due_on: [], amendments: [], sign_off_days: [], course: { periods: [], deadlines: {} }, office_courses: [] };
       const status = { state: 'approved', stage: 'approved', standing: 'in_force', proposed: false, change_pending: false, changed: false, disputed: false, canceled: false };
       return { policy: `P-${number}`, title: `Policy ${number}`, ...status, ...dates, ...progress, ...duties };
     });

@@ -374,6 +374,17 @@ export interface components {
             /** @description The code of each warning, in the same order. */
             warning_codes?: components["schemas"]["WarningCode"][];
         };
+        /** @description Whether an event can have a resource. */
+        Availability: {
+            resource: components["schemas"]["Id"];
+            booked: boolean;
+            taken_count: number;
+            taken: components["schemas"]["TakenTime"][];
+            next_free: string | null;
+        };
+        AvailabilityList: {
+            resources: components["schemas"]["Availability"][];
+        };
         /** @description The status of scheduled backups. */
         BackupStatus: {
             /**
@@ -771,6 +782,9 @@ export interface components {
         CollisionKind: "room" | "meeting";
         /** @description Where a policy binds on a report's day, and what each office owes. */
         Compliance: {
+            taken_over?: {
+                [key: string]: components["schemas"]["Signature"];
+            };
             /** @description The report's day. */
             day: string;
             /** @description The time zone in which days begin. */
@@ -870,6 +884,7 @@ export interface components {
         };
         /** @description A conflict's subject, and the author and the result of each choice. */
         ConflictCard: {
+            recurrence_id?: string;
             /** @description The subject in English, such as `Text from 2027-03-01`, `budget` or a room's name. */
             label: string;
             /** @description A code for the common subjects: `title`, `description`, `location`, `status`, `time`, or a policy's `dates`. */
@@ -957,6 +972,12 @@ export interface components {
             open: string[];
             /** @description Those that are new or modified since the previous message. */
             changed: components["schemas"]["Conflict"][];
+        };
+        Course: {
+            periods: components["schemas"]["StandingPeriod"][];
+            deadlines: {
+                [key: string]: string;
+            };
         };
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         CredentialList: {
@@ -3110,6 +3131,14 @@ export interface components {
             /** @description All its keys, oldest first. */
             keys: components["schemas"]["OfficeKey"][];
         };
+        OfficeCourse: {
+            offices: number[];
+            periods: components["schemas"]["StandingPeriod"][];
+            deadlines: {
+                [key: string]: string;
+            };
+            sign_off_days: string[];
+        };
         /** @description One office's standing and duties under a policy. */
         OfficeDuties: {
             /** @description The office's newest public key. */
@@ -3260,6 +3289,8 @@ export interface components {
         };
         /** @description A policy on the report's day. The lists of offices contain indexes into the page's `offices`. */
         OverviewPolicy: {
+            course: components["schemas"]["Course"];
+            office_courses: components["schemas"]["OfficeCourse"][];
             policy: string;
             title: string;
             state: components["schemas"]["PolicyState"];
@@ -4466,6 +4497,7 @@ export interface components {
         RsvpResponse: "accepted" | "tentative" | "declined" | "needs-action";
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         SearchResults: {
+            occurrences?: components["schemas"]["Occurrence"][];
             /** @description Title matches come first, and among them upcoming events. */
             events: components["schemas"]["EventView"][];
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
@@ -4674,6 +4706,12 @@ export interface components {
          * @enum {string}
          */
         Standing: "in_force" | "upcoming" | "suspended" | "superseded" | "ended" | "cancelled" | "draft" | "not_applicable";
+        StandingPeriod: {
+            from: string;
+            until: string | null;
+            standing: components["schemas"]["Standing"];
+            superseded_by?: string;
+        };
         /** @description A summary of a node's state. */
         Status: {
             /** @description This office's public key. */
@@ -5034,6 +5072,11 @@ export interface components {
             whole: boolean;
             /** @description The terms that have changed since just before their first edit. */
             changes: components["schemas"]["ChangedTerm"][];
+        };
+        TakenTime: {
+            start: string;
+            by: string | null;
+            until: string | null;
         };
         /** @description The limits on a resource's bookings. */
         Terms: {
@@ -5481,6 +5524,8 @@ export type AttemptStatus = components['schemas']['AttemptStatus'];
 export type AutomergeState = components['schemas']['AutomergeState'];
 export type AutomergeStatus = components['schemas']['AutomergeStatus'];
 export type AutomergeUrl = components['schemas']['AutomergeUrl'];
+export type Availability = components['schemas']['Availability'];
+export type AvailabilityList = components['schemas']['AvailabilityList'];
 export type BackupStatus = components['schemas']['BackupStatus'];
 export type BatchItem = components['schemas']['BatchItem'];
 export type BatchWritten = components['schemas']['BatchWritten'];
@@ -5522,6 +5567,7 @@ export type ConflictKind = components['schemas']['ConflictKind'];
 export type ConflictPage = components['schemas']['ConflictPage'];
 export type ConflictValue = components['schemas']['ConflictValue'];
 export type ConflictsMessage = components['schemas']['ConflictsMessage'];
+export type Course = components['schemas']['Course'];
 export type CredentialList = components['schemas']['CredentialList'];
 export type Credentials = components['schemas']['Credentials'];
 export type DateOrder = components['schemas']['DateOrder'];
@@ -5639,6 +5685,7 @@ export type NewSubscription = components['schemas']['NewSubscription'];
 export type NumberedVersion = components['schemas']['NumberedVersion'];
 export type Occurrence = components['schemas']['Occurrence'];
 export type Office = components['schemas']['Office'];
+export type OfficeCourse = components['schemas']['OfficeCourse'];
 export type OfficeDuties = components['schemas']['OfficeDuties'];
 export type OfficeEvidence = components['schemas']['OfficeEvidence'];
 export type OfficeKey = components['schemas']['OfficeKey'];
@@ -5742,6 +5789,7 @@ export type Signature = components['schemas']['Signature'];
 export type SkippedSystem = components['schemas']['SkippedSystem'];
 export type SplitEventBody = components['schemas']['SplitEventBody'];
 export type Standing = components['schemas']['Standing'];
+export type StandingPeriod = components['schemas']['StandingPeriod'];
 export type Status = components['schemas']['Status'];
 export type Submitted = components['schemas']['Submitted'];
 export type Subscription = components['schemas']['Subscription'];
@@ -5759,6 +5807,7 @@ export type SystemState = components['schemas']['SystemState'];
 export type SystemStatus = components['schemas']['SystemStatus'];
 export type SystemToReplay = components['schemas']['SystemToReplay'];
 export type TakeOver = components['schemas']['TakeOver'];
+export type TakenTime = components['schemas']['TakenTime'];
 export type Terms = components['schemas']['Terms'];
 export type TestResult = components['schemas']['TestResult'];
 export type TicketList = components['schemas']['TicketList'];

@@ -1,5 +1,6 @@
 <!-- All policies on a day, filtered: as a list, a table by office or a timeline. -->
 <script lang="ts">
+  import { untrack } from 'svelte';
   import type { PolicySettings } from '../lib/answers';
   import { directory } from '../lib/directory.svelte';
   import { hasAllWords } from '../lib/matches';
@@ -20,8 +21,10 @@
   const id = $props.id();
 
   const KNOWN = 'known-';
+  /** No change announces a new day. */
+  const DAY_CHECK_MS = 5000;
   /** Standings change at midnight in the network's time zone, which may not be the reader's. */
-  const settings = reading(() => '/v1/policy-settings', (answer: PolicySettings) => answer);
+  const settings = reading(() => '/v1/policy-settings', (answer: PolicySettings) => answer, undefined, DAY_CHECK_MS);
   const today = localNow().slice(0, 10);
   const picked = $derived([route.parts[1]?.replace(KNOWN, '')].find(isDay) ?? '');
   const day = $derived(picked || (settings.value?.today ?? today));
@@ -46,6 +49,14 @@
     const words = chosen.words.trim();
     const timer = setTimeout(() => (searched = words), PAUSE_MS);
     return () => clearTimeout(timer);
+  });
+  const refresh = () => [overview, search].forEach((read) => read.refresh());
+  let lastDay: string | undefined;
+  $effect(() => {
+    if (settings.askedAt === 0) return;
+    const current = settings.value?.today;
+    if (lastDay !== undefined && lastDay !== current) untrack(refresh);
+    lastDay = current;
   });
   const isComplete = $derived(overview.isComplete && (chosen.words.trim() === '' || (searched === chosen.words.trim() && search.isComplete)));
   const problem = $derived(overview.problem ?? (searched ? search.problem : null));
@@ -91,9 +102,9 @@
     {#if picked !== '' && picked < today}<label><input type="checkbox" checked={isAsKnown} onchange={() => choose({ isAsKnown: !isAsKnown })} /> {t.review.asKnown}</label>{/if}
   </span>
   <span class="end">
-    {#if !overview.isLive}<button type="button" onclick={() => [overview, search].forEach((read) => read.refresh())}>{t.overview.refresh}</button>{/if}
+    {#if !overview.isLive}<button type="button" onclick={refresh}>{t.overview.refresh}</button>{/if}
     <button type="button" disabled={!isComplete} onclick={() => print()}>{t.report.print}</button>
-    <button type="button" disabled={!isComplete} onclick={() => downloadCsv(listed?.map(({ row }) => row) ?? rows, columns, day)}>{t.overview.export}</button>
+    <button type="button" disabled={!isComplete} onclick={() => downloadCsv(listed?.map(({ row }) => row) ?? rows, columns, day, tab === 'compliance' ? '' : reader)}>{t.overview.export}</button>
   </span>
 </div>
 {#if problem}<p class="problem" role="alert">{problem}</p>{/if}

@@ -1,6 +1,6 @@
 <!-- The compliance report: on the screen, on paper, and as files. -->
 <script lang="ts">
-  import type { Rejection } from '../lib/answers';
+  import type { Rejection, Signature } from '../lib/answers';
   import { withQuery } from '../lib/api';
   import Linked from '../lib/Linked.svelte';
   import { notices } from '../lib/notices.svelte';
@@ -11,6 +11,7 @@
   import { t } from './texts';
   import { atMoment, atZonedMoment, endOf, isDay, localNow, readersZone } from '../lib/time';
   import type { Policy, PolicyReport, Report } from '../lib/types';
+  import { uniqueBy } from '../lib/unique';
   import { signer } from '../views/said';
   import { adoptedContent, amendmentsOf, contentOn, isUnadopted } from './amendments';
   import Confirmations from './Confirmations.svelte';
@@ -38,7 +39,7 @@
   const adoptedTitle = (one: Policy) => contentOn(adoptedContent(one), one.terms?.on ?? '').title;
   const report = reading(() => withQuery('/v1/report', query), (answer: Report) => answer);
   let isApprovedOnly = $state(false);
-  const listed = $derived((report.value?.policies ?? []).filter((it) => !isApprovedOnly || it.approved.length > 0));
+  const listed = $derived((report.value?.policies ?? []).filter((it) => !isApprovedOnly || it.compliance?.stage === 'approved'));
   /** Excel needs the byte order mark to read accents. */
   const download = (format: string) => withQuery('/v1/report', { ...query, format, bom: format === 'csv' ? 'true' : '' });
 
@@ -46,7 +47,7 @@
   async function exportCsv() {
     const ids = new Set(listed.map(({ policy }) => policy));
     const { rows, offices } = await loadOverview({ day: asOf, isAsKnown: asOf !== '' });
-    downloadCsv(rows.filter(({ policy }) => ids.has(policy)), offices, asOf || localNow().slice(0, 10));
+    downloadCsv(rows.filter(({ policy }) => ids.has(policy)), offices, asOf || (report.value?.policies[0]?.compliance?.day ?? localNow().slice(0, 10)), '');
   }
 
   const content = (it: PolicyReport) => it.approved[0]?.content ?? it.content;
@@ -56,6 +57,22 @@
     approved.length > 0 || (!changed && (state === 'draft' || state === 'published' || (versions.at(-1)?.version ?? version) === version));
   const dated = (by: PolicyReport['approved'][0]['by'][0]) =>
     `${signer(by)}, ${atMoment(by.time)}${by.impossible ? ` (${t.report.impossible})` : ''}`;
+  /** An approved successor empties `approved`, even before it starts. */
+  function approversOf({ approved, compliance, versions }: PolicyReport): Signature[] {
+    if (approved[0]) return approved[0].by;
+    if (compliance?.stage !== 'approved') return [];
+    return versions.filter((version) => version.approved && version.version === compliance.adopted_version).slice(-1).map(({ by }) => by);
+  }
+
+  const takerOf = ({ compliance }: PolicyReport, edit: Signature) => compliance?.taken_over?.[edit.entry];
+  const namesOf = (users: Signature[]) => [...new Set(users.map(signer))].join(', ');
+  /** A user who takes an edit over replaces its writer as its author. */
+  const authorsOf = (it: PolicyReport) => namesOf(it.written.map((edit) => takerOf(it, edit) ?? edit));
+  function takeOversOf(it: PolicyReport): string[] {
+    const takers = uniqueBy(it.written.flatMap((edit) => takerOf(it, edit) ?? []), 'entry');
+    return takers.map((by) => t.report.tookOver(dated(by), namesOf(it.written.filter((edit) => takerOf(it, edit)?.entry === by.entry))));
+  }
+
   const holds = (it: PolicyReport) => it.holders.filter((holder) => holder.since !== null);
   const lacks = (it: PolicyReport) => it.holders.filter((holder) => holder.since === null);
   /** A policy lists only the rejections since its last approval. A refusal without a version is a withdrawal. */
@@ -113,6 +130,7 @@
   {/if}
   {#each listed.slice(0, rows) as it (it.uid)}
     {const hasOneDueDate = $derived(requestsOf(it.compliance).length <= 1)}
+    {const approvers = $derived(approversOf(it))}
     <article class="card sheet" aria-labelledby="r-{it.uid}">
       <p class="quiet">{it.policy} <PolicyState policy={{ ...it.compliance, disputed: it.disputed }} standing={it.compliance?.standing} /></p>
       <h2 id="r-{it.uid}">{titleOf(it)}</h2>
@@ -147,9 +165,10 @@
         </dl>
       {/if}
       <dl class="facts">
-        {#if it.approved[0]}<div><dt>{t.report.approvedBy}</dt><dd>{it.approved[0].by.map(dated).join('; ')}</dd></div>{/if}
-        <div><dt>{t.report.writtenBy}</dt><dd>{[...new Set(it.written.map(signer))].join(', ') || '–'}</dd></div>
-        {#if it.approved[0]}
+        {#if approvers.length > 0}<div><dt>{t.report.approvedBy}</dt><dd>{approvers.map(dated).join('; ')}</dd></div>{/if}
+        <div><dt>{t.report.writtenBy}</dt><dd>{authorsOf(it) || '–'}</dd></div>
+        {#each takeOversOf(it) as text (text)}<div><dt>{t.report.takenOver}</dt><dd>{text}</dd></div>{/each}
+        {#if approvers.length > 0}
           <div><dt>{t.report.heldBy}</dt><dd>{holds(it).map((by) => by.name).join(', ') || t.report.nobody}</dd></div>
           {#if lacks(it).length > 0}<div><dt>{t.report.lacks}</dt><dd>{lacks(it).map((by) => by.name).join(', ')}</dd></div>{/if}
         {/if}

@@ -1,12 +1,15 @@
-<!-- Policies' effective dates, amendments and deadlines over a quarter or a year, in the order in which they come up. -->
+<!-- Policies' standings, amendments and deadlines over a quarter or a year, in the order in which they come up. -->
 <script lang="ts">
+  import type { StandingPeriod } from '../lib/answers';
   import { href } from '../lib/route.svelte';
   import { t } from './texts';
   import { DAY, atWall, format, wall } from '../lib/time';
+  import { courseOf, keyDatesOf, runsOf } from './course';
   import type { Row } from './overview.svelte';
   import Pager from './Pager.svelte';
   import PolicyState from './PolicyState.svelte';
   import { standingOf } from './progress';
+  import { standingWord } from './status';
 
   /** `reader` is the office whose standings are shown. Empty for the whole network. */
   let { rows, day, reader }: { rows: Row[]; day: string; reader: string } = $props();
@@ -18,28 +21,28 @@
   const percent = (time: number) => Math.min(Math.max((100 * (time - from)) / (to - from), 0), 100);
   const isInRange = (date: string) => wall(date) >= from && wall(date) < to;
 
-  function keyDates({ start, end, implement_by, deadlines, amendments = [], sign_off_days = [] }: Row) {
-    const all = [
-      { name: t.policies.first, date: start, kind: 'edge' },
-      { name: t.policies.last, date: end, kind: 'edge' },
-      ...amendments.map((date) => ({ name: t.review.amended, date, kind: 'amendment' })),
-      ...[...new Set([implement_by, ...sign_off_days])].map((date) => ({ name: t.terms.due, date, kind: 'due' })),
-      ...Object.entries(deadlines).map(([name, date]) => ({ name, date, kind: 'deadline' })),
-    ];
-    return all.flatMap(({ date, ...rest }) => (date && isInRange(date) ? { date, ...rest } : [])).sort((a, b) => a.date.localeCompare(b.date));
+  const MARKED = ['amendment', 'deadline', 'due'];
+
+  function barOf({ from, until, standing }: StandingPeriod) {
+    const left = percent(wall(from));
+    const right = until ? percent(wall(until) + DAY) : 100;
+    return { standing, left, width: right - left, days: t.policies.days(atWall(from, true), until ? atWall(until, true) : '') };
   }
 
-  const lines = $derived(
-    rows
-      .map((row) => {
-        const dates = keyDates(row);
-        const [left, right] = row.start ? [percent(wall(row.start)), row.end ? percent(wall(row.end) + DAY) : 100] : [0, 0];
-        const next = dates.find(({ date }) => date >= day);
-        return { row, dates, left, right, order: next ? wall(next.date) : to + (dates.length > 0 ? 0 : 1) };
-      })
-      .filter(({ dates, left, right }) => dates.length > 0 || right > left)
-      .sort((a, b) => a.order - b.order),
-  );
+  function lineOf(row: Row) {
+    const own = courseOf(row, reader);
+    const dates = own ? keyDatesOf(row, own).filter(({ date }) => isInRange(date)) : [];
+
+    // A policy for other offices has a gray bar for the days on which it runs there.
+    const course = own ?? courseOf(row, '');
+    const runs = course ? runsOf(row, course) : [];
+    const bars = runs.map((run) => barOf(own ? run : { ...run, standing: 'not_applicable' })).filter(({ width }) => width > 0);
+
+    const next = dates.find(({ date }) => date >= day);
+    return { row, dates, bars, order: next ? wall(next.date) : to + (dates.length > 0 ? 0 : 1) };
+  }
+
+  const lines = $derived(rows.map(lineOf).filter(({ dates, bars }) => dates.length + bars.length > 0).sort((a, b) => a.order - b.order));
 </script>
 
 <div class="bar">
@@ -64,16 +67,16 @@
           <div class="track">{#each Array.from({ length: months }, (_, index) => monthStart(index)) as time (time)}<span style:left="{percent(time)}%">{format({ month: months > 3 ? 'narrow' : 'long' }).format(time)}</span>{/each}</div>
         </div>
         <ul>
-          {#each page as { row, dates, left, right }, place (place)}
+          {#each page as { row, dates, bars }, place (place)}
             {const standing = $derived(standingOf(row, reader))}
             <li class="line">
               <span class="name"><a href={href('policies', row.policy)}>{row.title}</a> <PolicyState policy={row} {standing} /></span>
               <div>
                 <div class="track" style:--now="{isInRange(day) ? percent(wall(day)) : -10}%">
-                  {#if right > left}<span class="bar-of" data-standing={standing} style:left="{left}%" style:width="{right - left}%"></span>{/if}
-                  {#each dates.filter(({ kind }) => kind !== 'edge') as { name, date, kind }, index (index)}<span class="marker {kind}" style:left="{percent(wall(date))}%" title="{name}: {atWall(date, true)}"></span>{/each}
+                  {#each bars as bar, index (index)}<span class="bar-of" data-standing={bar.standing} style:left="{bar.left}%" style:width="{bar.width}%" title="{standingWord(bar.standing)}: {bar.days}"></span>{/each}
+                  {#each dates.filter(({ kind }) => MARKED.includes(kind)) as { name, date, kind }, index (index)}<span class="marker {kind}" style:left="{percent(wall(date))}%" title="{name}: {atWall(date, true)}"></span>{/each}
                 </div>
-                <p class="dates quiet">{#each dates as { name, date, kind }, index (index)}<span>{#if kind !== 'edge'}<span class="marker {kind}"></span>{/if}{name}: {atWall(date, true)}</span>{/each}</p>
+                <p class="dates quiet">{#each dates as { name, date, kind }, index (index)}<span>{#if MARKED.includes(kind)}<span class="marker {kind}"></span>{/if}{name}: {atWall(date, true)}</span>{/each}</p>
               </div>
             </li>
           {/each}

@@ -3,6 +3,7 @@
 import type { Standing } from '../lib/answers';
 import { readersLocale } from '../lib/texts';
 import { t } from './texts';
+import { courseOf, keyDatesOf, type KeyDate } from './course';
 import { dueTime, withMoment } from './midnight';
 import type { Row } from './overview.svelte';
 import { standingOf } from './progress';
@@ -11,15 +12,10 @@ import { statusWords } from './status';
 export const COLUMNS = { number: t.policies.number, title: t.policies.name, status: t.systems.state, start: t.policies.first, next: t.overview.nextDate };
 export type Column = keyof typeof COLUMNS;
 
-export interface NamedDate {
-  name: string;
-  date: string;
-}
-
 export interface Listed {
   row: Row;
   standing: Standing;
-  next: NamedDate | undefined;
+  next: KeyDate | undefined;
 }
 
 /** It outlasts a visit to a policy. */
@@ -33,31 +29,25 @@ export function sortBy(column: Column): void {
 
 /** The rows as seen on a day, in the chosen order. With an office's key, only that office's standing and sign-offs count. */
 export function listRows(rows: Row[], day: string, office: string): Listed[] {
-  const listed = rows.map((row) => {
-    const standing = standingOf(row, office);
-    const isOver = standing === 'cancelled' || standing === 'superseded';
-    const isForeign = office !== '' && !row.progress[office];
-    return { row, standing, next: isOver || isForeign ? undefined : nextDate(row, day, office) };
-  });
+  const listed = rows.map((row) => ({ row, standing: standingOf(row, office), next: nextDate(row, day, office) }));
   return listed.sort((a, b) => compareKeys(keyOf(a), keyOf(b)) || collator.compare(a.row.title, b.row.title));
 }
 
-function nextDate({ start, end, deadlines, amendments = [], progress }: Row, day: string, office: string): NamedDate | undefined {
-  const offices = office ? [progress[office]] : Object.values(progress);
-  const dates = [
-    { name: t.overview.takesEffect, date: start },
-    ...amendments.map((date) => ({ name: t.overview.amendment, date })),
-    ...offices.map((own) => ({ name: withMoment(t.terms.due, dueTime(own?.dueOn ?? '')), date: own?.dueOn })),
-    ...Object.entries(deadlines).map(([name, date]) => ({ name, date })),
-    { name: t.policies.last, date: end },
-  ];
+function nextDate(row: Row, day: string, office: string): KeyDate | undefined {
+  const course = courseOf(row, office);
+  if (!course) return undefined;
 
-  let next: NamedDate | undefined;
-  for (const { name, date } of dates) {
-    if (!date || date < day) continue;
-    if (!next || date < next.date) next = { name, date };
-  }
-  return next;
+  // A request that was answered needs no more attention.
+  const offices = office ? [row.progress[office]] : Object.values(row.progress);
+  const unanswered = new Set(offices.flatMap((own) => own?.dueOn ?? []));
+  const next = keyDatesOf(row, { ...course, sign_off_days: [...unanswered] }).find(({ date }) => date >= day);
+  return next && { ...next, name: upcomingName(next) };
+}
+
+function upcomingName({ kind, name, date }: KeyDate): string {
+  if (kind === 'first') return t.overview.takesEffect;
+  if (kind === 'amendment') return t.overview.amendment;
+  return kind === 'due' ? withMoment(name, dueTime(date)) : name;
 }
 
 /** HR-2 comes before HR-10. */

@@ -1,7 +1,7 @@
 // Loads the policy-by-office overview. The first page appears at once, and the others are appended as they arrive.
 
 import { untrack } from 'svelte';
-import type { DraftSummary, Overview, OverviewOffice, OverviewPolicy, Standing } from '../lib/answers';
+import type { Course, DraftSummary, Overview, OverviewOffice, OverviewPolicy, Standing } from '../lib/answers';
 import { explain, get, withQuery } from '../lib/api';
 import { onePage, reading, type Fetch } from '../lib/read.svelte';
 import { href } from '../lib/route.svelte';
@@ -13,7 +13,7 @@ export const [APPLIES, RECEIVED, CONFIRMED, SIGNED_OFF, OVERDUE, OPEN, LATE, MIS
 /** The state of integrations changes without an entry in the log, so no change announces it. */
 const SYSTEMS_MS = 5000;
 
-type Lists = 'applies_to' | 'received' | 'confirmed' | 'signed_off' | 'overdue' | 'open' | 'late' | 'missed' | 'standings' | 'signed_on' | 'due_on';
+type Lists = 'office_courses' | 'applies_to' | 'received' | 'confirmed' | 'signed_off' | 'overdue' | 'open' | 'late' | 'missed' | 'standings' | 'signed_on' | 'due_on';
 
 export interface Progress {
   bits: number;
@@ -22,9 +22,16 @@ export interface Progress {
   dueOn: string | null | undefined;
 }
 
+/** A policy's dates at one office, or in the whole network. */
+export interface DatedCourse extends Course {
+  sign_off_days: string[];
+}
+
 export interface Row extends Omit<OverviewPolicy, Lists> {
   /** By office key. */
   progress: Record<string, Progress>;
+  /** Each with the keys of the offices that have it. */
+  courses: (DatedCourse & { offices: string[] })[];
 }
 
 /** The day whose standings to show. Empty means today. `isAsKnown` also ignores everything that was written later. */
@@ -41,13 +48,14 @@ interface Page {
 }
 
 function pageOf({ offices, policies, drafts = [], next }: Overview): Page {
-  const rows = policies.map(({ applies_to, received, confirmed, signed_off, overdue, open, late, missed, standings, signed_on, due_on, ...policy }) => {
+  const rows = policies.map(({ office_courses = [], applies_to, received, confirmed, signed_off, overdue, open, late, missed, standings, signed_on, due_on, ...policy }) => {
     const bits = offices.map(() => 0);
     for (const [bit, indexes] of [[APPLIES, applies_to], [RECEIVED, received], [CONFIRMED, confirmed], [SIGNED_OFF, signed_off], [OVERDUE, overdue], [OPEN, open], [LATE, late], [MISSED, missed]] as const) {
       for (const index of indexes) bits[index]! |= bit;
     }
     const progress = applies_to.map((index, place) => [offices[index]!.office, { bits: bits[index]!, standing: standings[place], signedOn: signed_on[place], dueOn: due_on[place] }] as const);
-    return { ...policy, title: policy.title || policy.policy, progress: Object.fromEntries(progress) };
+    const courses = office_courses.map((course) => ({ ...course, offices: course.offices.map((index) => offices[index]!.office) }));
+    return { ...policy, title: policy.title || policy.policy, courses, progress: Object.fromEntries(progress) };
   });
   return { rows, drafts, offices, next };
 }
@@ -118,7 +126,7 @@ export function readOverview(viewpoint: () => Viewpoint, words?: () => string) {
     get isLive() { return isSmall(); },
     get problem() { return read.problem ?? problem; },
     refresh() {
-      if (problem) attempts += 1;
+      attempts += 1;
       read.again();
     },
   };

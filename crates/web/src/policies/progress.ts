@@ -34,12 +34,12 @@ const NAMES_MAX = 4;
 /** Some offices' names, or their number if there are many. */
 export const describeOffices = (names: string[], total: number): string => (names.length > NAMES_MAX ? t.policies.heldBy(names.length, total) : names.join(', '));
 
-/** An office's stages in words, then its due date and standing if they differ from the row's. */
-export function describeProgress(row: Row, office: string): string[] {
+/** An office's stages in words, then its due date and standing if they differ from the row's. `shown` is the row's standing. */
+export function describeProgress(row: Row, office: string, shown = row.standing): string[] {
   const { standing, dueOn } = row.progress[office] ?? {};
   const stages = stagesOf(row.progress[office]).map((stage) => t.overview.stages[stage]);
   if (dueOn && dueOn !== row.implement_by) stages.push(t.signOff.due(atWall(dueOn, true)));
-  return standing && standing !== row.standing && standing !== 'not_applicable' ? [...stages, standingWord(standing, row.stage)] : stages;
+  return standing && standing !== shown && standing !== 'not_applicable' ? [...stages, standingWord(standing, row.stage)] : stages;
 }
 
 /** The facts that qualify a row's terms, confirmations and sign-offs. */
@@ -91,13 +91,11 @@ export const standingSignOff = (office?: OfficeDuties) => (owedBy(office).length
 export const FILTERS = ['all', 'current', 'overdue', 'missing', 'unsigned', 'pending'] as const;
 export type Filter = (typeof FILTERS)[number];
 
-const BINDING: Standing[] = ['in_force', 'upcoming', 'suspended'];
-
 /** A policy's standing at an office. Without one, it is the standing at the office that the policy binds most. */
 export function standingOf(row: Row, office: string): Standing {
-  const progress = row.progress[office];
-  if (progress) return progress.standing ?? row.standing;
-  return office !== '' && BINDING.includes(row.standing) ? 'not_applicable' : row.standing;
+  // The node lists only the offices in the audience, and a proposal is not adopted anywhere.
+  if (office === '' || row.standing === 'draft') return row.standing;
+  return row.progress[office]?.standing ?? 'not_applicable';
 }
 
 const OVER: Standing[] = ['ended', 'cancelled', 'superseded'];
@@ -125,18 +123,19 @@ export function byUrgency(rows: Row[], office: string): Row[] {
 /** RFC 4180. Titles come from other offices, so a cell that a spreadsheet would run as a formula becomes text. */
 const quoted = (cell: string) => `"${cell.replace(/^(?=\s*[=+\-@])/, "'").replaceAll('"', '""')}"`;
 
-function csvOf(rows: Row[], offices: OverviewOffice[]): string {
+function csvOf(rows: Row[], offices: OverviewOffice[], reader: string): string {
   const noteOf = (row: Row) => [...(row.adopted_later ? [t.reading.adoptedLater(row.adopted_later)] : []), ...notesOf(row)].join(' ');
   const hasNotes = rows.some((row) => noteOf(row) !== '');
   const head = [t.policies.number, t.policies.name, t.systems.state, t.policies.first, t.policies.last, t.terms.due, ...offices.map(({ name }) => name)];
   if (hasNotes) head.push(t.overview.note);
 
   const line = (row: Row) => {
+    const standing = standingOf(row, reader);
     const cell = (office: string) => {
       const signedOn = row.progress[office]?.signedOn;
-      return [...describeProgress(row, office), ...(signedOn ? [t.timeline.lastSignOff(signedOn)] : [])].join(', ');
+      return [...describeProgress(row, office, standing), ...(signedOn ? [t.timeline.lastSignOff(signedOn)] : [])].join(', ');
     };
-    const cells = [row.policy, row.title, statusWords(row, row.standing).join(', '), row.start ?? '', row.end ?? '', row.implement_by ?? '', ...offices.map(({ office }) => cell(office))];
+    const cells = [row.policy, row.title, statusWords(row, standing).join(', '), row.start ?? '', row.end ?? '', row.implement_by ?? '', ...offices.map(({ office }) => cell(office))];
     if (hasNotes) cells.push(noteOf(row));
     return cells;
   };
@@ -144,8 +143,9 @@ function csvOf(rows: Row[], offices: OverviewOffice[]): string {
   return `\uFEFF${[head, ...rows.map(line)].map((cells) => `${cells.map(quoted).join(',')}\r\n`).join('')}`;
 }
 
-export function downloadCsv(rows: Row[], offices: OverviewOffice[], day: string) {
-  const url = URL.createObjectURL(new Blob([csvOf(rows, offices)], { type: 'text/csv' }));
+/** `reader` is the office whose standings the view shows. Empty for the whole network. */
+export function downloadCsv(rows: Row[], offices: OverviewOffice[], day: string, reader: string) {
+  const url = URL.createObjectURL(new Blob([csvOf(rows, offices, reader)], { type: 'text/csv' }));
   Object.assign(document.createElement('a'), { href: url, download: `fasti-policies-${day}.csv` }).click();
   setTimeout(() => URL.revokeObjectURL(url), 60_000);
 }

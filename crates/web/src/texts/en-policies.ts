@@ -109,6 +109,7 @@ export default {
     noDates: 'No policies in this date range.',
     nextDate: 'Next date',
     takesEffect: 'Takes effect',
+    inForceAgain: 'In force again',
     amendment: 'Amendment',
     signOffOverdue: 'Sign-off overdue',
   },
