@@ -76,8 +76,8 @@
   const openId = $derived(route.parts[3] === undefined ? null : idOf({ uid: route.parts[3], recurrence_id: route.parts[4] ?? null }));
   $effect(() => {
     const id = openId;
-    if (id !== null && isPart(id)) return void untrack(() => openPolicy(id));
     const [entry, askedAt] = id === null ? [] : [schedule?.entries.find((it) => it.id === id), schedule?.askedAt];
+    if (id !== null && isPart(id)) return void (askedAt && untrack(() => openPart(id, entry)));
     untrack(() => {
       edits.show(id, entry, askedAt ?? 0);
       // An address is older than the event's last move, or never knew its day.
@@ -86,8 +86,12 @@
   });
   $effect(() => () => edits.show(null));
 
-  /** Room bookings and conflicts link to a policy's meeting by its UID. */
-  async function openPolicy(id: string) {
+  /** Room bookings and conflicts link to a policy's meeting by its UID. One that this office does not hold opens its policy. */
+  async function openPart(id: string, entry: SavedEntry | undefined) {
+    if (entry && isPolicyMeeting(entry.occurrence.uid) && !entry.isCancelled) {
+      meeting = entry;
+      return route.replace('calendar', view, date);
+    }
     try {
       const { event } = await look(route.parts[3]!);
       if (id === openId) route.replace('policies', parentOf(event) ?? '');

@@ -1,18 +1,16 @@
 <!-- An event in one line. What is understood shows while it is typed, and as a draft in the calendar. -->
 <script lang="ts">
   import { tick } from 'svelte';
-  import { withQuery } from '../lib/api';
-  import { readBookings } from '../lib/bookings';
   import { directory } from '../lib/directory.svelte';
-  import { reading } from '../lib/read.svelte';
-  import { roomLabel } from '../lib/rooms';
+  import { dayZone, roomLabel } from '../lib/rooms';
   import { t } from '../lib/texts';
   import { atDay, localNow, readersZone } from '../lib/time';
   import type { Resource } from '../lib/types';
   import { zoneName } from '../policies/schedule';
+  import { eventAt, readAvailability, seriesFrom, takenDays, truthOf } from './availability';
   import { drafts, nextHour } from './drafts.svelte';
   import { describeTimes, formOf, inZone, spanOf, wrongWith } from './form';
-  import { around, truthOf } from './free';
+  import type { Span } from './moving';
   import { filled, understand } from './quick';
   import { describeNth, weekdayName } from './recurrence';
 
@@ -34,16 +32,21 @@
   const said = $derived(line.now.trim() === '' ? null : understand(line.now, today(), directory.rooms, directory.calendars));
   const form = $derived(said && filled(formOf(nextHour(day > today() ? day : today()), {}), said));
 
-  /** Whether the room is free, as long as one is named. */
-  const range = $derived(form && (said?.room !== undefined || said?.anyRoom) ? around(spanOf(form)) : null);
-  const rooms = reading(() => range && withQuery('/v1/resources', range), (it: { resources: Resource[] }) => it.resources);
-  const bookings = readBookings(() => range);
-  const truth = (it: Resource) => (it.free && form ? truthOf(it, bookings.value ?? [], spanOf(form), undefined) : null);
-  const room = $derived(
-    said?.anyRoom
-      ? (rooms.value ?? []).find((it) => it.local && it.kind === 'room' && truth(it)?.isFree)
-      : (rooms.value ?? directory.rooms).find((it) => it.id === said?.room),
-  );
+  /** Whether the room is free on every date, as long as one is named. */
+  const dates = $derived(form && seriesFrom(spanOf(form), form));
+  const rooms = readAvailability(() => {
+    const wantsRoom = said?.room !== undefined || said?.anyRoom;
+    return form && wantsRoom ? { event: dates ?? eventAt(spanOf(form)), resource: said?.room } : null;
+  });
+  const isFree = ({ id }: Resource) => rooms.value?.[id]?.taken_count === 0;
+  const room = $derived(directory.rooms.find((it) => (said?.anyRoom ? it.local && it.kind === 'room' && isFree(it) : it.id === said?.room)));
+  function describeRoom(room: Resource, span: Span): string {
+    const answer = rooms.value?.[room.id];
+    if (!answer) return roomLabel(room);
+    const zone = span.isWholeDays ? dayZone(room) : readersZone;
+    const text = dates && answer.taken_count > 0 ? t.event.takenOn(takenDays(answer, zone)) : truthOf(answer, span).text;
+    return `${roomLabel(room)}: ${text}`;
+  }
 
   const whole = $derived(form && { ...form, room: room?.id ?? '' });
   $effect(() => {
@@ -58,8 +61,7 @@
     const often =
       repeat.frequency === 'never' || repeat.frequency === 'other' ? ''
       : repeat.interval > 1 ? `${t.event.every} ${repeat.interval} ${t.event.units[repeat.frequency]}` : t.event[repeat.frequency];
-    const free = room && truth(room);
-    const where = room ? `${roomLabel(room)}${free ? `: ${free.text}` : ''}` : said.anyRoom && rooms.value ? t.event.noRoomFree : '';
+    const where = room ? describeRoom(room, spanOf(form)) : said.anyRoom && rooms.value ? t.event.noRoomFree : '';
     const when = describeTimes(inZone(form, readersZone, form.zone)) + (said.zone ? ` ${zoneName(said.zone)}` : '');
     const days = repeat.nth ? describeNth(repeat.nth, repeat.days[0]!) : repeat.days.map(weekdayName).join(', ');
     return [form.title, when, often, days, repeat.until && `${t.event.until} ${atDay(repeat.until)}`, where, form.calendar && `#${directory.calendarName(form.calendar)}`].filter((it) => it !== '');

@@ -67,14 +67,27 @@
     }),
   );
   const common = $derived(people.length > 0 && !schedules.value ? [] : gapsBetween(ofPeople.flatMap(({ taken }) => taken).sort((a, b) => a.start.localeCompare(b.start)), from, to));
+
+  /** The times that are not free although they have no booking, as for a typed location or a series in over a year. */
+  function unbookedOf(room: Resource, booked: Gap[]): Taken[] {
+    const free = gapsOf(room);
+    const isOfOtherDay = free.some(({ start }) => start < from || start >= to);
+    if (room.retired || isOfOtherDay) return [];
+
+    const buffers = 1000 * (room.terms.before + room.terms.after);
+    const others = gapsBetween([...free, ...booked].sort((a, b) => a.start.localeCompare(b.start)), from, to);
+    return others.filter(({ start, end }) => wall(end) - wall(start) > buffers).map((time) => ({ ...time, title: t.meeting.busy }));
+  }
+
   function laneOf(room: Resource): Lane {
-    const taken = (bookings.value ?? []).filter((it) => it.resource === room.id && (it.state === 'settled' || it.state === 'tentative'));
+    const held = (bookings.value ?? []).filter((it) => it.resource === room.id && (it.state === 'settled' || it.state === 'tentative'));
+    const booked = held.map((it) => ({ title: `${it.title} · ${it.name}`, start: localAt(it.start), end: localAt(it.end), booking: it, isTentative: it.state === 'tentative' }));
     return {
       id: room.id,
       name: room.name,
       gaps: both(gapsOf(room), common),
       describe: (from, to) => t.rooms.free(roomLabel(room), from, to),
-      taken: taken.map((it) => ({ title: `${it.title} · ${it.name}`, start: localAt(it.start), end: localAt(it.end), booking: it, isTentative: it.state === 'tentative' })),
+      taken: bookings.value ? [...booked, ...unbookedOf(room, booked)] : [],
     };
   }
   const ofRooms = $derived(byOffice(rooms.value ?? []).map((group) => ({ ...group, lanes: group.rooms.map(laneOf) })));

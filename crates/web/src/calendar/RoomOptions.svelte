@@ -3,7 +3,7 @@
   import { byOffice, roomLabel } from '../lib/rooms';
   import { t } from '../lib/texts';
   import type { Resource } from '../lib/types';
-  import type { Truth } from './free';
+  import type { Truth } from './availability';
 
   let { rooms, chosen, truths = {} }: { rooms: Resource[]; chosen: string; truths?: Record<string, Truth> } = $props();
   const freeFirst = (a: Resource, b: Resource) => Number(truths[b.id]?.isFree ?? 0) - Number(truths[a.id]?.isFree ?? 0) || a.name.localeCompare(b.name);

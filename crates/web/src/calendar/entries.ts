@@ -6,6 +6,7 @@ import { login } from '../lib/session.svelte';
 import { t } from '../lib/texts';
 import { DAY, atDay, atHours, dayAfter, unwall, wall } from '../lib/time';
 import type { Agenda, Booking, CalendarEvent, Occurrence } from '../lib/types';
+import { uniqueBy } from '../lib/unique';
 import { ownResponse, type Response } from './attendees';
 import { contentOf, isPart, isPolicy, isPolicyMeeting, isSignOff, labelOf, roomLabelOn } from './effective';
 import { isWholeDays, type Span } from './moving';
@@ -72,9 +73,9 @@ export const collisionsOf = ({ occurrence, bookings }: Pick<Entry, 'occurrence' 
 /** The words for an entry's icons and outline. */
 export const marksOf = (entry: Entry) => [...collisionsOf(entry), isRecurring(entry) && t.meeting.recurring, isPrivate(entry) && t.meeting.private, entry.response && t.meeting.responses[entry.response]];
 
-/** Its rooms, and whether it has them. */
+/** Its rooms, and whether it has them. Two offices can book one room for a policy's meeting. */
 export const whereOf = ({ bookings }: Pick<Entry, 'bookings'>): string =>
-  bookings
+  uniqueBy(bookings, 'resource')
     .map(({ state, resource, resource_name }) => {
       const room = directory.roomName(resource) || resource_name;
       return state === 'displaced' ? t.event.roomTaken(room) : state === 'tentative' ? t.event.roomAsked(room) : room;

@@ -3,7 +3,7 @@
 
 import { replacing } from '../lib/patch';
 import { t } from '../lib/texts';
-import { DAY, dayAfter, format, unwall, wall } from '../lib/time';
+import { DAY, format, unwall, wall } from '../lib/time';
 import type { CalendarEvent, JsonObject, Occurrence } from '../lib/types';
 
 export type Frequency = 'daily' | 'weekly' | 'monthly' | 'yearly';
@@ -79,22 +79,6 @@ export function rulesOf(repeat: Repeat, startDay: string): JsonObject[] | null {
   if (repeat.frequency === 'monthly' && repeat.nth) rule.byDay = [{ '@type': 'NDay', day: repeat.days[0], nthOfPeriod: repeat.nth }];
   if (repeat.until !== '') rule.until = `${repeat.until}T23:59:59`;
   return [rule];
-}
-
-/** The days of a series that begins on `first`, within so many days. Only for rules that the form can express. */
-export function daysOfSeries({ frequency, interval, days, nth, until }: Repeat, first: string, count: number): string[] {
-  const weekOf = (day: string) => Math.floor((wall(day) / DAY + 3) / 7);
-  const monthOf = (day: string) => 12 * Number(day.slice(0, 4)) + Number(day.slice(5, 7));
-  const isStep = (steps: number) => steps % (interval || 1) === 0;
-  const occurs: Record<Frequency, (day: string) => boolean> = {
-    daily: (day) => isStep((wall(day) - wall(first)) / DAY),
-    // Weeks begin on Monday (RFC 5545, WKST).
-    weekly: (day) => isStep(weekOf(day) - weekOf(first)) && (days.length > 0 ? days : [weekdayOf(first)]).includes(weekdayOf(day)),
-    monthly: (day) => isStep(monthOf(day) - monthOf(first)) && (nth ? days.includes(weekdayOf(day)) && nthsOf(day).includes(nth) : day.slice(8) === first.slice(8)),
-    yearly: (day) => isStep((monthOf(day) - monthOf(first)) / 12) && day.slice(5) === first.slice(5),
-  };
-  if (frequency === 'never' || frequency === 'other') return [];
-  return Array.from({ length: count }, (_, index) => dayAfter(first, index)).filter((day) => (until === '' || day <= until) && occurs[frequency](day));
 }
 
 /** A move that the rules can't follow. */

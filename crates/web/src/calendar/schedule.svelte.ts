@@ -26,7 +26,7 @@ export function readSchedule(days: () => { from: string; to: string }, isMine: (
   const local = () => ({ from: `${days().from}T00:00:00`, to: `${days().to}T00:00:00`, zone: readersZone });
   const matters = ({ entries }: Change) => entries > 0 && isShown();
   const agenda = reading(() => withQuery('/v1/events', { expand: 'true', version: 'effective', mine: isMine() ? 'true' : undefined, ...local(), limit: OCCURRENCES_MAX }), (it: Agenda) => it, matters);
-  const bookings = readBookings(() => rangeOf(local().from, local().to), matters);
+  const bookings = readBookings(() => ({ ...rangeOf(local().from, local().to), here: 'true' }), matters);
   // To learn that there are none draws nothing anew.
   const booked = $derived(bookings.value?.length ? bookings.value : NONE);
   const all = $derived(agenda.value ? uniqueBy(entriesOf(occurrencesOf(agenda.value), booked), 'id') : NONE);

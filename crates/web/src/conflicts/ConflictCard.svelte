@@ -2,10 +2,12 @@
 <script lang="ts">
   import { segment } from '../lib/api';
   import { isRepeated } from '../lib/clicks';
+  import { directory } from '../lib/directory.svelte';
   import { whenNear } from '../lib/near';
   import { reading } from '../lib/read.svelte';
   import ReasonField from '../lib/ReasonField.svelte';
   import { eventHref, href, route } from '../lib/route.svelte';
+  import { login } from '../lib/session.svelte';
   import { localAt } from '../lib/time';
   import type { Conflict, Policy } from '../lib/types';
   import { describeRequest } from '../policies/pending';
@@ -63,7 +65,16 @@
   const mayApprove = $derived(card?.may_approve === true && card.etag !== refusedEtag);
   const hasDetails = ({ name, result, offer }: Choice) => mayApprove || name !== '' || result.excerpts.length > 0 || offer.makes_author;
   const mayResolve = $derived(mayApprove || choices.some(({ offer }) => offer.may));
-  const link = $derived(kind === 'fork' ? href('offices') : isOfPolicy(conflict) ? href('policies', uid) : eventHref(uid, {}));
+  /** For a booking conflict, the booking that lacks its room. */
+  const displaced = $derived(kind === 'booking' ? conflict.values.at(-1) : undefined);
+  const link = $derived.by(() => {
+    if (kind === 'fork') return href('offices');
+    if (isOfPolicy(conflict)) return href('policies', uid);
+
+    const id = card?.recurrence_id;
+    const start = displaced ? localAt((displaced.value as { start: string }).start) : id;
+    return start ? href('calendar', 'day', start.slice(0, 10), uid, ...(id ? [id] : [])) : eventHref(uid, {});
+  });
   const isLinked = $derived(conflict.id === route.parts[1]);
   let reason = $state('');
   let isBusy = $state(false);
@@ -122,10 +133,8 @@
   {#each notes as note, index (index)}<p class="quiet">{note}</p>{/each}
   {#if mayResolve}
     <div class="buttons">
-      {#if kind === 'booking'}
-        {const { start } = $derived(conflict.values.at(-1)!.value as { start: string })}
-        <a class="button" href={href('calendar', 'day', localAt(start).slice(0, 10), uid)}>{t.needs.otherRoom}</a>
-      {/if}
+      <!-- A room's owner can only cancel another office's booking. -->
+      {#if displaced && directory.officeWith(displaced.office)?.key === login.now?.office}<a class="button" href={link}>{t.needs.otherRoom}</a>{/if}
       {#each choices.filter((choice) => !hasDetails(choice)) as choice, index (index)}{@render button(choice)}{/each}
     </div>
     {#if isOfPolicy(conflict)}<details><summary class="quiet">{t.needs.addReason}</summary><ReasonField bind:reason /></details>{/if}

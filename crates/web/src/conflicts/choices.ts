@@ -1,7 +1,7 @@
 // Words a conflict's field and choices in the reader's language and time zone. The node decides what each choice results in.
 
 import { t } from '../lib/texts';
-import { atWall, atZonedMoment, dayAfter, format, isKnownZone, momentIn, readersZone, wall } from '../lib/time';
+import { atWall, atZonedMoment, dayAfter, format, isKnownZone, momentIn, readersZone, wall, withReadableDays } from '../lib/time';
 import type { Conflict } from '../lib/types';
 import { listOf } from '../policies/schedule';
 import { signer, timesOf } from '../views/said';
@@ -67,7 +67,7 @@ function textsOf(conflict: Conflict, card: Card): (string | undefined)[] {
     if (offer.time || offer.days) return describeSchedule(offer, offers);
     if (offer.value !== undefined && terms[index]) return terms[index];
     // The button says as much as the node's English.
-    return actionOf(conflict, offer) && conflict.kind !== 'time' && !isOutdated(conflict) ? undefined : offer.text;
+    return actionOf(conflict, offer) && conflict.kind !== 'time' && !isOutdated(conflict) ? undefined : conflict.kind === 'time' ? withReadableDays(offer.text) : offer.text;
   });
 }
 

@@ -88,7 +88,7 @@ export async function ask<T = unknown>(
     init.body = body instanceof Blob ? body : JSON.stringify(body);
     init.headers = { 'content-type': body instanceof Blob ? 'application/octet-stream' : 'application/json', ...init.headers };
   }
-  const mayWrite = method !== 'GET' && path !== '/v1/session' && path !== '/v1/merge';
+  const mayWrite = method !== 'GET' && !['/v1/session', '/v1/merge', '/v1/availability'].includes(path);
   const isWrite = mayWrite && !isDryRun(path, body);
   let response: Response;
   let text: string;

@@ -21,8 +21,8 @@ const allPages: Fetch = async (path, signal) => {
   return JSON.stringify({ bookings });
 };
 
-/** Call in a component. Without a range, nothing is read. */
-export function readBookings(range: () => { from: string; to: string } | null | undefined | false, matters?: (change: Change) => boolean): Read<Booking[]> {
+/** Call in a component. Without a range, nothing is read. `here` omits the rooms in which only other offices meet. */
+export function readBookings(range: () => { from: string; to: string; here?: 'true' } | null | undefined | false, matters?: (change: Change) => boolean): Read<Booking[]> {
   const path = (): string | false => {
     const days = range();
     return !!days && withQuery('/v1/bookings', days);
