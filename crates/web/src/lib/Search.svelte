@@ -1,7 +1,7 @@
 <!-- Finding events and policies, from anywhere. -->
 <script lang="ts">
   import { isAmendment, isPolicy, isPolicyMeeting, labelOf, parentOf, roomLabelOn } from '../calendar/effective';
-  import type { Labels } from './answers';
+  import type { Labels, Occurrence } from './answers';
   import { explain, get, segment, withQuery } from './api';
   import Dialog from './Dialog.svelte';
   import { excerptOf, hasAllWords } from './matches';
@@ -9,13 +9,14 @@
   import { eventHref, href } from './route.svelte';
   import { login } from './session.svelte';
   import { t } from './texts';
-  import { atWall } from './time';
+  import { atWall, isKnownZone, readersZone, rezoned } from './time';
   import type { CalendarEvent, Policy } from './types';
   import { uniqueBy } from './unique';
 
   let { close }: { close: () => void } = $props();
-  type Found = { uid: string; event: CalendarEvent; labels?: Labels; id?: string; excerpt?: string; isChange?: boolean };
-  type Results = { events: Found[]; next?: string | undefined };
+  /** `id` is the recurrence ID of the occurrence to open, and `day` is its day for the reader. */
+  type Found = { uid: string; event: CalendarEvent; labels?: Labels; id?: string | undefined; day?: string | undefined; excerpt?: string; isChange?: boolean };
+  type Results = { events: Found[]; occurrences?: Occurrence[]; next?: string | undefined };
   const PAUSE_MS = 150;
 
   let words = $state('');
@@ -46,9 +47,9 @@
 
   /** What calendars show comes first. Editors also find the policies that only have the words in their working copy. */
   async function search(asked: string, signal: AbortSignal): Promise<Results> {
-    const searchIn = (version: string) => get<Results>(withQuery('/v1/search', { words: asked, version }), signal);
+    const searchIn = (version: string) => get<Results>(withQuery('/v1/search', { words: asked, version, zone: readersZone }), signal);
     const [effective, working] = await Promise.all([searchIn('effective'), login.mayEdit ? searchIn('working') : undefined]);
-    const shown = distinct(effective.events.map((one) => meant(labeled(one), asked)));
+    const shown = distinct(effective.events.map((one) => meant(labeled(one), asked, effective.occurrences?.find(({ uid }) => uid === one.uid))));
 
     const listed = new Set(shown.map(({ event }) => policyOf(event)));
     const others = working?.events.filter(({ event }) => isPolicy(event) && !listed.has(policyOf(event))) ?? [];
@@ -62,11 +63,12 @@
     if (isChange && !changed) return [];
 
     const label = isChange ? t.policies.changed : t.policies.stages[stage];
-    return [{ uid, isChange, event: { ...content, title: `[${label}] ${content.title ?? uid}` } }];
+    return [{ uid, isChange, day: content.start?.slice(0, 10), event: { ...content, title: `[${label}] ${content.title ?? uid}` } }];
   }
 
   const isDeleted = (it: Found) => it.event.status === 'cancelled';
 
+  const placeOf = ({ locations = {} }: CalendarEvent) => Object.values(locations)[0]?.name;
   const labeled = (view: Found): Found => ({ uid: view.uid, event: { ...view.event, title: roomLabelOn(view, '', false) + labelOf(view) + (view.event.title ?? view.uid) } });
   const policyOf = (event: CalendarEvent) => event['fasti:policy']?.id ?? parentOf(event);
 
@@ -78,11 +80,25 @@
     return uniqueBy(kept.map((one) => ({ ...one, key: parentOf(one.event) === undefined ? one.uid : `${parentOf(one.event)} ${one.event.title}` })), 'key');
   }
 
-  /** Of a series the one that says the words, if the others don't. */
-  function meant({ uid, event: { recurrenceOverrides = {}, ...event } }: Found, asked: string): Found {
+  /** The next occurrence, unless only another one has the words. */
+  function meant({ uid, event: { recurrenceOverrides = {}, ...event } }: Found, asked: string, next: Occurrence | undefined): Found {
     const says = (it: CalendarEvent) => hasAllWords(`${it.title} ${it.description}`, asked);
     const each = Object.entries(recurrenceOverrides).map(([id, own]) => ({ uid, id, event: { ...event, recurrenceRules: [], start: id, ...own } }));
-    return (!says(event) && each.find((it) => says(it.event))) || { uid, event };
+    const other = says(event) ? undefined : each.find((it) => says(it.event));
+    if (other) return { ...other, day: dayOf(other.event) };
+    // A policy that is in force is listed with its first day.
+    const start = isPolicy(event) ? event.start : next?.start;
+    return { uid, event, id: next?.recurrence_id ?? undefined, day: start?.slice(0, 10) };
+  }
+
+  function dayOf({ start = '', timeZone, showWithoutTime }: CalendarEvent): string {
+    const hasZone = timeZone && !showWithoutTime && isKnownZone(timeZone);
+    return (hasZone ? rezoned(start, timeZone, readersZone) : start).slice(0, 10);
+  }
+
+  function detailsOf({ event, day }: Found): string {
+    const details = [policyOf(event) && t.report.policy, day && atWall(day, true), event.recurrenceRules?.length && t.meeting.recurring, placeOf(event)];
+    return details.filter(Boolean).join(' · ');
   }
 
   /** A result that was found by its name needs no excerpt, and opens at its top. */
@@ -92,15 +108,15 @@
     return { ...result, excerpt: excerptOf(description, asked) };
   }
 
-  const to = ({ uid, event, id, excerpt, isChange }: Found) => {
+  const to = ({ uid, event, id, day, excerpt, isChange }: Found) => {
     const policy = policyOf(event);
     if (policy !== undefined) {
       if (isChange) return href('policies', policy, 'proposed');
       // An amendment's passage is in the terms of its own day.
-      const day = isAmendment(uid) ? [event.start!.slice(0, 10)] : [];
-      return href('policies', policy, ...(excerpt ? [...day, 'find', answered] : []));
+      const terms = isAmendment(uid) ? [event.start!.slice(0, 10)] : [];
+      return href('policies', policy, ...(excerpt ? [...terms, 'find', answered] : []));
     }
-    return id ? href('calendar', 'day', event.start!.slice(0, 10), uid, id) : eventHref(uid, event);
+    return day ? href('calendar', 'day', day, uid, ...(id ? [id] : [])) : eventHref(uid, event);
   };
 
   /** Arrows go from the field through what was found. */
@@ -121,7 +137,7 @@
   {#if problem}<p class="problem" role="alert">{problem}</p>{/if}
   <ul class="results">
     {#each uniqueBy(found ?? [], 'uid') as it (it.uid)}
-      <li><a href={to(it)} onclick={close} onkeydown={walk} class={{ cancelled: isDeleted(it) }}><span class="what">{it.event.title ?? it.uid}<span class="hidden">,&nbsp;</span></span> <span class="quiet">{policyOf(it.event) ? `${t.report.policy} · ` : ''}{it.event.recurrenceRules?.length ? t.event.repeats : it.event.start && atWall(it.event.start, true)}</span>
+      <li><a href={to(it)} onclick={close} onkeydown={walk} class={{ cancelled: isDeleted(it) }}><span class="what">{it.event.title ?? it.uid}<span class="hidden">,&nbsp;</span></span> <span class="quiet">{detailsOf(it)}</span>
         {#if it.excerpt}<span class="found"><Matches text={it.excerpt} words={answered} /></span>{/if}</a></li>
     {/each}
   </ul>

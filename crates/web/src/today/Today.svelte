@@ -1,4 +1,4 @@
-<!-- Everyone's first screen: their duties and requests, the policies and policy dates of their office, their next events, and the news. -->
+<!-- Everyone's first screen: their duties and requests, their next events, the policies and policy dates of their office, and the news. -->
 <script lang="ts">
   import { onMount, untrack } from 'svelte';
   import AgendaList from '../calendar/Agenda.svelte';
@@ -56,6 +56,16 @@
 
 {#snippet card(conflict: Conflict)}<LazyCard {conflict} resolved={() => heading?.focus()} />{/snippet}
 
+{#snippet cards(first: Conflict, laterDates: Conflict[] = [])}
+  {@render card(first)}
+  {#if laterDates.length > 0}
+    <details open={laterDates.some(({ id }) => id === route.parts[1]) || undefined}>
+      <summary>{first.title}: {t.needs.moreDates(laterDates.length)}</summary>
+      {#each laterDates as conflict (conflict.id)}{@render card(conflict)}{/each}
+    </details>
+  {/if}
+{/snippet}
+
 {#snippet task(need: Need)}
   {const isPressing = $derived(need.isUrgent || need === waiting.needs[0])}
   {const isLinked = $derived(need.id === route.parts[1])}
@@ -80,13 +90,13 @@
     <section class="needs" aria-labelledby="needs">
       <h2 id="needs" tabindex="-1" bind:this={heading}>{t.today.needsYou}</h2>
       {#if waiting.problem}<p class="problem" role="alert">{waiting.problem}</p>{/if}
-      {#each waiting.needs as need (need.id)}{#if need.conflict}{@render card(need.conflict)}{:else}{@render task(need)}{/if}{/each}
+      {#each waiting.needs as need (need.id)}{#if need.conflict}{@render cards(need.conflict, need.laterDates)}{:else}{@render task(need)}{/if}{/each}
       {#if waiting.isCut}<p class="quiet">{t.calendar.incomplete}</p>{/if}
       {#if waiting.isKnown && !waiting.problem && waiting.needs.length === 0}<p class="empty">{t.today.nothing}</p>{/if}
       {#if login.isOperator && waiting.others.length > 0}
         <details>
           <summary>{t.today.waitForOthers(waiting.others.length)}</summary>
-          {#each waiting.others as conflict (conflict.id)}{@render card(conflict)}{/each}
+          {#each waiting.others as { conflict, laterDates } (conflict.id)}{@render cards(conflict, laterDates)}{/each}
         </details>
       {/if}
       {#if 'Notification' in window}
@@ -95,6 +105,13 @@
     </section>
     <OwnRequests />
   </div>
+  <div>
+    <section class="next" aria-labelledby="next">
+      <h2 id="next">{t.today.next}</h2>
+      <AgendaList {days} entries={next} {open} {call} />
+      {#if schedule.isKnown && next.length === 0}<p class="empty">{t.today.free}</p>{/if}
+    </section>
+  </div>
   <div class="of-office">
     {#if schedule.problem}<p class="problem" role="alert">{schedule.problem}</p>{/if}
     {#if schedule.isCut}<p class="note">{t.calendar.incomplete}</p>{/if}
@@ -102,11 +119,6 @@
     <InForce {now} />
   </div>
   <div>
-    <section class="next" aria-labelledby="next">
-      <h2 id="next">{t.today.next}</h2>
-      <AgendaList {days} entries={next} {open} {call} />
-      {#if schedule.isKnown && next.length === 0}<p class="empty">{t.today.free}</p>{/if}
-    </section>
     {#if happened.length > 0}
       <section class="since" aria-labelledby="since">
         <h2 id="since">{t.today.since}</h2>

@@ -27,6 +27,8 @@ export interface Need {
   quote?: string | null;
   /** Its card replaces the text and the choices. */
   conflict?: Conflict;
+  /** The same conflict on a series' other dates. */
+  laterDates?: Conflict[];
   isUrgent?: boolean;
   /** Where the event is. */
   href?: string | undefined;
@@ -65,4 +67,22 @@ export function needOfDuty(duty: UserDuty): Need {
     default:
       return { id, title, text: duty.send_back ? t.needs.sendBack(title) : t.needs.approve(by, title), choices: [open(t.needs.read)] };
   }
+}
+
+/** A series that lacks its room on 50 dates is one task. The earliest date's item stays, and gets the other dates' conflicts. */
+export function withDatesJoined<T extends { conflict?: Conflict }>(items: T[]): (T & { laterDates?: Conflict[] })[] {
+  const keyOf = ({ uid, resource }: Conflict) => `${uid} ${resource}`;
+  const dateOf = ({ card }: Conflict) => card?.recurrence_id ?? '';
+  const displaced = items.flatMap(({ conflict }) => (conflict?.kind === 'booking' ? conflict : []));
+
+  const bySeries = new Map<string, Conflict[]>();
+  for (const conflict of displaced.sort((a, b) => dateOf(a).localeCompare(dateOf(b)))) {
+    bySeries.set(keyOf(conflict), [...(bySeries.get(keyOf(conflict)) ?? []), conflict]);
+  }
+
+  return items.flatMap((item) => {
+    if (item.conflict?.kind !== 'booking') return item;
+    const [first, ...laterDates] = bySeries.get(keyOf(item.conflict))!;
+    return first === item.conflict ? { ...item, laterDates } : [];
+  });
 }

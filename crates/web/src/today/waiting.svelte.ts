@@ -12,7 +12,7 @@ import { href, route } from '../lib/route.svelte';
 import { login } from '../lib/session.svelte';
 import { uniqueBy } from '../lib/unique';
 import { readMine } from './mine.svelte';
-import { needOfDuty, type Need } from './needs';
+import { needOfDuty, withDatesJoined, type Need } from './needs';
 
 const NOTIFY = 'fasti-notify';
 /** Integrations fail and days pass without a change in the log. */
@@ -49,14 +49,15 @@ export class Waiting {
     const duties = (this.#duties.value?.duties ?? []).map(needOfDuty);
     return [...duties.filter(({ conflict }) => !conflict || !isCoveredBy(conflict, duties)), ...this.mine.invitations];
   });
-  needs = $derived(uniqueBy(this.#all, 'id'));
+  needs = $derived(withDatesJoined(uniqueBy(this.#all, 'id')));
 
   /** For administrators, who can step in for a colleague. */
-  others = $derived.by(() =>
-    uniqueBy(this.#others.value?.conflicts ?? [], 'id')
+  others = $derived.by(() => {
+    const conflicts = uniqueBy(this.#others.value?.conflicts ?? [], 'id')
       .filter((conflict, _, all) => !isCoveredBy(conflict, all))
-      .filter(({ id }) => this.#duties.value?.duties.every((duty) => duty.id !== id)),
-  );
+      .filter(({ id }) => this.#duties.value?.duties.every((duty) => duty.id !== id));
+    return withDatesJoined(conflicts.map((conflict) => ({ conflict })));
+  });
 
   notifies = $state(localStorage.getItem(NOTIFY) === 'yes' && 'Notification' in window && Notification.permission === 'granted');
 
