@@ -9,7 +9,7 @@
   import type { Conflict, Policy } from '../lib/types';
   import { signer } from '../views/said';
   import { adoptedOf, isUnadopted } from './amendments';
-  import { discardChanges, propose, withdraw } from './decisions';
+  import { propose, withdraw } from './decisions';
   import { requestName } from './differences';
   import { forms } from './forms.svelte';
   import { authorsOf, describeBlocks, isApprover, isOwn, mayApprove, mayApprovePart, mayPropose, obstacleOf, proposalsOf, type Proposal } from './pending';
@@ -30,12 +30,13 @@
     reason: string;
     approve: (only?: Proposal) => void;
     reject: () => void;
+    discard: (whose: 'own' | 'all') => void;
     edit: (draft: Draft) => void;
     saved: (isRequest: boolean) => Promise<void>;
     /** Runs any other action. */
     decide: (action: () => Promise<boolean>) => void;
   }
-  let { policy, conflicts, isRead, isBusy, isDeadlocked, reason = $bindable(), approve, reject, edit, saved, decide }: Props = $props();
+  let { policy, conflicts, isRead, isBusy, isDeadlocked, reason = $bindable(), approve, reject, discard, edit, saved, decide }: Props = $props();
 
   const approvers = $derived(directory.offices.filter(({ roles }) => roles.includes('approver')));
   const proposals = $derived(isPolicy(policy.content) ? proposalsOf(policy.pending_changes) : []);
@@ -100,7 +101,7 @@
       {#if policy.take_over || mayPropose(policy)}<button type="button" class={['small', { primary: isDeadlocked && policy.take_over }]} aria-disabled={isBusy} onclick={whenIdle(() => decide(() => propose(policy)))}>{mayPropose(policy) ? t.policies.propose : `${t.sendBack.takeOver}…`}</button>{/if}
     {/if}
     {#if isDiscardable}
-      {#if hasOwnChange || !mayReject}<button type="button" class="small" aria-disabled={isBusy} onclick={whenIdle(() => decide(() => discardChanges(policy, hasOwnChange ? 'own' : 'all')))}>{hasOwnChange ? t.withdrawal.request.button : t.policies.drop}</button>{/if}
+      {#if hasOwnChange || !mayReject}<button type="button" class="small" aria-disabled={isBusy} onclick={whenIdle(() => discard(hasOwnChange ? 'own' : 'all'))}>{hasOwnChange ? t.withdrawal.request.button : t.policies.drop}</button>{/if}
     {:else if withdrawalsOf(policy).includes('request')}
       <button type="button" class="small" aria-disabled={isBusy} onclick={whenIdle(() => decide(() => withdraw(policy, 'request')))}>{t.withdrawal.request.button}</button>
     {/if}

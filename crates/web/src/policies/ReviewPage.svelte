@@ -92,6 +92,12 @@
     if (await decide(() => decisions.reject(seen, only, reason.now, acknowledge), 'rejected')) reason.now = '';
   }
 
+  /** What remains after the user's own discard is no update to them, unless they had not read the version before it. */
+  function discard(whose: 'own' | 'all') {
+    const remains = isRead ? acknowledge : () => {};
+    void decide(() => decisions.discardChanges(policy, whose, remains));
+  }
+
   /** The user's own choice is no update to them, but an update that they had not read stays one. */
   const afterChoice = (wasRead: boolean) => async () => {
     if (!isDone) document.getElementById('title')?.focus();
@@ -129,6 +135,6 @@
       <Review {policy} conflicts={clashes} history={history.value?.edits ?? []} {isRead} {isBusy} {approve} reject={startRejecting} />
     {/if}
   </article>
-  {#if !isDone}<aside class="screen"><Decision {policy} conflicts={clashes} {isRead} {isBusy} {isDeadlocked} bind:reason={approvalReason.now} {approve} reject={startRejecting} {edit} {saved} {decide} /></aside>{/if}
+  {#if !isDone}<aside class="screen"><Decision {policy} conflicts={clashes} {isRead} {isBusy} {isDeadlocked} bind:reason={approvalReason.now} {approve} reject={startRejecting} {discard} {edit} {saved} {decide} /></aside>{/if}
 </div>
 {#if rejecting}<RejectDialog bind:reason={reason.now} only={rejecting.only?.title} isChange={adoptedOf(rejecting.seen) !== undefined || (rejecting.seen.terms?.standing ?? 'draft') !== 'draft'} {reject} close={() => (rejecting = undefined)} />{/if}

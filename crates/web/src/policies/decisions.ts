@@ -69,8 +69,8 @@ export async function withdraw(policy: Policy, kind: Withdrawal): Promise<boolea
   return attempt(() => ask('POST', withQuery(path, answer), {}, ifMatch(policy)), done(title));
 }
 
-/** An author withdraws their own changes. Any other editor discards all of them. */
-export async function discardChanges(policy: Policy, whose: 'own' | 'all'): Promise<boolean> {
+/** An author withdraws their own changes. Any other editor discards all of them. Calls `remains` with the version that is left. */
+export async function discardChanges(policy: Policy, whose: 'own' | 'all', remains: (version: string) => void): Promise<boolean> {
   const all = whose === 'all';
   const text = all ? t.authoring.dropsOthers(listOf([...new Set(changeAuthorsOf(policy).map(signer))])) : t.authoring.drops;
   const answer = await confirm({ title: policy.title, text, action: all ? t.policies.drop : t.withdrawal.request.button, isDanger: true, hasReason: true });
@@ -78,6 +78,7 @@ export async function discardChanges(policy: Policy, whose: 'own' | 'all'): Prom
 
   try {
     const { body: left } = await inTurn(() => writePolicy<Policy>('POST', `${pathOf(policy)}/discard`, { all, reason: answer.reason }, ifMatch(policy)));
+    remains(left.version);
     notices.tell(left.changed ? t.sendBack.withdrawn : t.policies.dropped, () => proposeAgain(left, policy));
     return true;
   } catch (error) {
