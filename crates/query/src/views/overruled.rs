@@ -154,7 +154,9 @@ fn already_notified(
 
     let mut rejections =
         matching(&record.statements, |kind| matches!(kind, StatementKind::Rejected { .. }));
-    if let Some(rejection) = rejections.find(|at| record.scope.is_written_with(edit, *at)) {
+    // A rejection is written with its revert, and with the correction of an approver who sends the request back.
+    let graph = record.scope.state.log.graph();
+    if let Some(rejection) = rejections.find(|at| graph.is_same_transaction(edit, *at)) {
         authors.extend(approval::refused(record, rejection).authors);
     }
     authors
