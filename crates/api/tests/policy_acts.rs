@@ -228,6 +228,27 @@ fn a_discard_keeps_a_colleagues_amendment_unless_it_names_all_changes() {
 }
 
 #[test]
+fn only_the_sign_off_that_the_user_saw_is_retracted() {
+    let node = TestNode::start();
+    let office = Office::of(&node);
+    let Office { ana, eve, kim, .. } = &office;
+    office.adopt("P", "approved");
+    let seen = ana.ok("POST /v1/policies/P/sign-off", json!({}))["by"]["entry"].to_string();
+
+    let amendment = json!({ "fasti:from": "2091-01-01", "fasti:implement_by": "2091-02-01" });
+    propose(eve, "P", amendment);
+    succeed(act(kim, "P", "approve", json!({})));
+    let later = eve.ok("POST /v1/policies/P/sign-off", json!({ "requests": ["2091-01-01"] }));
+    let later = later["by"]["entry"].to_string();
+
+    let retract = |entry: &str| {
+        ana.request("POST /v1/policies/P/sign-off/retract", &[("if-match", entry)], "").status
+    };
+    // The last request is a retry after a lost response.
+    assert_eq!([retract(&seen), retract(&later), retract(&later)], [412, 200, 412]);
+}
+
+#[test]
 fn a_users_rights_predict_the_nodes_answers() {
     let node = TestNode::start();
     let office = Office::of(&node);

@@ -29,8 +29,7 @@ fn an_approver_who_corrects_a_new_policy_is_warned_and_sends_it_back() {
     assert_eq!([ana.duties(), ben.duties()], ["revise P", ""]);
     let offer = ana.get("/v1/policies/P")["take_over"].take();
     assert_eq!(offer["authors"][0]["person"], "ben");
-    let expected =
-        json!([{ "label": "Text", "before": "Work remotly.", "after": "Work remotely." }]);
+    let expected = json!([{ "label": "Text", "field": "description", "before": "Work remotly.", "after": "Work remotely." }]);
     assert_eq!(offer["changes"], expected);
 
     take_over(&ana);

@@ -57,6 +57,8 @@ requests! {
         policy: String,
         /// The reason, which all offices can read. May be empty.
         note: String,
+        /// The precondition on the hash of that sign-off's entry.
+        condition: Condition,
     } for Office;
     /// Change the network's settings for policies.
     EditPolicySettings(EditPolicySettings) for Admin;

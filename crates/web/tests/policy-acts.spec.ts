@@ -116,7 +116,7 @@ const ACTS: Record<string, Act> = {
   revoking: {
     user: () => ben,
     prepare: adopt,
-    take: async (id, user) => (await user.go(`policies/${id}`), await user.more('Revoke…'), user.choose('Revoke')),
+    take: async (id, user) => (await user.go(`policies/${id}`), await user.more('Revoke policy…'), user.choose('Revoke policy')),
     result: { stage: 'revoked' },
   },
 };
@@ -177,6 +177,21 @@ test('a new policy is proposed even if the connection fails after one request', 
   expect(await read('WHOLE')).toMatchObject({ stage: 'proposed' });
 });
 
+test('an approval is not reverted after a colleague’s later one', { tag: '@slow' }, async () => {
+  await requestChange('REVERT');
+  await ben.review('REVERT');
+  await ben.approveShown();
+  await ben.button('Revert approval…').click();
+  await ben.page.getByRole('dialog').waitFor();
+  await propose(ana, 'REVERT', { fee: 2 });
+  await core.approve('REVERT');
+  const history = await historyOf('REVERT');
+
+  await ben.choose('Revert approval');
+  await expect(ben.page.getByText(STALE).first()).toBeVisible();
+  expect(await historyOf('REVERT')).toEqual(history);
+});
+
 test('a stay is reviewed with its end, sent back with a correction, and revised', { tag: '@slow' }, async () => {
   await adopt('STAY');
   await propose(ana, 'STAY', stay('2080-03-01', '2080-04-01'));
@@ -191,7 +206,7 @@ test('a stay is reviewed with its end, sent back with a correction, and revised'
   await ben.dismiss('was sent back to its author');
 
   await ana.go('policies/STAY');
-  await expect(ana.page.getByRole('region', { name: 'Correction by Ben (Core)' })).toContainText('Mar 16, 2080 to Mar 31, 2080');
+  await expect(ana.page.getByRole('region', { name: 'Correction by Ben' })).toContainText('Mar 16, 2080 to Mar 31, 2080');
   await look(ana.page, 'stay-sent-back', true);
   await ana.button('Revise').click();
   await expect(ana.page.getByLabel('Last day')).toHaveValue('2080-03-15');
@@ -232,7 +247,7 @@ test('a sent-back amendment marks the approver’s correction', { tag: '@slow' }
   await ben.dismiss('was sent back to its author');
 
   await ana.go('policies/MARKED');
-  await expect(ana.page.getByRole('region', { name: 'Correction by Ben (Core)' }).locator('del, ins')).toHaveText([/^Bee/, /^B\.?$/]);
+  await expect(ana.page.getByRole('region', { name: 'Correction by Ben' }).locator('del, ins')).toHaveText([/^Bee/, /^B\.?$/]);
   await look(ana.page, 'marked-correction', true);
 });
 
@@ -242,6 +257,7 @@ test('an abandoned form does not hide the review, and keeps its text', { tag: '@
   await ben.button('Change').click();
   await textField(ben).fill('Park anywhere.');
   await look(ben.page, 'form-beside-request', true);
+  await ben.page.getByRole('link', { name: 'Review', exact: true }).waitFor();
   await ben.go('today');
 
   await ben.go('policies/LEFT/review');
@@ -276,6 +292,6 @@ test('a policy keeps its approvals while its successor has not begun', { tag: '@
   await save(ana, 'SECOND', { terms: { start_date: '2080-01-01', 'fasti:replaces': 'FIRST' }, then: 'propose' }, { 'if-none-match': '*' });
   await core.approve('SECOND');
   await ana.go('policies/FIRST');
-  await expect(ana.page.getByRole('region', { name: 'Approvals' })).toContainText('Approved by Ann (Core)');
+  await expect(ana.page.getByRole('region', { name: 'Approvals' })).toContainText(/Ann.* approved it/);
   await look(ana.page, 'predecessor');
 });

@@ -15,6 +15,7 @@ use super::documents::status::sign_off_warnings;
 use super::effects::Mode;
 use super::policies::POLICY;
 use crate::guard::audit::{self, Did};
+use crate::http::conditions::Precondition;
 use crate::http::extract::Id;
 use crate::http::json::{Expected, OptionalBody};
 use crate::http::operation::Doc;
@@ -88,18 +89,17 @@ impl Expected for RetractSignOffBody {
 }
 
 pub(crate) const RETRACT: Doc = Doc::new("retractSignOff", "Retract this office's latest sign-off")
-    .details("Returns that sign-off. Reports keep both acts. Repeating the request retracts the sign-off before it.")
+    .details("Returns that sign-off. Reports keep both acts. Repeating the request retracts the sign-off before it, unless `If-Match` has the `entry` of the one that is meant.")
     .path(POLICY)
     .errors(&[404, 409]);
 
 pub(crate) async fn retract(
     app: AppState,
     Id(policy): Id,
+    Precondition(condition): Precondition,
     OptionalBody(RetractSignOffBody { note }): OptionalBody<RetractSignOffBody>,
 ) -> Result<(Extension<Did>, Json<SignOffView>), Problem> {
     let done = audit::did(format!("retracted a sign-off of policy {policy:?}"));
-    Ok((
-        done,
-        Json(app.handle.ask(RetractSignOff { policy, note: note.unwrap_or_default() }).await?),
-    ))
+    let request = RetractSignOff { policy, note: note.unwrap_or_default(), condition };
+    Ok((done, Json(app.handle.ask(request).await?)))
 }

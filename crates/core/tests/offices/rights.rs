@@ -184,7 +184,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             only: Vec::new(),
         }
         .into(),
-        RetractSignOff { policy: none(), note: none() }.into(),
+        RetractSignOff { policy: none(), note: none(), condition: Condition::Always }.into(),
         AnswerRequests {
             sign_off: SignOff { policy: none(), version: None, note: none() },
             requests: Vec::new(),

@@ -490,7 +490,14 @@ fn sign_offs_answer_requests_and_can_be_retracted() {
     assert_eq!(network.duties(), [DutyState::Signed, DutyState::Open]);
     network
         .world
-        .ask(network.branch, RetractSignOff { policy: "A".into(), note: "Too early".into() })
+        .ask(
+            network.branch,
+            RetractSignOff {
+                policy: "A".into(),
+                note: "Too early".into(),
+                condition: Default::default(),
+            },
+        )
         .unwrap();
     assert_eq!(network.duties(), [DutyState::Open, DutyState::Open]);
     let records = network.compliance().offices.remove(1).sign_offs;

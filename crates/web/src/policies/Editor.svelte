@@ -6,6 +6,7 @@
   import { notices } from '../lib/notices.svelte';
   import { isSame } from '../lib/patch';
   import ReasonField from '../lib/ReasonField.svelte';
+  import { href, route } from '../lib/route.svelte';
   import { Declined } from '../lib/surprises';
   import { atWall, isDay } from '../lib/time';
   import type { Policy } from '../lib/types';
@@ -73,7 +74,7 @@
 
 <div class="editor">
   <h1 id="title">{isUnadopted(policy) ? t.authoring.editing : t.authoring.changing}</h1>
-  {#if !isUnadopted(policy) && (canAmend(policy) || policy.approved.length > 0)}<p class="quiet">{t.policies.staysInForce} {policy.changed ? t.authoring.joins : ''}</p>{/if}
+  {#if !isUnadopted(policy) && (canAmend(policy) || policy.approved.length > 0)}<p class="quiet">{t.policies.staysInForce} {policy.changed ? t.authoring.joins : ''} {#if policy.changed && route.parts[2] !== 'review'}<a href={href('policies', route.parts[1]!, 'review')}>{t.needs.read}</a>{/if}</p>{/if}
   <form class="policy-form change-form" inert={isBusy} onsubmit={submit} {@attach (form) => form.querySelector('input')?.focus()}>
     {#if asksDay}
       <fieldset class="from-when">

@@ -13,7 +13,7 @@
   import { completed, formOf } from './form';
   import { forms } from './forms.svelte';
   import History from './History.svelte';
-  import { awaitsDecision, describeRequest, proposalsOf, type Seen } from './pending';
+  import { proposalsOf, type Seen } from './pending';
   import { numberedOf } from './progress';
   import type { Draft } from './proposal';
   import ReviewPage from './ReviewPage.svelte';
@@ -77,7 +77,12 @@
   function cancel() {
     const old = $state.snapshot(draft.now)!;
     draft.now = null;
-    if (!isSame(old.form, formOf(old.seen.event))) notices.tell(t.authoring.canceled, async () => (([draft.now, formPage] = [old, page]), true));
+    const reopen = async () => {
+      draft.now = old;
+      continueEditing(read.value!);
+      return true;
+    };
+    if (!isSame(old.form, formOf(old.seen.event))) notices.tell(t.authoring.canceled, reopen);
   }
 </script>
 
@@ -99,7 +104,6 @@
   {:else if number !== undefined || page === 'proposed'}
     {#key number}<Version {policy} {versions} {number} />{/key}
   {:else if draft.now && formPage === page}
-    {#if awaitsDecision(policy)}<p class="callout"><span>{describeRequest(policy)}</span> <a class="button small" href={href('policies', id, 'review')} onclick={() => (formPage = undefined)}>{t.needs.read}</a></p>{/if}
     {#if forms.loaded}<forms.loaded.Editor {policy} bind:draft={draft.now} {saved} {cancel} />{/if}
   {:else if page === 'review'}
     {@render unsavedEdits(policy)}

@@ -1,7 +1,7 @@
 <!-- Shows the offices' sign-off duties, and retracts this office's sign-off. An outstanding sign-off has its own address. -->
 <script lang="ts">
   import type { DutyState, OfficeDuties, Policy } from '../lib/answers';
-  import { post } from '../lib/api';
+  import { ask } from '../lib/api';
   import { confirm } from '../lib/confirm.svelte';
   import type { Read } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
@@ -46,9 +46,10 @@
 
   async function retract() {
     const [title, path] = [compliance?.title ?? policy.title, `${pathOf(policy)}/sign-off/retract`];
+    const seen = { 'if-match': `"${latest!.by.entry}"` };
     if (!(await confirm({ title, text: [...latest!.requests.map(requestName), t.authoring.retractsSignOff].join('. '), action: t.timeline.retract }))) return;
     isBusy = true;
-    await attempt(() => post(path, {}), t.timeline.retracted(title));
+    await attempt(() => ask('POST', path, {}, seen), t.timeline.retracted(title));
     heading?.focus();
     await report.fresh();
     isBusy = false;

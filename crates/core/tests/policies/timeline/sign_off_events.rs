@@ -54,7 +54,11 @@ fn a_request_follows_days_and_its_own_offices_sign_offs_without_deliveries() {
     assert_eq!(synced(&mut network, Network::sign_off), 1);
     assert_eq!(titles(&mut network, branch), ["11-20 Signed off: Meals"]);
     assert_eq!(titles(&mut network, core), ["11-20 Sign-off overdue: Meals"]);
-    network.world.ask(branch, RetractSignOff { policy: "A".into(), note: String::new() }).unwrap();
+    let condition = Default::default();
+    network
+        .world
+        .ask(branch, RetractSignOff { policy: "A".into(), note: String::new(), condition })
+        .unwrap();
     assert_eq!(titles(&mut network, branch), ["11-20 Sign-off overdue: Meals"]);
     assert!(confirm_all(&mut network.world, branch).is_empty());
 

@@ -73,7 +73,7 @@ pub fn sign_off(
 /// Retracts this office's last sign-off, and returns it.
 pub fn retract(
     tx: &mut Transaction<'_>,
-    RetractSignOff { policy, note }: RetractSignOff,
+    RetractSignOff { policy, note, condition }: RetractSignOff,
 ) -> Result<SignOffView, CommandError> {
     let note = check_note(&note)?;
     let record = find(tx, &policy)?;
@@ -94,6 +94,11 @@ pub fn retract(
         note: signed.note.clone(),
         repeated: false,
     };
+
+    let entry = view.by.entry.to_string();
+    if !condition.holds(Some(&entry)) {
+        return Err(CommandError::Precondition { now: Some(entry) });
+    }
 
     let retraction = SignOff { uid: view.uid.clone(), entries: vec![view.by.entry], note };
     tx.append(Record::retraction(retraction))?;
