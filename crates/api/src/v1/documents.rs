@@ -66,7 +66,7 @@ impl Input for Content {
 }
 
 pub(crate) const UPLOAD: Doc = Doc::new("uploadDocument", "Upload a document for a policy")
-    .details("Publish the result in a policy's `fasti:documents` within a day. Equal content is stored once, so retries are safe. Requires feature level 3.")
+    .details("Publish the result in a policy's `fasti:documents` within a day. Equal content is stored once, so retries are safe.")
     .errors(&[409, 422]);
 
 pub(crate) async fn upload(

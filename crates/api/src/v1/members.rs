@@ -93,7 +93,7 @@ pub(crate) struct EditedMember {
 }
 
 pub(crate) const EDIT: Doc = Doc::new("editMember", "Change an office's name or roles")
-    .details("Requires an admin's node and feature level 2. An admin cannot give up its own admin role. Entries that need a revoked role remain valid only if this node has received them.")
+    .details("Requires an admin's node. An admin cannot give up its own admin role. Entries that need a revoked role remain valid only if this node has received them.")
     .path("The office's public key, as 64 hex digits.").errors(&[404, 409, 422]);
 
 pub(crate) async fn edit(

@@ -43,7 +43,7 @@ impl Input for MergeBody {
 }
 
 pub(crate) const MERGE: Doc = Doc::new("mergeValues", "Merge values of a policy's field")
-    .details("Writes nothing. The values merge as concurrent edits do at the active feature level, or at level 4 if that is higher.");
+    .details("Writes nothing. The values merge as concurrent edits do.");
 
 pub(crate) async fn merge(
     app: AppState,

@@ -54,7 +54,7 @@ pub(crate) struct ReplaceKeyBody {
 }
 
 pub(crate) const REPLACE_KEY: Doc = Doc::new("replaceKey", "Replace another office's stolen or lost key")
-    .details("Requires an admin's node and feature level 3. The office keeps its name, roles, policies, sign-offs and resources. Entries of its old keys remain valid only if this node has received them. A removed office becomes a member again.")
+    .details("Requires an admin's node. The office keeps its name, roles, policies, sign-offs and resources. Entries of its old keys remain valid only if this node has received them. A removed office becomes a member again.")
     .path(ANY_KEY).errors(&[404, 409, 422]);
 
 pub(crate) async fn replace_key(

@@ -50,8 +50,7 @@ pub(crate) struct ColleagueList {
     next: Next,
 }
 
-pub(crate) const LIST: Doc = Doc::new("listPeople", "Find users at all offices")
-    .details("Other offices' users are listed once every office supports feature level 2.");
+pub(crate) const LIST: Doc = Doc::new("listPeople", "Find users at all offices");
 
 pub(crate) async fn list(
     app: AppState,

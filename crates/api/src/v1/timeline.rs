@@ -102,7 +102,7 @@ pub(crate) struct EditPolicySettingsBody {
 pub(crate) const EDIT_SETTINGS: Doc =
     Doc::new("editPolicySettings", "Set the network's time zone or its rules for approval")
         .details(
-            "Requires an admin's node and feature level 3. An omitted setting keeps its value. `If-Match` takes the settings' `etag`.",
+            "Requires an admin's node. An omitted setting keeps its value. `If-Match` takes the settings' `etag`.",
         )
         .errors(&[409, 422]);
 

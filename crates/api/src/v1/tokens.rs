@@ -110,7 +110,7 @@ pub(crate) struct AddedToken {
 }
 
 pub(crate) const ADD: Doc = Doc::new("addToken", "Create a named API token")
-    .details("The secret is shown only in this response. It replaces an expired token of the same name, and resumes that token's subscriptions. A publisher token needs feature level 3 and an office that is both admin and approver.");
+    .details("The secret is shown only in this response. It replaces an expired token of the same name, and resumes that token's subscriptions. A publisher token needs an office that is both admin and approver.");
 
 pub(crate) async fn add(
     app: AppState,
