@@ -1,7 +1,8 @@
 //! Typed members stand beside each label and sentence that a program would otherwise have to read.
 
 use fasti_test_node::TestNode;
-use jiff::{ToSpan as _, Zoned};
+use jiff::tz::TimeZone;
+use jiff::{Timestamp, ToSpan as _};
 use serde_json::{Value, json};
 
 use crate::common::user::User;
@@ -65,7 +66,7 @@ fn a_rooms_label_has_its_days() {
     let office = User::office(&node);
     office.ok("POST /v1/resources", json!({ "name": "Hall" }));
     // A series is booked only for the near future.
-    let first = Zoned::now().date() + 30.days();
+    let first = Timestamp::now().to_zoned_datetime(TimeZone::UTC).date() + 30.days();
     let daily = |title: &str, hour: u8, count: u8| {
         json!({
             "title": title, "start": format!("{first}T{hour}:00:00"), "timeZone": "Etc/UTC", "duration": "PT1H",
