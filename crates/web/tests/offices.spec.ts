@@ -175,7 +175,9 @@ test('a policy names a late integration until everything is resent', async () =>
 
 test('an integration is up to date only when the node says so, at both offices', { tag: '@slow' }, async () => {
   const { page } = denver;
-  await denver.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'EARLY', title: 'Early', start_date: '2090-01-01' } });
+  // Denver's own policy would be delivered after all, once Core acknowledges it.
+  await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'EARLY', title: 'Early', start_date: '2090-01-01' } });
+  await expect.poll(async () => (await denver.api.get('/v1/policies/EARLY')).ok()).toBe(true);
   for (const { name } of (await denver.get('/v1/subscriptions')).subscriptions) await denver.api.delete(`/v1/subscriptions/${name}`);
   await denver.post('/v1/subscriptions', { name: 'Archive', callback_url: `file://${denver.node.dir}`, start: 'now' });
   await core.logIn();
