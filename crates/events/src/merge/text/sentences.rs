@@ -21,6 +21,8 @@ pub(super) const FULL_WIDTH_STOPS: [char; 3] = ['。', '？', '！'];
 const CAPITALIZED_LETTERS_MAX: usize = 7;
 /// The most letters of one that does not, such as "admin."
 const LOWERCASE_LETTERS_MAX: usize = 5;
+/// The most letters of one without any other sign, such as "temp." Longer words, such as "water" and "cents", end many sentences.
+const BARE_LETTERS_MAX: usize = 4;
 
 /// Abbreviations that their spelling does not reveal, sorted.
 pub(super) const ABBREVIATIONS: &[&str] = &[
@@ -222,22 +224,22 @@ fn looks_abbreviated(word: &str, follows_article: bool) -> bool {
         [.., b'v', last] if is_consonant(last) => true,
         _ if can_start(word) => letters <= CAPITALIZED_LETTERS_MAX,
         _ if letters > LOWERCASE_LETTERS_MAX => false,
-        // As in "the regs. Office".
+        // As in "the admin. Office".
         _ if follows_article => true,
-        _ => !ends_like_whole_word(word),
+        // Endings say nothing about other alphabets.
+        [.., last] if !last.is_ascii() => true,
+        _ => letters <= BARE_LETTERS_MAX && !ends_like_whole_word(word),
     }
 }
 
-/// Whether a short lowercase word has an ending that abbreviations seldom have. In other alphabets, none has.
+/// Whether a short lowercase word has an ending that abbreviations seldom have.
 fn ends_like_whole_word(word: &str) -> bool {
     match *word.as_bytes() {
-        // As in "time" and "daily".
+        // As in "time" and "duty".
         [.., b'e' | b'y'] => true,
-        // As in "days" and "weeks", but not "depts".
+        // As in "days" and "tips", but not "apts".
         [.., first, second, b's'] => is_vowel(first) || is_vowel(second),
-        // The "u" of "equip" is no vowel.
-        [.., b'q', b'u', _, _] => false,
-        // As in "year" and "week", but not "temp" or "admin".
+        // As in "year" and "week", but not "temp" or "ref".
         [.., first, second, _] => is_vowel(first) && is_vowel(second),
         _ => false,
     }

@@ -142,10 +142,10 @@ fn a_lowercase_abbreviation_needs_no_article_to_keep_its_sentence_whole() {
         values_at(Level::NEWEST, &base, &sides)
     };
 
-    for abbreviation in ["temp", "admin", "info", "equip", "depts", "avg", "req", "ext", "orig"] {
+    for abbreviation in ["temp", "info", "apts", "avg", "req", "ext", "orig"] {
         assert_eq!(merged(abbreviation).len(), 2, "{abbreviation}");
     }
-    for word in ["leave", "meals", "food", "entry", "taxes", "parking"] {
+    for word in ["time", "duty", "tips", "food", "water", "parking"] {
         assert_eq!(merged(word), [format!("Pay 6 for {word}. Badges cost 7.")]);
     }
 }

@@ -10,7 +10,7 @@ const SUBJECTS: [[&str; 3]; 4] = [
     ["Laptops", "encrypt", "laptops"],
 ];
 /// The merge lists none of these.
-const ABBREVIATIONS: [&str; 23] = [
+const ABBREVIATIONS: [&str; 19] = [
     "Natl.",
     "Calif.",
     "Admin.",
@@ -25,23 +25,21 @@ const ABBREVIATIONS: [&str; 23] = [
     "misc.",
     "govt.",
     "equip.",
-    "temp.",
     "admin.",
-    "info.",
-    "est.",
-    "ref.",
     "monatl.",
     "einschl.",
     "depts.",
     "руб.",
 ];
+/// Nor these, which follow no article.
+const BARE_ABBREVIATIONS: [&str; 6] = ["temp.", "info.", "est.", "ref.", "avg.", "misc."];
 /// Both an `AMOUNT` and a `PAYEE` can be edited.
 const PATTERNS: [&str; 7] = [
     "Staff must VERB all NOUN within AMOUNT days.",
     "Managers VERB any NOUN over AMOUNT dollars.",
     "Pay $AMOUNT to VERB NOUN to the SHORT PAYEE by May.",
     "Interns VERB their AMOUNT oldest NOUN at the SHORT PAYEE on Friday.",
-    "Guests VERB AMOUNT NOUN using SHORT PAYEE forms instead.",
+    "Guests VERB AMOUNT NOUN using BARE PAYEE forms instead.",
     "Clubs may VERB up to AMOUNT NOUN at this office:\nPAYEE of the district.",
     "Every AMOUNT weeks, drivers VERB NOUN through the SHORT\nPAYEE in person.",
 ];
@@ -185,6 +183,7 @@ impl Rule {
             .replace("NOUN", noun)
             .replace("AMOUNT", &self.amount.to_string())
             .replace("SHORT", self.abbreviation)
+            .replace("BARE", self.abbreviation)
             .replace("PAYEE", self.payee)
     }
 }
@@ -196,11 +195,14 @@ fn new_rules(subject: usize, layout: Layout, dice: &mut Dice) -> Vec<Rule> {
 
     let mut rules = Vec::new();
     for _ in 0..=dice.below(3) {
+        let pattern = unused.remove(dice.below(unused.len()));
+        let abbreviations: &[&'static str] =
+            if pattern.contains("BARE") { &BARE_ABBREVIATIONS } else { &ABBREVIATIONS };
         rules.push(Rule {
             subject: Some(subject),
-            pattern: unused.remove(dice.below(unused.len())),
+            pattern,
             amount: dice.pick(&[10, 30, 50]),
-            abbreviation: dice.pick(&ABBREVIATIONS),
+            abbreviation: dice.pick(abbreviations),
             payee: PAYEES[0],
         });
     }
