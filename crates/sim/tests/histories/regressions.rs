@@ -8,8 +8,8 @@ use super::sample::{approve, bob, confirmed, decide, publish, replace, start, up
 use super::step::Office::{self, Boston, Core, Denver};
 use super::step::{
     Actor, AuditStep, BookingRoute, Channel, Connection, Crash, DayBooking, DraftStep, Edit,
-    Fidelity, Filter, Format, Invitation, Item, Operation, Place, ROOM, ROOM_ADDRESS, Race,
-    Revision, Step, TimedWrite, User, Version, Writer, ZONE, policy_uid,
+    Fidelity, Filter, Format, Invitation, Item, OccupancyStep, Operation, Place, ROOM,
+    ROOM_ADDRESS, Race, Revision, SUITE, Step, TimedWrite, User, Version, Writer, ZONE, policy_uid,
 };
 use super::{long_text, prose};
 
@@ -30,6 +30,29 @@ fn choosing_the_earlier_passages_reaches_later_amendments() {
         Step::DecideOne { by, policy: "A", approves: false, choice: 0 },
         Step::Resolve { by, choice: 1 },
         approve(),
+    ]);
+}
+
+#[test]
+fn booking_a_room_that_a_policys_successor_holds_needs_a_confirmation() {
+    let send = |user, line: &str, body| {
+        let request = OccupancyStep::Request { by: Actor(Core, user), line: line.into(), body };
+        confirmed(Step::Occupy(request))
+    };
+    let meeting = json!({ "time": "13:00", "timeZone": ZONE, "duration": "PT1H", "rule": "FREQ=WEEKLY;BYDAY=TH" });
+    let old = json!({ "policy_id": "R", "start_date": "2090-03-30", "fasti:meeting": meeting, "fasti:review": "proposal" });
+    let mut new = old.clone();
+    new["policy_id"] = json!("S");
+    new["start_date"] = json!("2090-03-23");
+    new["fasti:offices"] = json!(["Denver", "Boston"]);
+    new["fasti:meeting"]["room"] = json!(SUITE);
+
+    assert_passes(&[
+        Step::Occupy(OccupancyStep::AddSuite { owner: Denver, capacity: 1 }),
+        send(User::Bob, "POST /v1/publish", json!({ "type": "policy_start", "payload": old })),
+        send(User::Bob, "POST /v1/publish", json!({ "type": "policy_start", "payload": new })),
+        send(User::Ann, "POST /v1/policies/S/approve", json!({ "supersedes": ["R"] })),
+        send(User::Bob, "POST /v1/bookings", json!({ "resource": SUITE, "uid": "R" })),
     ]);
 }
 

@@ -166,13 +166,17 @@ fn each_event(record: &PolicyRecord<'_>, mut visit: impl FnMut(&CheckedEvent<'_>
     }
 
     let mut related = meeting_rooms::succession(state, &record.uid);
-    // A proposal's predecessor is linked only at the approval.
-    let replaced = REPLACES.value(record.working().event.object()).and_then(|id| id.as_str());
-    related.extend(replaced.map(|id| meeting_rooms::base_uid(&fasti_policy::uid(id))));
+    related.extend(meeting_to_replace(record));
 
     for meetings::AttendedSeries { uid, event, offices } in &meeting_series {
         visit(&CheckedEvent { uid, event, offices, related: &related });
     }
+}
+
+/// The base UID of the meeting of the policy that a proposal replaces. The two are linked only at the approval.
+fn meeting_to_replace(record: &PolicyRecord<'_>) -> Option<String> {
+    let id = REPLACES.value(record.working().event.object())?.as_str()?;
+    Some(meeting_rooms::base_uid(&fasti_policy::uid(id)))
 }
 
 /// A Unix time in seconds, as messages show it in a zone.

@@ -20,7 +20,8 @@ use serde_json::Value;
 use super::contests::{self, Contest};
 use super::rooms::{self, Need};
 use super::{
-    CheckedEvent, ROOM_HORIZON, each_event, local_text, occupancy, occurrences, with_event,
+    CheckedEvent, ROOM_HORIZON, each_event, local_text, meeting_to_replace, occupancy, occurrences,
+    with_event,
 };
 use crate::State;
 use crate::rules::record::PolicyRecord;
@@ -108,7 +109,7 @@ pub fn by(write: Write<'_>) -> Vec<Warning> {
             continue;
         }
 
-        let version = if write.is_booking_request { Version::Shown } else { Version::Planned };
+        let version = if write.is_booking_request { Version::Booked } else { Version::Planned };
         let mut added: BTreeMap<ResourceId, BTreeMap<Span, Placement<'_>>> = BTreeMap::new();
         for placement in of_record(after, &record, version, now) {
             if placement.may_collide()
@@ -134,6 +135,8 @@ pub fn by(write: Write<'_>) -> Vec<Warning> {
 enum Version {
     /// The one that calendars show.
     Shown,
+    /// The same, for a request to book a room for it.
+    Booked,
     /// The one that they would show after an approval of the pending changes, if there are any.
     Planned,
 }
@@ -222,6 +225,12 @@ fn of_record<'a>(
 
     let mut all = Vec::new();
     each_event(preview.as_ref().unwrap_or(record), |subject| {
+        let sharing = match version {
+            Version::Booked => sharing_a_booking(record),
+            Version::Shown | Version::Planned => subject.related.clone(),
+        };
+        let subject = &CheckedEvent { related: &sharing, ..*subject };
+
         let mut needs = rooms::all_needs(state, subject);
         // A pending version books its rooms only when it is approved.
         if preview.is_none() {
@@ -230,6 +239,17 @@ fn of_record<'a>(
         all.extend(placements(state, subject, &needs, now));
     });
     all
+}
+
+/// The base UIDs of the meetings whose room a new booking for a policy can have: its own, and one that it awaits approval to replace.
+///
+/// Any other predecessor or successor that still meets at that time is a rival, as when a successor binds only some offices.
+fn sharing_a_booking(record: &PolicyRecord<'_>) -> BTreeSet<String> {
+    let mut bases = BTreeSet::from([meeting_rooms::base_uid(&record.uid)]);
+    if is_pending(record) {
+        bases.extend(meeting_to_replace(record));
+    }
+    bases
 }
 
 fn placements<'a>(
