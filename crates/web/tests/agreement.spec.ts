@@ -142,7 +142,7 @@ test('the list, the timeline, Today, the table and their exports have the nodeâ€
   const today = await todayAt(core);
   const day = (days: number) => after(today, days);
   await core.api.put('/v1/four-eyes', { data: { on: false } });
-  await core.post('/v1/subscriptions', { name: 'Files', callback_url: `file://${core.node.dir}/copies` });
+  await core.post('/v1/subscriptions', { name: 'Files', callback_url: `file://${core.node.dir}` });
   await denver.post('/v1/subscriptions', { name: 'CRM', callback_url: `${process.env.FASTI_CLOSED_ORIGIN}/hook`, kind: 'webhook' });
 
   await publish('STAY', day(-20), { 'fasti:deadlines': { Audit: day(10), Review: day(40) } });
