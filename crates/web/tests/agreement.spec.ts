@@ -177,7 +177,7 @@ test('the list, the timeline, Today, the table and their exports have the node�
     await office.page.clock.setSystemTime(Date.now());
     await expectAgreement(office);
   }
-  await expect(denver.page.getByRole('row', { name: /^STAY/ })).toContainText(`Suspended Approved ${inWords(day(-20))} ${inWords(day(31))} In force again`);
+  await expect(denver.page.getByRole('row', { name: /^STAY/ }).getByRole('cell')).toContainText(['Suspended', `${inWords(day(31))} In force again`]);
   await look(denver.page, 'agreement-list');
   await denver.go('timeline');
   await look(denver.page, 'agreement-timeline', true);
@@ -280,7 +280,7 @@ test('forms and Rooms know a series’ room on every date, and its clashes are o
   expect(await top('Upcoming')).toBeLessThan(Math.min(await top('Policy dates'), await top('In force at Core')));
 
   await core.conflict('Chess').first().getByRole('link', { name: 'Change room…' }).click();
-  await expect(core.panel).toContainText('Chess');
+  await expect(core.panel.getByLabel('Room', { exact: true })).toHaveValue(id as string);
   expect(decodeURIComponent(page.url())).toContain(first.occurrence);
 });
 

@@ -13,6 +13,7 @@
   import { signer } from '../views/said';
   import { attendeesOf } from './attendees';
   import { beside } from './beside';
+  import { takeEditorRequest } from './editorRequest';
   import type { Edit } from './edits.svelte';
   import { hasVersions, isApproved } from './effective';
   import { told } from './entries';
@@ -51,7 +52,7 @@
   }
 
   /** A change that could not be saved reopens in the editor. */
-  let wantsEditor = $state(edit.hasDraft);
+  let wantsEditor = $state(takeEditorRequest(edit.occurrence.uid) || edit.hasDraft);
   const isEditing = $derived(wantsEditor && edit.mayChange);
   export const startEditing = () => (wantsEditor = true);
   /** The editor closes at once, and comes back if the change is refused. */

@@ -1,5 +1,6 @@
 <!-- A conflict, as every view shows it: the field and its original value, and each choice with its author, result and reason. -->
 <script lang="ts">
+  import { requestEditor } from '../calendar/editorRequest';
   import { segment } from '../lib/api';
   import { isRepeated } from '../lib/clicks';
   import { directory } from '../lib/directory.svelte';
@@ -134,7 +135,7 @@
   {#if mayResolve}
     <div class="buttons">
       <!-- A room's owner can only cancel another office's booking. -->
-      {#if displaced && directory.officeWith(displaced.office)?.key === login.now?.office}<a class="button" href={link}>{t.needs.otherRoom}</a>{/if}
+      {#if displaced && directory.officeWith(displaced.office)?.key === login.now?.office}<a class="button" href={link} onclick={() => requestEditor(uid)}>{t.needs.otherRoom}</a>{/if}
       {#each choices.filter((choice) => !hasDetails(choice)) as choice, index (index)}{@render button(choice)}{/each}
     </div>
     {#if isOfPolicy(conflict)}<details><summary class="quiet">{t.needs.addReason}</summary><ReasonField bind:reason /></details>{/if}

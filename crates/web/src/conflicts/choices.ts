@@ -30,7 +30,7 @@ const FREE_TIMES_MAX = 2;
 const SUBJECTS: Record<string, string> = { title: t.event.title, description: t.event.notes, location: t.event.place, status: t.systems.state, time: t.needs.time, dates: t.needs.dates };
 
 export function labelOf(conflict: Conflict, { label, subject = '', field, amendment }: Card): string {
-  const name = isOfRemoval(conflict) ? '' : field ? labelOfTerm(field) : (SUBJECTS[subject] ?? label);
+  const name = isOfRemoval(conflict) ? '' : field ? labelOfTerm(field) : (SUBJECTS[subject] ?? withReadableDays(label));
   return [name, amendment && t.timeline.amendment(atWall(amendment, true))].filter(Boolean).join(' · ');
 }
 
