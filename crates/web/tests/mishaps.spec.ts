@@ -200,13 +200,14 @@ test('this and following keeps the count in a crowded calendar, also when the re
   await core.calendar('List', dayFromToday(400 + 40 * 7));
   await core.edit(core.event('Review').first());
   await panel.getByLabel('This and following events').check();
-  // The split's response is lost, and the retry's patch is held.
+  // The split's response is lost, and its retry is held.
   const retry = await page.evaluateHandle(() => {
-    const [send, state] = [window.fetch, { release: null as (() => void) | null }];
+    const [send, state] = [window.fetch, { edits: 0, release: null as (() => void) | null }];
     window.fetch = async (path, options) => {
-      if (options?.method === 'PATCH' && !state.release) await new Promise<void>((release) => (state.release = release));
+      const number = String(path).endsWith('/edit') ? ++state.edits : 0;
+      if (number === 2) await new Promise<void>((release) => (state.release = release));
       const response = await send(path, options);
-      if (String(path).endsWith('/split') && response.status === 201) throw new TypeError('response lost');
+      if (number === 1) throw new TypeError('response lost');
       return response;
     };
     return state;

@@ -59,7 +59,7 @@ export async function signOut(page: Page, name: string) {
 }
 
 /** The routes that can change a policy's terms or standing. */
-const POLICY_WRITE = /^\/v1\/(publish$|conflicts\/[^/]+\/approve$|events\/(policy|fasti-part)-[^/]+(\/split|\/restore)?$|policies\/[^/]+\/(?!sign-off))/;
+const POLICY_WRITE = /^\/v1\/(publish$|conflicts\/[^/]+\/approve$|events\/(policy|fasti-part)-[^/]+(\/split|\/edit|\/restore)?$|policies\/[^/]+\/(?!sign-off))/;
 
 /** Complains of each write to a policy that the page confirms, although the node has not refused it and so named no effects. */
 function requireRefusals(page: Page, complain: (text: string) => void) {

@@ -69,7 +69,7 @@ test('an edit is drawn in place before the node responds', async () => {
   await core.edit(core.event('Parallel a'));
   let respond = () => {};
   const released = new Promise<void>((resolve) => (respond = resolve));
-  await core.page.route('**/v1/events/parallel-a', (route) => released.then(() => route.continue()));
+  await core.page.route('**/v1/events/parallel-a/edit', (route) => released.then(() => route.continue()));
   await core.enter('Title', 'Parallel c');
   await expect(core.panel.getByRole('heading', { name: 'Parallel c' })).toBeVisible();
   await expect(core.event('Parallel')).toContainText(['Parallel c', 'Parallel b']);
@@ -81,12 +81,12 @@ test('a save that waited for the connection does not take later typing along', a
   await core.post('/v1/events', event('Audit', 3, '10:00', { uid: 'audit' }));
   await core.calendar('Day', dayFromToday(3));
   await core.edit(core.event('Audit'));
-  await core.page.route('**/v1/events/audit', (route) => route.abort());
+  await core.page.route('**/v1/events/audit/edit', (route) => route.abort());
   await core.enter('Title', 'Annual audit');
   await expect(core.panel.getByRole('alert')).toContainText('Not saved yet');
   await core.edit();
   await core.panel.getByLabel('Description').fill('Half a thou');
-  await core.page.unroute('**/v1/events/audit');
+  await core.page.unroute('**/v1/events/audit/edit');
   await core.dismiss('“Annual audit” was updated.');
   expect(await stored('audit')).not.toHaveProperty('description');
   await expect(core.panel.getByLabel('Description')).toHaveValue('Half a thou');

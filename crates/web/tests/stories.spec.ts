@@ -34,8 +34,10 @@ async function apart(uid: string, atCore: object, atDenver: object) {
 }
 
 test('an event is added with quick add, dragged and resized at one office, seen at the other, and undone', async () => {
+  await core.api.patch('/v1/calendars/team', { data: { title: 'Team' } });
   await core.calendar('Week');
   await denver.calendar('Week');
+  await core.page.getByLabel('Color of Team').waitFor({ state: 'attached' });
   await core.add('Standup today 9-10 #team');
   await expect(core.event('Standup')).toContainText('9:00');
   await expect(denver.event('Standup')).toContainText('9:00');

@@ -8,12 +8,17 @@
   import { parseAddresses } from './addresses';
   import { nameOf, originOf, type Invitee } from './attendees';
 
-  let { attendees, update }: { attendees: Invitee[]; update: (attendees: Invitee[]) => void } = $props();
+  interface Props {
+    attendees: Invitee[];
+    /** What is typed, and is no attendee yet. */
+    words: string;
+    update: (attendees: Invitee[]) => void;
+  }
+  let { attendees, words = $bindable(), update }: Props = $props();
 
   const PAUSE_MS = 150;
   const SUGGESTIONS_MAX = 6;
 
-  let words = $state('');
   let suggestions = $state.raw<Invitee[] | null>(null);
   let problem = $state<string | null>(null);
   let input: HTMLInputElement;

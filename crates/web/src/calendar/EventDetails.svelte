@@ -8,6 +8,7 @@
   import { login } from '../lib/session.svelte';
   import { t } from '../lib/texts';
   import { atDay, atHour, readersZone, rezoned } from '../lib/time';
+  import type { JsonObject } from '../lib/types';
   import { ruleOf } from '../policies/rrule';
   import { describeRule, zoneName } from '../policies/schedule';
   import { RESPONSES, attendeesOf, originOf, ownResponse, type Response } from './attendees';
@@ -19,6 +20,7 @@
   import ReminderSelect from './ReminderSelect.svelte';
   import { respond } from './rsvp';
   import ScopeDialog from './ScopeDialog.svelte';
+  import { lastDayOf } from './recurrence';
   import { change, look } from './writes';
 
   let { edit }: { edit: Edit } = $props();
@@ -28,7 +30,8 @@
   const { uid, event, master, recurrence_id } = $derived(edit.occurrence);
   const attendees = $derived(attendeesOf(event));
   const response = $derived(ownResponse(event));
-  const rules = $derived((master.recurrenceRules ?? []).map((rule) => describeRule(ruleOf(rule), master.start?.slice(0, 10) ?? '', '')).join('; '));
+  const withLastDay = (rule: JsonObject) => (typeof rule.until === 'string' ? { ...rule, until: lastDayOf(rule.until, master.start ?? '') } : rule);
+  const rules = $derived((master.recurrenceRules ?? []).map((rule) => describeRule(ruleOf(withLastDay(rule)), master.start?.slice(0, 10) ?? '', '')).join('; '));
   const tally = $derived(
     ([...RESPONSES, 'needs-action'] as const)
       .map((kind) => ({ kind, count: attendees.filter((attendee) => attendee.response === kind).length }))

@@ -1,8 +1,9 @@
 <!-- An open event: a card to read, or its editor. Save sends only the changed fields, and the others follow other users' edits. -->
 <script lang="ts">
   import { untrack } from 'svelte';
+  import type { EditResult } from '../lib/answers';
   import { inTurn, segment } from '../lib/api';
-  import { notices, type Undo } from '../lib/notices.svelte';
+  import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
@@ -21,8 +22,8 @@
   import Fields from './Fields.svelte';
   import { entryOf } from './form';
   import type { Scope } from './moving';
+  import { restore, undoOf, unskip } from './scoped';
   import ScopeDialog from './ScopeDialog.svelte';
-  import { bookAgain, changeShown, restore } from './writes';
 
   let props: { edit: Edit; close: () => void; removed: () => void } = $props();
   // A save can finish after the panel has closed.
@@ -39,17 +40,11 @@
   const isRevoked = $derived(approval !== undefined && ['rejected', 'withdrawn', 'superseded'].includes(approval.state));
   const skipped = $derived(Object.entries(master.recurrenceOverrides ?? {}).filter(([, it]) => it.excluded).map(([id]) => id).sort());
 
-  const bringBack = (act: () => Promise<{ undo: Undo; isPending: boolean }>) =>
+  const bringBack = (act: () => Promise<EditResult>) =>
     inTurn(async () => {
-      const { undo, isPending } = await act();
-      notices.tell((isPending ? t.event.pending : t.event.isBack)(edit.before.title), undo);
+      const result = await act();
+      notices.tell((result.pending ? t.event.pending : t.event.isBack)(edit.before.title), undoOf(result));
     }).catch(notices.fail);
-  async function unskip(id: string) {
-    const it = edit.occurrence;
-    const done = await changeShown(it, { recurrenceOverrides: { [id]: null } });
-    await bookAgain(it.uid);
-    return done;
-  }
 
   /** A change that could not be saved reopens in the editor. */
   let wantsEditor = $state(takeEditorRequest(edit.occurrence.uid) || edit.hasDraft);
@@ -98,7 +93,7 @@
   {#if edit.isDeleted}
     <p class="note">
       {deletion.value && !isRevoked ? t.event.deletedBy(signer(deletion.value), atMoment(deletion.value.time)) : t.event.isDeleted}
-      {#if login.mayBook && !edit.occurrence.isLocked && !isRevoked}<button type="button" class="small" onclick={() => bringBack(() => restore(edit.occurrence))}>{t.event.restore}</button>{/if}
+      {#if login.mayBook && !edit.occurrence.isLocked && !isRevoked}<button type="button" class="small" onclick={() => bringBack(() => restore(edit.shown))}>{t.event.restore}</button>{/if}
     </p>
   {/if}
   {#if waiting}<p class="note">{t.event.bookingWaits(waiting.resource_name, waiting.waits_for!.name)}</p>{/if}
@@ -126,7 +121,7 @@
         <details class="skipped">
           <summary>{t.event.skipped} ({skipped.length})</summary>
           {#each skipped as id (id)}
-            <p>{atDay(id)} {#if edit.mayChange}<button type="button" class="small" onclick={() => bringBack(() => unskip(id))}>{t.event.restore}</button>{/if}</p>
+            <p>{atDay(id)} {#if edit.mayChange}<button type="button" class="small" onclick={() => bringBack(() => unskip(edit.shown, id))}>{t.event.restore}</button>{/if}</p>
           {/each}
         </details>
       {/if}

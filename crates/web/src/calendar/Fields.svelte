@@ -98,7 +98,7 @@
   {#if isOne}
     <p class="quiet">{t.meeting.seriesOnly}</p>
   {:else}
-    <AttendeeField attendees={form.attendees} update={(attendees) => (form.attendees = attendees)} />
+    <AttendeeField attendees={form.attendees} bind:words={form.typedGuest} update={(attendees) => (form.attendees = attendees)} />
     {#if form.attendees.some(isExternal)}<p class="quiet">{t.meeting.external}</p>{/if}
   {/if}
   {#if directory.rooms.length > 0}

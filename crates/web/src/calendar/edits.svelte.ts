@@ -1,33 +1,38 @@
 // Edits of events, from the first keystroke until the node has them. They outlive the editor, a reload and a lost connection.
 // Nothing is sent before Save.
 
-import { explain, inTurn, isPassing } from '../lib/api';
+import { announceWrite, explain, inTurn, isPassing } from '../lib/api';
 import { confirm } from '../lib/confirm.svelte';
 import { directory } from '../lib/directory.svelte';
-import { notices, type Undo } from '../lib/notices.svelte';
+import { notices } from '../lib/notices.svelte';
 import { isSame } from '../lib/patch';
 import { login } from '../lib/session.svelte';
-import { leavingRoom } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { recall, store } from '../lib/typed.svelte';
-import type { Booking, JsonObject, Occurrence } from '../lib/types';
+import type { Booking, Occurrence } from '../lib/types';
 import { said } from '../views/said';
 import { attendeesOf, ownResponse } from './attendees';
 import { hasVersions, isApproved } from './effective';
 import { idOf, type Expected, type SavedEntry } from './entries';
 import { changes, completed, entryOf, formOf, rebased, spanOf, withSpan, wrongWith, type Form } from './form';
 import type { Scope, Span } from './moving';
-import { occurrenceIn } from './recurrence';
-import { detach, endBefore, leaveOut, split } from './split';
-import { sameNow } from './where';
-import { Contested, SeriesChanged, bookAgain, changeRoom, changeShown, newUid, remove, type Seen } from './writes';
+import { occurrenceAt, repeatOf } from './recurrence';
+import { isStale, rebase, requestFor, roomChange, seenOver, sendEdit, undoOf, type EditRequest } from './scoped';
+import { Contested, lacksRoom, look, lookEffective, type Seen } from './writes';
 
 /** By then every view has read what was saved. */
 const REMEMBERED_MS = 60_000;
 
-type Stored = Pick<Edit, 'occurrence' | 'before' | 'form' | 'scope' | 'nextUid' | 'submitted'>;
+/** A request, with the form that it saves and the one that it began from. */
+interface Sent {
+  request: EditRequest;
+  before: Form;
+  form: Form;
+}
 
-const formOfEntry = (it: SavedEntry) => formOf(it, it.occurrence.event, it.bookings[0]?.resource);
+type Stored = Pick<Edit, 'occurrence' | 'before' | 'form' | 'scope' | 'submitted'> & { sent?: Sent | null };
+
+const formOfEntry = (it: SavedEntry): Form => ({ ...formOf(it, it.occurrence.event, it.bookings[0]?.resource), repeat: repeatOf(it.occurrence.master) });
 
 /** Somebody's work on one occurrence. */
 export class Edit {
@@ -39,8 +44,8 @@ export class Edit {
   scope: Scope;
   /** The form as of the last Save, until the node accepts or refuses it. */
   submitted = $state.raw<Form | null>(null);
-  /** Of a part of the series that goes its own way: the same for as long as that has to be sent again. */
-  nextUid: string;
+  /** The request that has no answer yet. It is repeated as it is, so that the node makes it only once. */
+  #sent = $state.raw<Sent | null>(null);
   bookings = $state.raw<Booking[]>([]);
   problem = $state<string | null>(null);
   #contested = $state.raw<Contested | null>(null);
@@ -52,8 +57,6 @@ export class Edit {
   /** When the node last took something of it (`performance.now()`). */
   savedAt = $state(0);
   #isRemoved = $state(false);
-  /** Whether the last write awaits approval, so that calendars still show the approved version. */
-  #isPending = false;
   /** What calendars call it that were read before it was saved. */
   #formerIds: string[] = [];
   /** The newest that the node has said. */
@@ -64,21 +67,23 @@ export class Edit {
   /** Whether the form has changed since the last Save. */
   get hasDraft() { return !isSame(this.form, this.submitted ?? this.before); }
   get isDirty() { return this.hasDraft || this.submitted !== null; }
+  /** The occurrence as the calendar shows it, which is newer than the one that a draft began from. */
+  get shown() { return this.#heard && this.#heard.askedAt >= this.savedAt ? this.#heard.entry.occurrence : this.occurrence; }
   get isDeleted() { return this.occurrence.event.status === 'cancelled'; }
   /** A guest responds. Deleting the event would cancel it for everyone. */
   get #isGuest() { return ownResponse(this.occurrence.event) !== undefined; }
   get mayChange() { return login.mayBook && !this.occurrence.isLocked && !this.isDeleted && !this.#isGuest && this.occurrence.event['@type'] !== 'Task'; }
 
-  constructor({ occurrence, before, form, scope, nextUid, submitted }: Stored) {
+  constructor({ occurrence, before, form, scope, submitted, sent }: Stored) {
     if (submitted) [this.submitted, this.isWaiting, this.problem] = [submitted, true, t.event.waits];
-    this.nextUid = nextUid;
+    this.#sent = sent ?? null;
     this.occurrence = $state.raw(occurrence);
     this.before = $state.raw(completed(before));
     this.form = $state(completed(form));
     this.scope = $state(scope);
   }
 
-  toJSON = (): Stored => ({ occurrence: this.occurrence, before: this.before, form: this.form, scope: this.scope, nextUid: this.nextUid, submitted: this.submitted });
+  toJSON = (): Stored => ({ occurrence: this.occurrence, before: this.before, form: this.form, scope: this.scope, submitted: this.submitted, sent: this.#sent });
 
   /** Takes in what the node said when it was asked at that moment: in all fields but those that are being changed. */
   hear(entry: SavedEntry, askedAt: number) {
@@ -136,7 +141,9 @@ export class Edit {
       if (!submitted) return;
       this.isBusy = true;
       try {
-        if (!isSame(submitted, this.before)) await this.#write(submitted, scope, over);
+        const isRepeat = isSame(this.#sent?.form, submitted);
+        const isDone = (await this.#finishSent()) && isRepeat;
+        if (!isDone && !isSame(submitted, this.before)) await this.#write(submitted, scope, over);
         [this.problem, this.isWaiting] = [null, false];
       } catch (error) {
         this.isWaiting = isPassing(error);
@@ -144,84 +151,78 @@ export class Edit {
         this.problem = error instanceof Contested ? null : this.isWaiting ? t.event.waits : explain(error);
       }
       if (!this.isWaiting && isSame(this.submitted, submitted)) this.submitted = null;
-      if (!this.isWaiting) this.nextUid = newUid();
+      if (!this.isWaiting) this.#sent = null;
       this.isBusy = false;
     });
   }
 
-  async #write(wanted: Form, scope: Scope, over?: Seen) {
-    const { before } = this;
-    const fields = { ...wanted, room: before.room };
-    const isMoved = spanOf(wanted).start !== spanOf(before).start;
-    let text = (isMoved ? t.event.moved : t.event.saved)(wanted.title);
-    const undos: Undo[] = [];
-    this.#isPending = false;
-    // Another room would copy the occurrence to an event that has no approval.
-    if (wanted.room !== before.room && this.#meant(scope) === 'one' && hasVersions(this.occurrence)) throw new Error(t.event.wrong.wholeSeries);
-    // The old room may be taken at the new time.
-    const beforeRoomChange = <T>(write: () => Promise<T>) => (before.room !== '' && wanted.room !== before.room ? leavingRoom(write) : write());
+  /** Repeats a request that got no answer. The node has either made it, and says so, or makes it now. Returns whether it is made. */
+  async #finishSent(): Promise<boolean> {
+    if (!this.#sent) return false;
     try {
-      const patchOf = (it: Occurrence) => changes(fields, before, it, this.#meant(scope));
-      this.#formerIds.push(this.id);
-      if (this.#meant(scope) === 'following') {
-        const { first, isSaved, undo } = await beforeRoomChange(() => split(this.occurrence, this.nextUid, (series) => changes(fields, before, series, 'all'), over));
-        this.occurrence = first;
-        undos.push(undo);
-        over = undefined;
-        if (isSaved) this.before = fields;
-      }
-      if (!isSame(fields, this.before)) {
-        undos.unshift(await beforeRoomChange(() => this.#change(patchOf, over)));
-        this.before = fields;
-      }
-      if (wanted.room !== before.room) {
-        const { bookings, undo } = await this.#changeRoom(before.room, wanted.room, scope);
-        if (bookings.some((it) => it.state === 'displaced')) text = t.event.bookingLost(directory.roomName(wanted.room));
-        undos.unshift(undo);
-        this.before = wanted;
-      }
-    } finally {
-      if (this.#isPending) {
-        text = t.event.pending(before.title);
-        const approved = { ...before, room: this.before.room };
-        this.form = rebased($state.snapshot(this.form), this.before, approved).form;
-        this.before = approved;
-      }
-      if (undos.length > 0) {
-        this.savedAt = performance.now();
-        notices.tell(text, async () => {
-          for (const undo of undos) if (!(await undo())) return false;
-          return true;
-        });
-      }
-    }
-  }
-
-  async #change(patchOf: (it: Occurrence) => JsonObject, over?: Seen): Promise<Undo> {
-    const it = this.occurrence;
-    try {
-      const { seen, undo, isPending } = await changeShown(it, patchOf(it), over);
-      this.#isPending = isPending;
-      this.occurrence = occurrenceIn(seen, it);
-      return undo;
+      await this.#deliver(this.#sent);
+      return true;
     } catch (error) {
-      if (!(error instanceof SeriesChanged)) throw error;
-      this.occurrence = await sameNow(it);
-      return this.#change(patchOf);
+      // It never arrived, and the event has changed since.
+      if (isStale(error)) return false;
+      throw error;
     }
   }
 
-  async #changeRoom(before: string, after: string, scope: Scope) {
-    if (this.#meant(scope) !== 'one') return changeRoom(this.occurrence.uid, before, after);
-    const done = await detach(this.occurrence, this.nextUid, after);
-    this.occurrence = done.occurrence;
-    return done;
+  /** Saves over other users' changes to other fields. */
+  async #write(form: Form, chosenScope: Scope, over?: Seen) {
+    const { before } = this;
+    const scope = this.#meant(chosenScope);
+    // Another room would copy the occurrence to an event that has no approval.
+    if (form.room !== before.room && scope === 'one' && hasVersions(this.occurrence)) throw new Error(t.event.wrong.wholeSeries);
+
+    let seen = seenOver(this.occurrence, over);
+    for (;;) {
+      const patch = changes(form, before, seen, scope);
+      const request = requestFor(seen, scope, { patch, ...roomChange(before.room, form.room) });
+      try {
+        return await this.#deliver({ request, before, form });
+      } catch (error) {
+        if (!isStale(error)) throw error;
+        seen = await rebase(seen, scope, patch);
+      }
+    }
   }
 
-  /** The first and all that follow are all. */
+  /** Sends a request, and takes in its result. */
+  async #deliver(sent: Sent) {
+    const { request, before, form } = sent;
+    this.#sent = sent;
+    this.#formerIds.push(this.id);
+    const result = await sendEdit(request);
+
+    const { uid, pending } = result;
+    const isLost = form.room !== before.room && (await lacksRoom(uid, form.room));
+    const seen = await (hasVersions(this.occurrence) ? lookEffective(uid) : look(uid));
+    this.#sent = null;
+
+    const saved = rebased(form, before, this.before).form;
+    if (pending) {
+      // Calendars still show the approved version.
+      const approved = { ...this.before, room: form.room };
+      this.form = rebased($state.snapshot(this.form), saved, approved).form;
+      this.before = approved;
+      this.occurrence = occurrenceAt(seen, this.occurrence, this.occurrence.recurrence_id);
+    } else {
+      this.before = saved;
+      this.occurrence = occurrenceAt(seen, { ...this.occurrence, uid }, result.recurrence_id ?? null);
+    }
+
+    this.savedAt = performance.now();
+    announceWrite();
+    const isMoved = spanOf(form).start !== spanOf(before).start;
+    const done = isLost ? t.event.bookingLost(directory.roomName(form.room)) : (isMoved ? t.event.moved : t.event.saved)(form.title);
+    notices.tell(pending ? t.event.pending(before.title) : done, undoOf(result));
+  }
+
+  /** An event that does not recur has no other occurrences. */
   #meant(scope: Scope): Scope {
-    const { recurrence_id, master } = this.occurrence;
-    return recurrence_id === null || (scope === 'following' && recurrence_id === master.start) ? 'all' : scope;
+    return this.occurrence.recurrence_id === null ? 'all' : scope;
   }
 
   /** What was dragged. Where it can't go, it snaps back. */
@@ -239,25 +240,28 @@ export class Edit {
 
   /** Deletes it, and as many of its series as are meant. It is out of sight at once, and back if that fails. */
   async remove(close: () => void): Promise<void> {
+    const { savedAt, shown } = this;
     const organizer = attendeesOf(this.occurrence.event).find(({ isOrganizer }) => isOrganizer);
     const text = organizer && !directory.isMe(organizer.address) ? t.meeting.cancelForAll(this.before.title, organizer.name) : this.before.attendees.length > 0 && t.meeting.notifies;
     if (text && !(await confirm({ title: this.before.title, text, action: t.event.delete, isDanger: true }))) return;
     this.#isRemoved = true;
     close();
     return inTurn(async () => {
-      const [{ uid }, scope] = [this.occurrence, this.#meant(this.scope)];
-      const needsApproval = isApproved(this.occurrence);
+      // The user's own save may have finished meanwhile.
+      const seen = this.savedAt === savedAt ? shown : this.occurrence;
+      const needsApproval = isApproved(seen);
       this.isBusy = true;
       this.#isRemoved = !needsApproval;
       try {
-        const undo = scope === 'all' ? (await remove(uid, needsApproval)).undo : await this.#change(scope === 'one' ? leaveOut : endBefore);
-        notices.tell((needsApproval ? t.event.cancellationPending : t.event.deleted)(this.before.title), scope === 'all' ? undo : async () => (await undo()) && bookAgain(uid));
+        const result = await sendEdit(requestFor(seen, this.scope, { delete: true }));
+        notices.tell((result.pending ? t.event.cancellationPending : t.event.deleted)(this.before.title), undoOf(result));
+        this.#sent = null;
         this.savedAt = performance.now();
         this.submitted = null;
         this.discard();
       } catch (error) {
         this.#isRemoved = false;
-        notices.fail(error);
+        notices.fail(isStale(error) ? t.event.notDeleted(this.before.title) : error);
       }
       this.isBusy = false;
     });
@@ -286,7 +290,7 @@ class Edits {
   of(entry: SavedEntry, askedAt: number): Edit {
     let edit = this.#all.find((it) => it.id === entry.id);
     if (!edit) {
-      edit = new Edit({ occurrence: entry.occurrence, before: formOfEntry(entry), form: formOfEntry(entry), scope: 'one', nextUid: newUid(), submitted: null });
+      edit = new Edit({ occurrence: entry.occurrence, before: formOfEntry(entry), form: formOfEntry(entry), scope: 'one', submitted: null });
       const isNeeded = (it: Edit) => it === this.open || it.expected(Math.max(0, performance.now() - REMEMBERED_MS)).length > 0;
       this.#all = [...this.#all.filter(isNeeded), edit];
     }

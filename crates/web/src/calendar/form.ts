@@ -9,8 +9,8 @@ import type { CalendarEvent, JsonObject, Occurrence } from '../lib/types';
 import { invitationPatch, inviteesOf, type Invitee } from './attendees';
 import type { Entry } from './entries';
 import { meetingLinkOf, meetingLinkPatch, reminderPatch, remindersOf } from './extras';
-import { moveTo, timesOf, type Scope, type Span } from './moving';
-import { repeatOf, rulesOf, type Repeat } from './recurrence';
+import { timesOf, timesPatch, type Scope, type Span } from './moving';
+import { changedRules, repeatOf, rulesOf, type Repeat } from './recurrence';
 
 export interface Form {
   title: string;
@@ -32,15 +32,17 @@ export interface Form {
   /** The event's time zone. The days and times above are in the user's. */
   zone: string;
   attendees: Invitee[];
+  /** What is typed in the field for attendees, and is no attendee yet. */
+  typedGuest: string;
   link: string;
   /** Minutes before the start. */
   reminder: number | null;
 }
 
 const TIMES = ['isWholeDays', 'startDay', 'startTime', 'endDay', 'endTime'] as const;
-const OF_SERIES = ['isWholeDays', 'calendar', 'privacy', 'repeat', 'zone', 'attendees', 'link', 'reminder'] as const;
+const OF_SERIES = ['isWholeDays', 'calendar', 'privacy', 'repeat', 'zone', 'attendees', 'typedGuest', 'link', 'reminder'] as const;
 /** What is changed as one. */
-const FIELDS: (readonly (keyof Form)[])[] = [TIMES, ['title'], ['calendar'], ['place'], ['notes'], ['isTentative'], ['privacy'], ['repeat'], ['room'], ['zone'], ['attendees'], ['link'], ['reminder']];
+const FIELDS: (readonly (keyof Form)[])[] = [TIMES, ['title'], ['calendar'], ['place'], ['notes'], ['isTentative'], ['privacy'], ['repeat'], ['room'], ['zone'], ['attendees'], ['typedGuest'], ['link'], ['reminder']];
 
 const part = (form: Form, names: readonly (keyof Form)[]): Partial<Form> => Object.fromEntries(names.map((name) => [name, form[name]]));
 
@@ -81,13 +83,14 @@ export function formOf(span: Span, event: CalendarEvent, room = ''): Form {
     room,
     zone: event.timeZone && isKnownZone(event.timeZone) ? event.timeZone : readersZone,
     attendees: inviteesOf(event),
+    typedGuest: '',
     link: meetingLinkOf(event),
     reminder: remindersOf(event)[0] ?? null,
   };
 }
 
 /** Fills in the fields that a draft from an earlier release lacks. */
-export const completed = (form: Form): Form => ({ ...{ zone: readersZone, attendees: [], link: '', reminder: null }, ...form });
+export const completed = (form: Form): Form => ({ ...{ zone: readersZone, attendees: [], typedGuest: '', link: '', reminder: null }, ...form });
 
 /** Converts the start and the end to another zone. One that is still being typed stays as it is. */
 export function inZone(form: Form, from: string, to: string): Form {
@@ -136,6 +139,7 @@ export function wrongWith(form: Form, isOne = false): string | null {
   if (wall(end) < wall(start) || (isWholeDays && wall(end) <= wall(start))) return t.event.wrong.order;
   if (!isWholeDays && [start, end].some(isSkipped)) return t.event.wrong.skipped;
   if (!isOne && form.repeat.until !== '' && form.repeat.until < form.startDay) return t.event.wrong.until;
+  if (!isOne && form.typedGuest.trim() !== '') return t.meeting.unpicked(form.typedGuest.trim());
   if (form.link.trim() !== '' && !isWebAddress(form.link.trim())) return t.meeting.wrongLink;
   return null;
 }
@@ -159,41 +163,27 @@ export function newEvent(form: Form): JsonObject {
   };
 }
 
-/** What the form changes of an event, and nothing else: what others changed meanwhile stays. */
-export function changes(form: Form, before: Form, occurrence: Occurrence, scope: Scope): JsonObject {
-  const { master, recurrence_id } = occurrence;
-  const fields: JsonObject = {};
-  if (form.title !== before.title) fields.title = form.title.trim();
-  if (form.notes !== before.notes) fields.description = form.notes === '' && scope !== 'one' ? null : form.notes;
+/** The patch of an occurrence for what the form changes, and nothing else: what others changed meanwhile stays. */
+export function changes(form: Form, before: Form, { master, event }: Occurrence, scope: Scope): JsonObject {
+  const isOne = scope === 'one';
+  if (isOne && !isSame(part(form, OF_SERIES), part(before, OF_SERIES))) throw new Error(t.event.wrong.wholeSeries);
+
+  const needsZone = form.zone !== before.zone || before.isWholeDays;
+  const patch = timesPatch(master, spanOf(before), spanOf(form), needsZone && !form.isWholeDays ? form.zone : undefined);
+  if (form.title !== before.title) patch.title = form.title.trim();
+  if (form.notes !== before.notes) patch.description = form.notes === '' && !isOne ? null : form.notes;
   if (form.place !== before.place) {
-    const [id, place] = firstPlace(master) ?? ['1', undefined];
+    const [id = '1'] = firstPlace(isOne ? event : master) ?? [];
     const name = form.place.trim();
-    if (scope === 'one') fields.locations = { ...(master.locations as JsonObject), [id]: { '@type': 'Location', ...place, name } };
-    else fields.locations = { [id]: name === '' ? null : place ? { name } : { '@type': 'Location', name } };
+    patch.locations = { [id]: name === '' && !isOne ? null : { '@type': 'Location', name } };
   }
-  if (form.isTentative !== before.isTentative) fields.status = form.isTentative ? 'tentative' : 'confirmed';
-  const isRezoned = form.zone !== before.zone && !form.isWholeDays;
-  const isMoved = isRezoned || !isSame(spanOf(form), spanOf(before));
-  const moves = isMoved ? moveTo(isRezoned ? { ...master, timeZone: form.zone } : master, occurrence, spanOf(form), scope) : {};
-  if (scope === 'one' && occurrence.recurrence_id !== null) {
-    if (!isSame(part(form, OF_SERIES), part(before, OF_SERIES))) throw new Error(t.event.wrong.wholeSeries);
-    const moved = (moves.recurrenceOverrides as JsonObject | undefined)?.[occurrence.recurrence_id] ?? {};
-    const override = { ...fields, ...(moved as JsonObject) };
-    if (Object.keys(override).length === 0) return {};
-    return { recurrenceOverrides: { [occurrence.recurrence_id]: override } };
-  }
-  // What this one had of its own would hide that it is changed with all the others.
-  const own = Object.keys(fields).filter((name) => name in (master.recurrenceOverrides?.[recurrence_id ?? ''] ?? {}));
-  if (own.length > 0 && !isMoved) fields.recurrenceOverrides = { [recurrence_id!]: Object.fromEntries(own.map((name) => [name, null])) };
-  if (isRezoned) fields.timeZone = form.zone;
-  Object.assign(fields, invitationPatch(master, before.attendees, form.attendees));
-  if (form.link.trim() !== before.link.trim()) Object.assign(fields, meetingLinkPatch(master, form.link.trim()));
-  if (form.reminder !== before.reminder) Object.assign(fields, reminderPatch(master, form.reminder));
-  if (form.privacy !== before.privacy) fields.privacy = form.privacy;
-  if (form.calendar.trim() !== before.calendar) fields['fasti:calendar'] = form.calendar.trim() || null;
-  const repeats = !isSame(form.repeat, before.repeat) && form.repeat.frequency !== 'other';
-  // Rules that were changed by hand take the place of moved ones.
-  const { firstDayOfWeek } = master.recurrenceRules?.[0] ?? {};
-  const rules = rulesOf(form.repeat, String(moves.start ?? master.start))?.map((it) => (firstDayOfWeek ? { ...it, firstDayOfWeek } : it));
-  return { ...fields, ...moves, ...(repeats && { recurrenceRules: rules ?? null }) };
+  if (form.isTentative !== before.isTentative) patch.status = form.isTentative ? 'tentative' : 'confirmed';
+
+  Object.assign(patch, invitationPatch(master, before.attendees, form.attendees));
+  if (form.link.trim() !== before.link.trim()) Object.assign(patch, meetingLinkPatch(master, form.link.trim()));
+  if (form.reminder !== before.reminder) Object.assign(patch, reminderPatch(master, form.reminder));
+  if (form.privacy !== before.privacy) patch.privacy = form.privacy;
+  if (form.calendar.trim() !== before.calendar) patch['fasti:calendar'] = form.calendar.trim() || null;
+  if (!isSame(form.repeat, before.repeat) && form.repeat.frequency !== 'other') patch.recurrenceRules = changedRules(master, before.repeat, form.repeat);
+  return patch;
 }

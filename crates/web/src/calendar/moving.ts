@@ -1,8 +1,7 @@
 // Where dragging, resizing and the form's times end: as changes of the event itself.
 
 import { duration, momentIn, readersZone, rezoned, wall } from '../lib/time';
-import type { CalendarEvent, JsonObject, Occurrence } from '../lib/types';
-import { shifted } from './recurrence';
+import type { CalendarEvent, JsonObject } from '../lib/types';
 
 /** A time as the reader sees it: local in the reader's zone; of whole days the end is the day after the last. */
 export interface Span {
@@ -16,7 +15,7 @@ export type Scope = 'one' | 'following' | 'all';
 export const isWholeDays = (event: CalendarEvent): boolean => event.showWithoutTime === true;
 
 /** The event's own zone: times without one are the same everywhere, and so are whole days. */
-const zoneOf = (event: CalendarEvent): string | null =>
+export const zoneOf = (event: CalendarEvent): string | null =>
   isWholeDays(event) ? null : (event.timeZone ?? null);
 
 /** The times of a new event. */
@@ -36,22 +35,18 @@ const length = (span: Span, zone: string | null) =>
     ? wall(span.end) - wall(span.start)
     : momentIn(readersZone, span.end) - momentIn(readersZone, span.start);
 
-/** What has to change so that the occurrence, or its whole series, is at that time. */
-export function moveTo(master: CalendarEvent, occurrence: Occurrence, span: Span, scope: Scope): JsonObject {
-  const wasWholeDays = isWholeDays(master);
-  // What was at an hour and becomes a matter of days has no zone any more; the other way it gets the reader's.
-  const zone = wasWholeDays && !span.isWholeDays ? readersZone : zoneOf(master);
-  const times = timesOf(span, zone);
-  const patch: JsonObject = { duration: times.duration! };
-  if (wasWholeDays !== span.isWholeDays) {
-    patch.showWithoutTime = span.isWholeDays ? true : null;
-    patch.timeZone = span.isWholeDays ? null : zone;
+/** The members of an occurrence that differ between two of its times. The node moves the rest of its series. */
+export function timesPatch(master: CalendarEvent, before: Span, after: Span, newZone?: string): JsonObject {
+  const zone = newZone ?? zoneOf(master);
+  const old = timesOf(before, zoneOf(master));
+  const wanted = timesOf(after, zone);
+  const { start } = wanted;
+  if (before.isWholeDays !== after.isWholeDays) {
+    return { start, duration: wanted.duration, showWithoutTime: after.isWholeDays || null, timeZone: after.isWholeDays ? null : zone };
   }
-  if (scope === 'one' && occurrence.recurrence_id !== null) {
-    const override = { start: times.start!, ...patch };
-    return { recurrenceOverrides: { [occurrence.recurrence_id]: override } };
-  }
-  const was = occurrence.event.start ?? master.start ?? '';
-  Object.assign(patch, shifted(master, wall(String(times.start)) - wall(was), occurrence.recurrence_id));
-  return patch;
+  return {
+    ...(start !== old.start && { start }),
+    ...(wanted.duration !== old.duration && { duration: wanted.duration }),
+    ...(newZone !== undefined && { start, timeZone: newZone }),
+  };
 }

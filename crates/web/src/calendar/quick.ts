@@ -11,8 +11,8 @@ import { typedZone } from './typedZone';
 const words = t.add.words;
 const escaped = (text: string) => text.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
 const oneOf = (all: string[]) => `(?:${[...all].sort((a, b) => b.length - a.length).map(escaped).join('|')})`;
-/** Whole words only, in any script. */
-const whole = (pattern: string) => new RegExp(`(?<![\\p{L}\\p{N}])${pattern}(?![\\p{L}\\p{N}])`, 'iu');
+/** Whole words only, in any script. A word after `#` is a name. */
+const whole = (pattern: string) => new RegExp(`(?<![\\p{L}\\p{N}#])${pattern}(?![\\p{L}\\p{N}])`, 'iu');
 
 const SUNDAY = Date.UTC(2023, 0, 1);
 
@@ -41,6 +41,8 @@ const hasTwelveHours = lazily(() => new Intl.DateTimeFormat(readersLocale, { hou
 const MERIDIEM = String.raw`[ap]m|[ap]\.m\.?`;
 const SUFFIX = String.raw`(${MERIDIEM}|(?<=\d)[ap]|h|uhr)?`;
 const TIME = String.raw`(\d{1,2})(?:[:.](\d\d))?\s*${SUFFIX}`;
+/** What shows that the number before it is a time. */
+const TIME_MARK = String.raw`(?:[:.]\d\d|\s*(?:${MERIDIEM}|h|uhr)(?!\p{L})|[ap](?!\p{L}))`;
 const FREQUENCIES: Frequency[] = ['daily', 'weekly', 'monthly', 'yearly'];
 
 export interface Understood {
@@ -75,10 +77,10 @@ export function understand(text: string, today: string, rooms: Resource[], calen
     return day;
   };
 
-  const calendar = take(/(?<=\s)#(\S+)/u)?.[1]?.toLowerCase();
-  if (calendar !== undefined) {
-    const known = calendars.find((it) => [it.id, it.title].some((name) => name.toLowerCase().startsWith(calendar)));
-    said.calendar = known?.id ?? calendar;
+  // A word that names no calendar is text, as in "Ticket #4521".
+  for (const [tag] of text.matchAll(/(?<!\S)#\S+/gu)) {
+    const known = calendars.find((it) => [it.id, it.title].some((name) => name.toLowerCase().startsWith(tag.slice(1).toLowerCase())));
+    if (known && said.calendar === undefined && take(new RegExp(`(?<=\\s)${escaped(tag)}(?=\\s)`))) said.calendar = known.id;
   }
   const in_ = `(?:${oneOf([...words.in, ...words.at])}\\s+)?`;
   for (const room of [...rooms].sort((a, b) => b.name.length - a.name.length)) {
@@ -86,6 +88,11 @@ export function understand(text: string, today: string, rooms: Resource[], calen
   }
   if (said.room === undefined && take(whole(in_ + oneOf(words.freeRoom)))) said.anyRoom = true;
   rest = rest.replace(whole(oneOf(words.noon)), '12:00');
+  const isEvening = whole(oneOf([...words.tonight, ...words.evening])).test(rest);
+  rest = rest.replace(whole(oneOf(words.tonight)), words.today[0]!);
+  // In "Movie night at 8", the word also belongs to the title.
+  rest = rest.replace(whole(`(${anyDay()}|\\d{1,2})\\s+${oneOf(words.evening)}`), '$1');
+  rest = withOrdinalDay(rest, today);
 
   const typed = typedZone(rest);
   if (typed?.zone) {
@@ -100,7 +107,7 @@ export function understand(text: string, today: string, rooms: Resource[], calen
   const nth = nthWeekdayIn(rest, take);
   // "The first Monday in March" is one day.
   if (nth?.month !== undefined) rest += ` ${nthDay(nth, today)} `;
-  const repeat = nth && nth.month === undefined ? { frequency: 'monthly' as const, nth: nth.nth } : repeatIn(take);
+  const repeat = nth && nth.month === undefined ? { frequency: 'monthly' as const, nth: nth.nth } : repeatIn(rest, take);
   // "Next Friday" is in the next week, which starts on Monday.
   const following = !repeat && take(whole(`${at}(?:${oneOf(words.next)}\\s+(${weekday()})|(${weekday()})\\s+${oneOf(words.next)}(?:\\s+week)?)`));
   const earliest = following ? next(1, dayAfter(today)) : today;
@@ -128,15 +135,20 @@ export function understand(text: string, today: string, rooms: Resource[], calen
     if (said.day && days?.[2]) said.lastDay = readDay(days[2], said.day);
   }
 
-  const range = take(whole(`${at}${TIME}${to}${TIME}`));
-  const single = range ?? take(whole(`${oneOf(words.at)}\\s+${TIME}`)) ?? take(whole(String.raw`(\d{1,2})[:.](\d\d)\s*${SUFFIX}`)) ?? take(whole(String.raw`(\d{1,2})()\s*(${MERIDIEM}|(?<=\d)p|uhr)`));
+  const stated = take(whole(`(?=${oneOf(words.at)}\\s|\\d{1,2}(?:${to}\\d{1,2})?${TIME_MARK})${at}${TIME}${to}${TIME}`));
+  const point = stated ? null : (take(whole(`${oneOf(words.at)}\\s+${TIME}`)) ?? take(whole(String.raw`(\d{1,2})[:.](\d\d)\s*${SUFFIX}`)) ?? take(whole(String.raw`(\d{1,2})()\s*(${MERIDIEM}|(?<=\d)p|uhr)`)));
+  // Bare numbers are a time only if the line has no other, and then the last ones: "Grades 3-5 planning 10-11".
+  const bare = `${TIME}${to}${TIME}`;
+  const range = stated ?? (point ? null : take(whole(`${bare}(?!.*\\s\\d{1,2}${to}\\d{1,2}\\s)`)));
+  const single = range ?? point;
   if (single) {
     // "9–11 am" means both.
-    const start = clock(single[1]!, single[2], single[3] ?? (Number(single[1]) <= Number(range?.[4] ?? 0) ? range?.[6] : undefined));
+    const half = single[3] ?? (Number(single[1]) <= Number(range?.[4] ?? 0) ? range?.[6] : undefined);
+    const start = clock(single[1]!, single[2], half ?? (isEvening ? 'pm' : undefined));
     if (start !== null) said.start = start;
     const end = range && clock(range[4]!, range[5], range[6]);
     // "5–7" ends in the same evening.
-    const evening = range && range[6] === undefined && hasTwelveHours() && clock(range[4]!, range[5], 'pm');
+    const evening = range && range[6] === undefined && (isEvening || hasTwelveHours()) && clock(range[4]!, range[5], 'pm');
     if (end) said.end = start && evening && end <= start && evening > start ? evening : end;
   }
   const long = take(whole(`(?:${oneOf(words.for)}\\s+)?(\\d+(?:[.,]5)?)\\s*(?:(${oneOf(words.hours)})|${oneOf(words.minutes)})`));
@@ -153,6 +165,7 @@ export function understand(text: string, today: string, rooms: Resource[], calen
 // Patterns without groups of their own.
 const weekday = () => oneOf([...weekdays().keys()]);
 const month = () => oneOf([...months().keys()]);
+const keyword = () => oneOf([...words.at, ...words.to, ...words.in, ...words.for, ...words.every, ...words.allDay, ...words.monthly]);
 const weekdayList = () => `${weekday()}(?:\\s*(?:[,/&+]|${oneOf(words.and)})\\s*${weekday()})*`;
 /** 9.30 is a time; 9.3. and 9/3 are days. In "9-10 Jan 5" the 10 is no day. */
 const anyDate = () =>
@@ -202,8 +215,32 @@ function nthDay({ nth, weekday, month }: NthWeekday, from: string): string {
   return day;
 }
 
+/** Rewrites "the 15th" as the next such date. In "the 15th floor", it is part of the title. */
+function withOrdinalDay(text: string, today: string): string {
+  const pattern = whole(`${oneOf(words.the)}\\s+(\\d{1,2})(?:st|nd|rd|th)(?:\\s+of\\s+(${month()})|(?=,|\\s*$|\\s+(?:\\d|${keyword()}\\s)))`);
+  return text.replace(pattern, (all, number: string, monthName?: string) => {
+    if (monthName) return `${monthName} ${number}`;
+    const ahead = Array.from({ length: 62 }, (_, days) => dayAfter(today, days));
+    return ahead.find((day) => Number(day.slice(8)) === Number(number)) ?? all;
+  });
+}
+
+/**
+ * Whether a word such as "monthly" only describes the title, as in "Monthly report review tomorrow". It does if a word of the title
+ * follows it, unless the rest of the line describes a series too, as in "Weekly sync Mon 9" or "Daily standup starting tomorrow".
+ */
+function isAdjective(text: string, frequency: Frequency): boolean {
+  const single = oneOf(words[frequency].filter((word) => !word.includes(' ')));
+  if (!whole(`${single}(?=\\s+(?!(?:${keyword()}|${anyDay()})(?!\\p{L}))\\p{L})`).test(text)) return false;
+  if (whole(`(?:${oneOf([words.at[0]!, ...words.to, ...words.every])})\\s+(?:${anyDay()})`).test(text)) return false;
+
+  const [day] = whole(`(?:${anyDay()})`).exec(text) ?? [];
+  if (day === undefined) return false;
+  return frequency !== 'weekly' || !new RegExp(`^${weekday()}\\.?$`, 'iu').test(day);
+}
+
 /** How often. Weekdays stay in the text. */
-function repeatIn(take: (pattern: RegExp) => RegExpMatchArray | null): Partial<Form['repeat']> | null {
+function repeatIn(text: string, take: (pattern: RegExp) => RegExpMatchArray | null): Partial<Form['repeat']> | null {
   const [every, other] = [oneOf(words.every), oneOf(words.everyOther)];
   if (take(whole(oneOf(words.workdays)))) return { frequency: 'weekly', days: DAYS.slice(1, 6) };
   if (take(whole(oneOf(words.biweekly)))) return { frequency: 'weekly', interval: 2 };
@@ -211,7 +248,7 @@ function repeatIn(take: (pattern: RegExp) => RegExpMatchArray | null): Partial<F
     // "Every other week" names one of them.
     const often = take(whole(`(?:${every}\\s+(\\d{1,2})|${other})\\s+${t.event.units[frequency]}?`));
     if (often) return { frequency, interval: Number(often[1] ?? 2) };
-    if (take(whole(oneOf(words[frequency])))) return { frequency };
+    if (!isAdjective(text, frequency) && take(whole(oneOf(words[frequency])))) return { frequency };
   }
   const onDays = take(whole(`(?:(${other})|${every})(?=\\s+${weekday()}(?!\\p{L}))`));
   return onDays && { frequency: 'weekly', interval: onDays[1] ? 2 : 1 };

@@ -1,9 +1,9 @@
 // Series, as far as the form can say them: every so many days, weeks (on some weekdays), months or years, perhaps until a
 // day. What other rules say is kept, and shown as such.
 
-import { replacing } from '../lib/patch';
+import { isSame } from '../lib/patch';
 import { t } from '../lib/texts';
-import { DAY, format, unwall, wall } from '../lib/time';
+import { DAY, dayAfter, format, unwall, wall } from '../lib/time';
 import type { CalendarEvent, JsonObject, Occurrence } from '../lib/types';
 
 export type Frequency = 'daily' | 'weekly' | 'monthly' | 'yearly';
@@ -62,17 +62,23 @@ export function repeatOf(event: CalendarEvent): Repeat {
     interval: Number(rule.interval ?? 1),
     days: byDay.map((it) => String(it.day)),
     nth,
-    until: String(rule.until ?? '').slice(0, 10),
+    until: lastDayOf(String(rule.until ?? ''), event.start ?? ''),
   };
 }
 
-/** The rules to write for a series that begins on this day; null for none. */
-export function rulesOf(repeat: Repeat, startDay: string): JsonObject[] | null {
+/** The last day that a rule's end includes. A 10:00 series that ends at 9:59 does not meet on that day. */
+export function lastDayOf(until: string, start: string): string {
+  const day = until.slice(0, 10);
+  return until.includes('T') && until.slice(11) < start.slice(11) ? dayAfter(day, -1) : day;
+}
+
+/** The rules to write for a series; null for none. Without its first day, they name every weekday. */
+export function rulesOf(repeat: Repeat, startDay?: string): JsonObject[] | null {
   if (repeat.frequency === 'never' || repeat.frequency === 'other') return null;
   const rule: JsonObject = { '@type': 'RecurrenceRule', frequency: repeat.frequency };
   if (repeat.interval > 1) rule.interval = repeat.interval;
   // On its own weekday alone it needs no other word, and can be dragged to another one.
-  const own = DAYS[new Date(wall(startDay)).getUTCDay()];
+  const own = startDay && weekdayOf(startDay);
   if (repeat.frequency === 'weekly' && repeat.days.some((day) => day !== own)) {
     rule.byDay = DAYS.filter((day) => repeat.days.includes(day)).map((day) => ({ '@type': 'NDay', day }));
   }
@@ -81,59 +87,28 @@ export function rulesOf(repeat: Repeat, startDay: string): JsonObject[] | null {
   return [rule];
 }
 
-/** A move that the rules can't follow. */
-export class UnmovableSeries extends Error {
-  constructor() {
-    super(t.event.wrong.rules);
-  }
+/** A stored series' new rules. They repeat its pattern or its end exactly if the user has not changed that. */
+export function changedRules(series: CalendarEvent, before: Repeat, after: Repeat): JsonObject[] | null {
+  const [wanted] = rulesOf(after) ?? [];
+  const [stored] = series.recurrenceRules ?? [];
+  if (!wanted) return null;
+  if (!stored || before.frequency === 'other') return [wanted];
+
+  const keepsPattern = isSame({ ...before, until: '' }, { ...after, until: '' });
+  const pattern = keepsPattern ? stored : { ...wanted, firstDayOfWeek: stored.firstDayOfWeek };
+  return [{ ...pattern, until: after.until === before.until ? stored.until : wanted.until }];
 }
 
-/**
- * What moves a whole series by so many milliseconds: its start, the days and ends that its rules name, and what
- * was said of single occurrences, which goes by when they begin. One that was given a time of its own keeps it, unless the
- * series is `held` by it.
- */
-export function shifted(event: CalendarEvent, by: number, held: string | null): JsonObject {
-  const patch: JsonObject = { start: moved(event.start ?? '', by) };
-  if (by === 0 || !isSeries(event)) return patch;
-  const days = Math.floor(wall(String(patch.start)) / DAY) - Math.floor(wall(event.start ?? '') / DAY);
-  const rules = (event.recurrenceRules ?? []).map((rule) => shiftedRule(rule, by, days));
-  if (JSON.stringify(rules) !== JSON.stringify(event.recurrenceRules)) patch.recurrenceRules = rules;
-  const overrides = Object.entries(event.recurrenceOverrides ?? {});
-  if (overrides.length > 0) {
-    const changes: JsonObject = {};
-    for (const [id, override] of overrides) {
-      const changed = { ...override };
-      if (typeof override.start === 'string' && (id === held || override.start === id)) changed.start = moved(override.start, by);
-      changes[moved(id, by)] = changed;
-    }
-    patch.recurrenceOverrides = replacing(event.recurrenceOverrides, changes);
-  }
-  return patch;
+/** An occurrence at a place in a version of an event. */
+export function occurrenceAt({ etag, event: master }: { etag: string; event: CalendarEvent }, it: Occurrence, id: string | null): Occurrence {
+  const event = id === null ? master : { ...master, start: id, ...master.recurrenceOverrides?.[id] };
+  return { ...it, etag, master, recurrence_id: id, event };
 }
 
-function shiftedRule(rule: JsonObject, by: number, days: number): JsonObject {
-  const changed = { ...rule };
-  // An end at midnight names the last day. A later hour must not extend the series, or its policy, by a day.
-  if (typeof rule.until === 'string' && rule.until.includes('T')) changed.until = moved(rule.until, rule.until.endsWith('T23:59:59') ? days * DAY : by);
-  if (days === 0) return changed;
-  const fixed = Object.keys(rule).filter((name) => name.startsWith('by') && name !== 'byDay');
-  if (fixed.length > 0) throw new UnmovableSeries();
-  if (rule.byDay !== undefined) {
-    if (rule.frequency !== 'weekly') throw new UnmovableSeries();
-    const later = (day: unknown) => DAYS.at((DAYS.indexOf(String(day)) + days) % 7);
-    changed.byDay = (rule.byDay as JsonObject[]).map((it) => ({ ...it, day: later(it.day) }));
-    // Days that were in one week stay in one, where weeks are left out.
-    if (Number(rule.interval ?? 1) > 1) changed.firstDayOfWeek = later(rule.firstDayOfWeek ?? 'mo');
-  }
-  return changed;
+/** Where an occurrence probably is after another user's change: a series that is moved calls it by another time. */
+export function occurrenceIn(seen: { etag: string; event: CalendarEvent }, it: Occurrence): Occurrence {
+  const master = seen.event;
+  if (!isSeries(master) && (isSeries(it.master) || it.recurrence_id === null)) return occurrenceAt(seen, it, null);
+  const movedBy = wall(master.start!) - wall(it.master.start!);
+  return occurrenceAt(seen, it, unwall(wall(it.recurrence_id ?? it.master.start!) + movedBy));
 }
-
-/** The same occurrence after its event was changed: a series that is moved calls it by another time. */
-export function occurrenceIn({ etag, event: master }: { etag: string; event: CalendarEvent }, it: Occurrence): Occurrence {
-  if (!isSeries(master) && (isSeries(it.master) || it.recurrence_id === null)) return { ...it, etag, master, event: master, recurrence_id: null };
-  const id = moved(it.recurrence_id ?? it.master.start!, wall(master.start!) - wall(it.master.start!));
-  return { ...it, etag, master, recurrence_id: id, event: { ...master, start: id, ...master.recurrenceOverrides?.[id] } };
-}
-
-const moved = (local: string, by: number) => unwall(wall(local) + by);

@@ -1,15 +1,13 @@
 // Changing events. Each change says only what it changes, goes over what others changed meanwhile as long as that is
 // something else, and can be taken back as long as nobody has written the same since.
 
-import { Problem, announceWrite, ask, get, post, segment, withQuery, type Answer } from '../lib/api';
-import { notices, type Undo } from '../lib/notices.svelte';
-import { agrees, contested, difference, inverse, isSame, patched } from '../lib/patch';
-import { dayZone } from '../lib/rooms';
+import { Problem, ask, get, segment, withQuery, type Answer } from '../lib/api';
+import type { Undo } from '../lib/notices.svelte';
+import { agrees, contested, inverse, isSame, patched } from '../lib/patch';
 import { affectsPolicy, writeAndWarn, writePolicy } from '../lib/surprises';
 import { t } from '../lib/texts';
-import { localAt, momentIn } from '../lib/time';
 import type { Booking, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
-import { contentOf, hasVersions } from './effective';
+import { contentOf } from './effective';
 
 /** Somebody else changed the very same thing. */
 export class Contested extends Error {
@@ -31,7 +29,7 @@ export class SeriesChanged extends Error {
 
 export const TIMES = ['start', 'timeZone', 'recurrenceRules'];
 /** What people work on. */
-export const WRITTEN = [...TIMES, 'title', 'duration', 'description', 'locations', 'participants', 'recurrenceOverrides'];
+const WRITTEN = [...TIMES, 'title', 'duration', 'description', 'locations', 'participants', 'recurrenceOverrides'];
 
 export interface Seen {
   etag: string;
@@ -80,20 +78,6 @@ export async function change(uid: string, seen: Seen, patch: JsonObject, reason?
   return { seen: after, isPending: written.body.pending === true, undo: () => takeBack(uid, patch, before) };
 }
 
-/** Changes an event from the calendar. The patch applies to the effective version, but undo restores the working copy. */
-export async function changeShown(occurrence: Occurrence, patch: JsonObject, over?: Seen): ReturnType<typeof change> {
-  const { uid } = occurrence;
-  if (!hasVersions(occurrence)) return change(uid, over ?? seenOf(occurrence), patch);
-  const before = await look(uid);
-  const done = await change(uid, over ?? seenOf(occurrence), patch);
-  const [after, seen] = await Promise.all([look(uid), lookEffective(uid)]);
-  announceWrite();
-  // The node can write more than the patch, such as a policy's days. If nothing changed, an earlier response was lost.
-  const written = difference(before.event, after.event, ['updated']);
-  const isExact = after.etag === done.seen.etag && after.etag !== before.etag;
-  return { ...done, seen, undo: isExact ? () => takeBack(uid, written, before.event) : done.undo };
-}
-
 async function takeBack(uid: string, patch: JsonObject, before: JsonObject): Promise<boolean> {
   for (;;) {
     const now = await look(uid);
@@ -107,39 +91,11 @@ async function takeBack(uid: string, patch: JsonObject, before: JsonObject): Pro
   }
 }
 
-/** Books a room at the times of an event, and gives up what it had booked at others. */
-export async function book(resource: string, uid: string): Promise<Booking[]> {
-  return (await post<{ bookings: Booking[] }>('/v1/bookings', { resource, uid })).bookings;
-}
+export const bookingsOf = async (uid: string) => (await get<{ bookings: Booking[] }>(withQuery('/v1/bookings', { uid }))).bookings;
 
-export const release = (uid: string, resource: string) => ask('DELETE', withQuery(`/v1/bookings/${segment(uid)}`, { resource }));
-
-const bookingsOf = async (uid: string) => (await get<{ bookings: Booking[] }>(withQuery('/v1/bookings', { uid }))).bookings;
-
-/** The rooms that an event has or waits for, as far as this office has a say in that. */
-export const roomsOf = async (uid: string) =>
-  [...new Set((await bookingsOf(uid)).filter((it) => it.state !== 'cancelled' && it.may?.includes('cancel')).map((it) => it.resource))];
-
-/** Dates that come back into a series don't get their room back by themselves. */
-export async function bookAgain(uid: string): Promise<true> {
-  for (const room of await roomsOf(uid)) await book(room, uid).catch(notices.fail);
-  return true;
-}
-
-/** Gives an event another room: first the new one, so that nobody ends without any. */
-export async function changeRoom(uid: string, before: string, after: string): Promise<{ bookings: Booking[]; undo: Undo }> {
-  // A release that the node may refuse comes first, or the event would be left with both rooms.
-  const isDoubtful = before !== '' && after !== '' && !(await roomsOf(uid)).includes(before);
-  if (isDoubtful) await release(uid, before);
-  const bookings = after === '' ? [] : (await book(after, uid)).filter((it) => it.resource === after);
-  if (before !== '' && !isDoubtful) await release(uid, before);
-  const undo = async () => {
-    if (after !== '' && !(await roomsOf(uid)).includes(after)) return false;
-    await changeRoom(uid, after, before);
-    return true;
-  };
-  return { bookings, undo };
-}
+/** Whether an event waits for this room on any date. */
+export const lacksRoom = async (uid: string, room: string): Promise<boolean> =>
+  room !== '' && (await bookingsOf(uid)).some(({ resource, state }) => resource === room && state === 'displaced');
 
 export const newUid = () => Array.from(crypto.getRandomValues(new Uint8Array(16)), (it) => it.toString(16).padStart(2, '0')).join('');
 
@@ -152,31 +108,20 @@ export async function create(uid: string, event: JsonObject, room: string) {
     });
   } else {
     // One request, so that a refused booking leaves no event behind.
-    ({ bookings } = await post<{ bookings: Booking[] }>('/v1/bookings', { resource: room, uid, event }));
+    const { body } = await ask<{ bookings: Booking[] }>('POST', '/v1/bookings', { resource: room, uid, event }, { 'idempotency-key': uid });
+    ({ bookings } = body);
   }
-  const isUntouched = () => look(uid).then((now) => WRITTEN.every((name) => isSame(now.event[name], event[name])));
-  return { bookings, isUntouched, undo: async () => (await isUntouched()) && Boolean(await remove(uid)) };
-}
 
-/** Cancels an event, and gives up its rooms. What takes that back books them anew. */
-export async function remove(uid: string, keepsRooms = false): Promise<{ undo: Undo }> {
-  const [before, rooms] = await Promise.all([look(uid), keepsRooms ? [] : roomsOf(uid)]);
-  await ask('DELETE', path(uid));
-  const undo = async () => {
-    if (!(await takeBack(uid, { status: 'cancelled' }, { status: before.event.status ?? 'confirmed' }))) return false;
-    for (const room of rooms) await book(room, uid);
-    return true;
+  const undo: Undo = async () => {
+    const now = await look(uid);
+    if (!WRITTEN.every((name) => isSame(now.event[name], event[name]))) return false;
+    try {
+      await ask('DELETE', path(uid), undefined, { 'if-match': `"${now.etag}"` });
+      return true;
+    } catch (error) {
+      if (error instanceof Problem && error.isStale) return false;
+      throw error;
+    }
   };
-  return { undo };
-}
-
-/** Lets a cancelled event take place after all, in the room that it had at that time if that is free. */
-export async function restore(it: Occurrence): ReturnType<typeof change> {
-  const confirmed = { status: 'confirmed' };
-  const patch = it.master.status === 'cancelled' ? confirmed : { recurrenceOverrides: { [it.recurrence_id!]: confirmed } };
-  const done = await changeShown(it, patch);
-  const startsAt = it.event.timeZone ? Date.parse(it.starts_at) : momentIn(dayZone(undefined, it.master), localAt(it.starts_at));
-  const had = (await bookingsOf(it.uid)).filter(({ start }) => Date.parse(start) === startsAt).at(-1);
-  if (had?.state === 'cancelled') await book(had.resource, it.uid);
-  return done;
+  return { bookings, undo };
 }

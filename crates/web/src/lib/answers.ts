@@ -1508,6 +1508,45 @@ export interface components {
             /** @description Whether the user is responsible for the office's sign-offs. Requires at least the role editor. */
             responsible?: boolean | null;
         };
+        EditEventBody: {
+            /**
+             * @description The original local start of the chosen occurrence. Without it, the request is about this one event as a whole.
+             * @example 2024-04-08T09:00:00
+             */
+            recurrence_id?: string | null;
+            /** @description The occurrences that change with the chosen one. The default is none. */
+            scope?: components["schemas"]["EditScope"];
+            /** @description A JSON Merge Patch of the chosen occurrence. Its `start` is that occurrence's new start, in the series' time zone. */
+            patch?: {
+                [key: string]: unknown;
+            };
+            /** @description Delete the occurrences instead. */
+            delete?: boolean;
+            /** @description The name or ID of a resource to book. */
+            book?: string | null;
+            /** @description The name or ID of a resource to release. The response is 412 if the chosen occurrence does not have it. */
+            release?: string | null;
+            /** @description For a policy: the reason, in up to 2,000 bytes. All offices can read it. */
+            reason?: string | null;
+        };
+        /** @description The result of an edit or of its undo. */
+        EditResult: {
+            /** @description The UID of the event that has it. */
+            uid: string;
+            /** @description Its recurrence ID. Null if that event does not recur. */
+            recurrence_id: string | null;
+            /** @description Whether the change awaits approval. */
+            pending: boolean;
+            /** @description The ID with which the edit can be undone. Null for a policy's meeting, and after an undo. */
+            undo: string | null;
+            effects?: components["schemas"]["Effect"][];
+            warnings?: string[];
+        };
+        /**
+         * @description The occurrences that an edit covers, in all parts of a split series.
+         * @enum {string}
+         */
+        EditScope: "one" | "following" | "all";
         /** @description An office after an edit. */
         EditedMember: {
             /** @description The office's public key. */
@@ -5598,9 +5637,12 @@ export type DutyKind = components['schemas']['DutyKind'];
 export type DutyList = components['schemas']['DutyList'];
 export type DutyState = components['schemas']['DutyState'];
 export type Edit = components['schemas']['Edit'];
+export type EditEventBody = components['schemas']['EditEventBody'];
 export type EditMeBody = components['schemas']['EditMeBody'];
 export type EditPolicySettingsBody = components['schemas']['EditPolicySettingsBody'];
 export type EditResourceBody = components['schemas']['EditResourceBody'];
+export type EditResult = components['schemas']['EditResult'];
+export type EditScope = components['schemas']['EditScope'];
 export type EditSubscriptionBody = components['schemas']['EditSubscriptionBody'];
 export type EditUserBody = components['schemas']['EditUserBody'];
 export type EditedMember = components['schemas']['EditedMember'];

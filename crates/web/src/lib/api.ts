@@ -56,10 +56,10 @@ export function whenLoggedOut(then: () => void) {
   onLoggedOut = then;
 }
 
-let onUnconfirmed: ((effects: string[], codes: string[]) => Promise<void>) | undefined;
+let onUnconfirmed: ((effects: string[]) => Promise<void>) | undefined;
 
-/** Called with the effects for which the node refuses a write, and their codes. Unless it throws, the write is confirmed and sent again. */
-export function whenUnconfirmed(then: (effects: string[], codes: string[]) => Promise<void>) {
+/** Called with the effects for which the node refuses a write. Unless it throws, the write is confirmed and sent again. */
+export function whenUnconfirmed(then: (effects: string[]) => Promise<void>) {
   onUnconfirmed = then;
 }
 
@@ -111,10 +111,10 @@ export async function ask<T = unknown>(
   if (hasWritten) writeCount++;
   if (hasWritten || isStale) onWritten();
   if (response.ok) return { body: answer as T, text, etag };
-  const problem = (answer ?? {}) as { type?: string; detail?: string; path?: string; warnings?: string[]; warning_codes?: string[] };
+  const problem = (answer ?? {}) as { type?: string; detail?: string; path?: string; warnings?: string[] };
   const kind = (problem.type ?? '').replace('urn:fasti:problem:', '');
   if (kind === 'needs-confirmation' && onUnconfirmed) {
-    await onUnconfirmed(problem.warnings ?? [], problem.warning_codes ?? []);
+    await onUnconfirmed(problem.warnings ?? []);
     return ask<T>(method, confirmed(path), body, headers);
   }
   if (response.status === 401 && path !== '/v1/session') {

@@ -16,7 +16,7 @@ export interface Warned {
 }
 
 /** The page shows the other warnings about an ordinary event by itself. */
-const REMINDED = ['conflict', 'not_delivered'];
+const REMINDED = ['conflict', 'not_delivered', 'stays_private'];
 
 /** The user canceled a write instead of confirming its effects. */
 export class Declined extends Error {
@@ -41,24 +41,9 @@ export function warningsOf({ warnings = [], warning_codes: codes = [] }: Warned,
   return readable(warnings.filter((_, index) => isShown(codes[index])));
 }
 
-let isLeavingRoom = false;
-
-/** Runs a write whose next request ends its collisions, as when a meeting gets another time and then another room. */
-export async function leavingRoom<T>(write: () => Promise<T>): Promise<T> {
-  isLeavingRoom = true;
-  try {
-    return await write();
-  } finally {
-    isLeavingRoom = false;
-  }
-}
-
 /** Throws `Declined` unless the user accepts the effects. */
-export async function confirmEffects(effects: string[], codes: string[] = []): Promise<void> {
-  const lasting = effects.filter((_, index) => !isLeavingRoom || codes[index] !== 'room_taken');
-  if (isLeavingRoom && lasting.length === 0) return;
-
-  const answer = await confirm({ title: t.review.surprising, warnings: readable(lasting), action: t.review.saveAnyway });
+export async function confirmEffects(effects: string[]): Promise<void> {
+  const answer = await confirm({ title: t.review.surprising, warnings: readable(effects), action: t.review.saveAnyway });
   if (!answer) throw new Declined();
 }
 
@@ -74,7 +59,7 @@ export async function writePolicy<T>(...[method, path, body, headers, expected =
 }
 
 /** Says what became of the conflicts that a write touched, and which removed guests are not told. */
-export function remindOf(written: Warned) {
+function remindOf(written: Warned) {
   remind(warningsOf(written, (code) => REMINDED.includes(code)));
 }
 

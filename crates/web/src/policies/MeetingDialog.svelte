@@ -4,13 +4,11 @@
   import { parentOf } from '../calendar/effective';
   import { collisionsOf, whereOf, type SavedEntry } from '../calendar/entries';
   import { describeTimes, formOf, hasTimes, spanOf, withStart } from '../calendar/form';
-  import { moveMeeting, tellMeeting } from '../calendar/policyMeetings';
+  import { changeMeetingRoom, moveMeeting, tellMeeting } from '../calendar/policyMeetings';
   import RoomChoice from '../calendar/RoomChoice.svelte';
-  import { changeRoom } from '../calendar/writes';
   import { explain, inTurn } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
   import { directory } from '../lib/directory.svelte';
-  import { notices } from '../lib/notices.svelte';
   import ReasonField from '../lib/ReasonField.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
@@ -53,10 +51,7 @@
     tellMeeting(occurrence, body.pending, t.review.skipped(shown.title, atDay(entry.start)));
   }
 
-  async function book() {
-    const { bookings, undo } = await changeRoom(occurrence.uid, booked, room);
-    notices.tell(bookings.some(({ state }) => state === 'displaced') ? t.event.bookingLost(directory.roomName(room)) : t.event.saved(shown.title), undo);
-  }
+  const book = () => changeMeetingRoom(occurrence, booked, room);
 </script>
 
 <Dialog title={entry.title} {close}>

@@ -1,0 +1,94 @@
+// Changes or deletes an event from one of its occurrences. Each act is one conditional request, and so is its undo.
+
+import type { EditEventBody, EditResult } from '../lib/answers';
+import { Problem, ask, segment } from '../lib/api';
+import type { Undo } from '../lib/notices.svelte';
+import { contested, isSame } from '../lib/patch';
+import { dayZone } from '../lib/rooms';
+import { affectsPolicy, writeAndWarn, writePolicy } from '../lib/surprises';
+import { t } from '../lib/texts';
+import { localAt, momentIn } from '../lib/time';
+import type { JsonObject, Occurrence } from '../lib/types';
+import type { Scope } from './moving';
+import { occurrenceIn } from './recurrence';
+import { sameNow } from './where';
+import { Contested, bookingsOf, newUid, seenOf, type Seen } from './writes';
+
+/** The statuses with which the node refuses an undo: a later change would be lost, or the edit is too old. */
+const NOT_UNDONE = [412, 422];
+
+/** Sending it again repeats nothing, because of its key. */
+export interface EditRequest {
+  uid: string;
+  etag: string;
+  key: string;
+  body: EditEventBody;
+}
+
+/** A request about an event as its user saw it. Without a scope, it is about the event as a whole. */
+export function requestFor({ uid, etag, recurrence_id }: Occurrence, scope: Scope | null, act: EditEventBody): EditRequest {
+  const chosen = scope === null || recurrence_id === null ? {} : { recurrence_id, scope };
+  return { uid, etag, key: newUid(), body: { ...chosen, ...act } };
+}
+
+export async function sendEdit({ uid, etag, key, body }: EditRequest): Promise<EditResult> {
+  const write = affectsPolicy(uid) ? writePolicy : writeAndWarn;
+  const headers = { 'if-match': `"${etag}"`, 'idempotency-key': key };
+  return (await write<EditResult>('POST', `/v1/events/${segment(uid)}/edit`, body, headers)).body;
+}
+
+export const isStale = (error: unknown): boolean => error instanceof Problem && error.isStale;
+
+export function undoOf({ undo: id }: EditResult): Undo | undefined {
+  if (!id) return undefined;
+  return async () => {
+    try {
+      await ask('POST', `/v1/edits/${id}/undo`);
+      return true;
+    } catch (error) {
+      if (error instanceof Problem && NOT_UNDONE.includes(error.status)) return false;
+      throw error;
+    }
+  };
+}
+
+/** The occurrence as it is after a colleague's change. Throws `Contested` if that changed a field of the patch. */
+export async function rebase(seen: Occurrence, scope: Scope, patch: JsonObject): Promise<Occurrence> {
+  const now = await sameNow(seen);
+  // Only its rooms have changed.
+  if (now.etag === seen.etag) throw new Error(t.policies.stale);
+
+  const ofOccurrence = contested(occurrenceIn(seenOf(seen), seen).event, now.event, patch);
+  // The patch's start is the occurrence's, and not the series'.
+  const ofAll = { ...patch };
+  delete ofAll.start;
+  const ofSeries = scope === 'one' ? [] : contested(seen.master, now.master, ofAll);
+  const theirs = [...ofOccurrence, ...ofSeries.filter((value) => !ofOccurrence.some((known) => isSame(known, value)))];
+  if (theirs.length > 0) throw new Contested(theirs, seenOf(now));
+  return now;
+}
+
+/** An occurrence in a version of its event that the user has chosen to overwrite. */
+export const seenOver = (occurrence: Occurrence, over?: Seen): Occurrence => (over ? occurrenceIn(over, occurrence) : occurrence);
+
+/** Brings back a date that was left out of a series. */
+export const unskip = (occurrence: Occurrence, id: string): Promise<EditResult> =>
+  sendEdit(requestFor(occurrence, null, { patch: { recurrenceOverrides: { [id]: null } } }));
+
+/** Lets a canceled event take place after all, in the room that it had at that time. */
+export async function restore(occurrence: Occurrence): Promise<EditResult> {
+  const patch = { status: 'confirmed' };
+  const { uid, event, master, starts_at: start } = occurrence;
+  // The series still has its room, which follows its dates.
+  if (master.status !== 'cancelled') return sendEdit(requestFor(occurrence, 'one', { patch }));
+
+  const startsAt = event.timeZone ? Date.parse(start) : momentIn(dayZone(undefined, master), localAt(start));
+  const had = (await bookingsOf(uid)).findLast((booking) => Date.parse(booking.start) === startsAt);
+  return sendEdit(requestFor(occurrence, null, { patch, ...(had?.state === 'cancelled' && { book: had.resource }) }));
+}
+
+/** The members of a request that exchange one room for another. An empty ID stands for none. */
+export function roomChange(before: string, after: string): EditEventBody {
+  if (before === after) return {};
+  return { ...(before !== '' && { release: before }), ...(after !== '' && { book: after }) };
+}

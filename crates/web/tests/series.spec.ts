@@ -1,0 +1,189 @@
+// Saving, deleting and undoing in the calendar: each is one conditional request, and changes the occurrences that were chosen.
+
+import { expect, test } from '@playwright/test';
+import type { Agenda, Booking } from '../src/lib/answers';
+import { lineTo } from './line';
+import { look } from './look';
+import { Office, event, nodes } from './office';
+
+let core: Office;
+let line: Awaited<ReturnType<typeof lineTo>>;
+/** The page's writes since they were last taken, such as `POST edit if-match`. */
+let writes: string[] = [];
+
+test.beforeEach(async ({ browser }) => {
+  line = await lineTo(nodes()[0]!);
+  core = await Office.open(browser, nodes()[0]!, { baseURL: line.http });
+  await core.logIn();
+  writes = [];
+  core.page.on('request', (request) => {
+    const action = new URL(request.url()).pathname.split('/').at(-1);
+    if (request.method() !== 'GET') writes.push([request.method(), action, request.headers()['if-match'] && 'if-match'].filter(Boolean).join(' '));
+  });
+});
+test.afterEach(() => core.close());
+
+const FOLLOWING = 'This and following events';
+
+/** A weekly series at 10:00 that ends with its month. */
+const weekly = (uid: string, day: string, rule = {}) =>
+  event(uid, 0, '10:00', { uid, start: `${day}T10:00:00`, recurrenceRules: [{ '@type': 'RecurrenceRule', frequency: 'weekly', until: `${day.slice(0, 8)}28T23:59:59`, ...rule }] });
+
+/** The starts in a month, such as `07T10`. */
+const starts = (month: string) =>
+  expect.poll(async () => {
+    const { events, occurrences }: Agenda = await core.get(`/v1/events?expand=true&from=${month}-01&to=${month}-28&zone=America/Denver`);
+    const canceled = events.filter((view) => view.event.status === 'cancelled').map((view) => view.uid);
+    return occurrences.filter(({ uid }) => !canceled.includes(uid)).map(({ start }) => start.slice(8, 13)).join(' ');
+  });
+
+async function open(office: Office, title: string, day: string, scope: string) {
+  await office.calendar('Day', day);
+  await office.edit(office.event(title));
+  await office.panel.getByLabel(scope, { exact: true }).check();
+}
+
+test('a moved date gives its series the typed time, and All events covers both parts of a split', async () => {
+  // The clocks change on March 9.
+  await core.post('/v1/events', weekly('Fridays', '2031-03-07'));
+  await open(core, 'Fridays', '2031-03-14', 'This event');
+  await core.enter('Start time', '14:00');
+  await core.dismiss('was moved');
+  await open(core, 'Fridays', '2031-03-14', FOLLOWING);
+  await core.enter('Start time', '11:00');
+  await core.dismiss('was moved');
+  await starts('2031-03').toBe('07T10 14T11 21T11 28T11');
+
+  await open(core, 'Fridays', '2031-03-07', 'All events');
+  await expect(core.panel.getByLabel('Repeat until')).toHaveValue('2031-03-13');
+  await core.panel.getByRole('button', { name: 'Tue' }).click();
+  await core.save();
+  await core.dismiss('was updated');
+  await starts('2031-03').toBe('07T10 11T10 14T11 18T11 21T11 25T11 28T11');
+  await expect(core.panel).toContainText('Mar 13');
+
+  await core.button('Delete').click();
+  await core.choose('All events');
+  await starts('2031-03').toBe('');
+  await core.undo('was deleted');
+  await starts('2031-03').toBe('07T10 11T10 14T11 18T11 21T11 25T11 28T11');
+  expect(writes).toEqual([...Array(4).fill('POST edit if-match'), 'POST undo']);
+});
+
+test('moving the Wednesdays leaves the Mondays alone', { tag: '@slow' }, async () => {
+  await core.post('/v1/events', weekly('Twice', '2031-04-07', { byDay: [{ day: 'mo' }, { day: 'we' }] }));
+  await open(core, 'Twice', '2031-04-16', FOLLOWING);
+  await core.enter('Start date', '2031-04-17');
+  await starts('2031-04').toBe('07T10 09T10 14T10 17T10 21T10 24T10 28T10');
+
+  await open(core, 'Twice', '2031-04-24', 'All events');
+  await core.enter('Start date', '2031-04-28');
+  await expect(core.panel.getByRole('alert')).toContainText('cannot repeat that way');
+  await look(core.page, 'series-unmovable', true);
+});
+
+test('a time and a room change together, over a colleague’s change and a lost response', async () => {
+  for (const name of ['Gym', 'Lawn']) await core.post('/v1/resources', { name });
+  await core.post('/v1/bookings', { resource: 'Gym', uid: 'Yoga', event: weekly('Yoga', '2031-05-02') });
+  const rooms = () =>
+    expect.poll(async () => {
+      const { bookings }: { bookings: Booking[] } = await core.get('/v1/bookings?state=settled&from=2031-05-01&to=2031-05-31');
+      return bookings.sort((a, b) => a.start.localeCompare(b.start)).map(({ resource_name: room }) => room).join(' ');
+    });
+
+  await open(core, 'Yoga', '2031-05-16', FOLLOWING);
+  await core.panel.getByLabel('Start time').fill('12:00');
+  await core.panel.getByLabel('Room').selectOption({ label: 'Lawn — available' });
+  line.is('down');
+  await core.save();
+  await expect(core.panel.getByRole('alert')).toContainText('Not saved yet');
+  await core.patch('Yoga', { description: 'Bring a mat' });
+  await starts('2031-05').toBe('02T10 09T10 16T10 23T10');
+
+  line.is('loses answers');
+  await starts('2031-05').toBe('02T10 09T10 16T12 23T12');
+  line.is('up');
+  await expect(core.notice('was moved')).toBeVisible();
+  await expect(core.panel).toContainText('Bring a mat');
+  await rooms().toBe('Gym Gym Lawn Lawn');
+  expect(new Set(writes)).toEqual(new Set(['POST edit if-match']));
+
+  await core.undo('was moved');
+  await starts('2031-05').toBe('02T10 09T10 16T10 23T10');
+  await rooms().toBe('Gym Gym Gym Gym');
+});
+
+test('a deletion spares a change that its user has not seen, and a restored event gets its room', { tag: '@slow' }, async () => {
+  await core.post('/v1/resources', { name: 'Annex' });
+  await core.post('/v1/bookings', { resource: 'Annex', uid: 'Audit', event: event('Audit', 0, '10:00', { start: '2031-06-03T10:00:00' }) });
+  await core.calendar('Day', '2031-06-03');
+  await core.event('Audit').click();
+  await core.page.route('**/edit', (route) => core.patch('Audit', { description: 'Now urgent' }).then(() => route.continue()), { times: 1 });
+  await core.button('Delete').click();
+  await expect(core.page.getByText('“Audit” wasn’t deleted')).toBeVisible();
+
+  await core.event('Audit').click();
+  await expect(core.panel).toContainText('Now urgent');
+  line.is('down');
+  await core.button('Delete').click();
+  await expect(core.event('Audit')).toContainText('Annex');
+  line.is('up');
+
+  await core.event('Audit').click();
+  await core.button('Delete').click();
+  await core.dismiss('“Audit” was deleted');
+  await core.page.getByLabel('Deleted events').check();
+  await core.event('Audit').click();
+  await core.button('Restore').click();
+  await expect(core.event('Audit')).toContainText('Annex');
+  expect(writes).toEqual(Array(4).fill('POST edit if-match'));
+});
+
+test('a guest is invited or the form says why not, and keeps her response and reminder after a split', { tag: '@slow' }, async ({ browser }) => {
+  test.setTimeout(300_000);
+  const denver = await Office.open(browser, nodes()[1]!);
+  const [ann, eve] = [await core.user('Ann'), await denver.user('Eve')];
+  await core.post('/v1/resources', { name: 'Vault' });
+  await expect.poll(async () => (await core.get('/v1/people?words=eve')).people).toHaveLength(1);
+  await ann.calendar('Day', '2031-07-04');
+  await ann.page.getByLabel('Add an event').fill('Review weekly from 2031-07-04 until 2031-07-25 10am');
+  await ann.button('More options').click();
+  await ann.panel.getByLabel('Invite attendees').fill('Eve');
+  await ann.save();
+  await expect(ann.panel.getByRole('alert')).toContainText('“Eve” isn’t invited yet');
+  await look(ann.page, 'unpicked-guest', true);
+  await ann.panel.getByRole('button', { name: /^Eve/ }).click();
+
+  const privacy = ann.panel.locator('select[id$=privacy]');
+  await privacy.selectOption('private');
+  await ann.save();
+  await expect(ann.page.getByText('cannot invite eve@denver')).toBeVisible();
+  await look(ann.page, 'private-guest', true);
+  await privacy.selectOption('secret');
+  await ann.panel.getByLabel('Room').selectOption({ label: 'Vault — available' });
+  await ann.save();
+  await expect(ann.page.getByText('cannot book a room')).toBeVisible();
+  await privacy.selectOption('public');
+  await ann.save();
+
+  await eve.calendar('Day', '2031-07-18');
+  await eve.event('Review').click();
+  await eve.panel.getByLabel('Reminder').selectOption('10');
+  await eve.dismiss('reminder');
+  await eve.button('Yes').click();
+  await eve.choose('All events');
+  await ann.calendar('Day', '2031-07-18');
+  await ann.event('Review').click();
+  await expect(ann.panel).toContainText('Accepted');
+
+  await open(ann, 'Review', '2031-07-18', FOLLOWING);
+  await ann.enter('Title', 'Retro');
+  for (const title of ['Retro', 'Review']) {
+    if (title === 'Review') await ann.undo('“Retro” was updated');
+    await eve.calendar('Day', '2031-07-25');
+    await eve.event(title).click();
+    await expect(eve.button('Yes')).toHaveAttribute('aria-pressed', 'true');
+    await expect(eve.panel.getByLabel('Reminder')).toHaveValue('10');
+  }
+  for (const office of [ann, eve, denver]) await office.close();
+});
