@@ -4,7 +4,7 @@ import { expect, test } from '@playwright/test';
 import type { Agenda, Booking } from '../src/lib/answers';
 import { lineTo } from './line';
 import { look } from './look';
-import { Office, event, nodes } from './office';
+import { Office, dayFromToday, event, nodes } from './office';
 
 let core: Office;
 let line: Awaited<ReturnType<typeof lineTo>>;
@@ -83,25 +83,27 @@ test('moving the Wednesdays leaves the Mondays alone', { tag: '@slow' }, async (
 });
 
 test('a time and a room change together, over a colleague’s change and a lost response', async () => {
+  // A series is booked only about a year ahead.
+  const month = dayFromToday(60).slice(0, 7);
   for (const name of ['Gym', 'Lawn']) await core.post('/v1/resources', { name });
-  await core.post('/v1/bookings', { resource: 'Gym', uid: 'Yoga', event: weekly('Yoga', '2031-05-02') });
+  await core.post('/v1/bookings', { resource: 'Gym', uid: 'Yoga', event: weekly('Yoga', `${month}-02`) });
   const rooms = () =>
     expect.poll(async () => {
-      const { bookings }: { bookings: Booking[] } = await core.get('/v1/bookings?state=settled&from=2031-05-01&to=2031-05-31');
+      const { bookings }: { bookings: Booking[] } = await core.get('/v1/bookings?state=settled');
       return bookings.sort((a, b) => a.start.localeCompare(b.start)).map(({ resource_name: room }) => room).join(' ');
     });
 
-  await open(core, 'Yoga', '2031-05-16', FOLLOWING);
+  await open(core, 'Yoga', `${month}-16`, FOLLOWING);
   await core.panel.getByLabel('Start time').fill('12:00');
   await core.panel.getByLabel('Room').selectOption({ label: 'Lawn — available' });
   line.is('down');
   await core.save();
   await expect(core.panel.getByRole('alert')).toContainText('Not saved yet');
   await core.patch('Yoga', { description: 'Bring a mat' });
-  await starts('2031-05').toBe('02T10 09T10 16T10 23T10');
+  await starts(month).toBe('02T10 09T10 16T10 23T10');
 
   line.is('loses answers');
-  await starts('2031-05').toBe('02T10 09T10 16T12 23T12');
+  await starts(month).toBe('02T10 09T10 16T12 23T12');
   line.is('up');
   await expect(core.notice('was moved')).toBeVisible();
   await expect(core.panel).toContainText('Bring a mat');
@@ -109,7 +111,7 @@ test('a time and a room change together, over a colleague’s change and a lost 
   expect(new Set(writes)).toEqual(new Set(['POST edit if-match']));
 
   await core.undo('was moved');
-  await starts('2031-05').toBe('02T10 09T10 16T10 23T10');
+  await starts(month).toBe('02T10 09T10 16T10 23T10');
   await rooms().toBe('Gym Gym Gym Gym');
 });
 
@@ -145,8 +147,8 @@ test('a guest is invited or the form says why not, and keeps her response and re
   const [ann, eve] = [await core.user('Ann'), await denver.user('Eve')];
   await core.post('/v1/resources', { name: 'Vault' });
   await expect.poll(async () => (await core.get('/v1/people?words=eve')).people).toHaveLength(1);
-  await ann.calendar('Day', '2031-07-04');
-  await ann.page.getByLabel('Add an event').fill('Review weekly from 2031-07-04 until 2031-07-25 10am');
+  await ann.calendar('Day', dayFromToday(120));
+  await ann.page.getByLabel('Add an event').fill(`Review weekly from ${dayFromToday(120)} until ${dayFromToday(141)} 10am`);
   await ann.button('More options').click();
   await ann.panel.getByLabel('Invite attendees').fill('Eve');
   await ann.save();
@@ -166,21 +168,21 @@ test('a guest is invited or the form says why not, and keeps her response and re
   await privacy.selectOption('public');
   await ann.save();
 
-  await eve.calendar('Day', '2031-07-18');
+  await eve.calendar('Day', dayFromToday(134));
   await eve.event('Review').click();
   await eve.panel.getByLabel('Reminder').selectOption('10');
   await eve.dismiss('reminder');
   await eve.button('Yes').click();
   await eve.choose('All events');
-  await ann.calendar('Day', '2031-07-18');
+  await ann.calendar('Day', dayFromToday(134));
   await ann.event('Review').click();
   await expect(ann.panel).toContainText('Accepted');
 
-  await open(ann, 'Review', '2031-07-18', FOLLOWING);
+  await open(ann, 'Review', dayFromToday(134), FOLLOWING);
   await ann.enter('Title', 'Retro');
   for (const title of ['Retro', 'Review']) {
     if (title === 'Review') await ann.undo('“Retro” was updated');
-    await eve.calendar('Day', '2031-07-25');
+    await eve.calendar('Day', dayFromToday(141));
     await eve.event(title).click();
     await expect(eve.button('Yes')).toHaveAttribute('aria-pressed', 'true');
     await expect(eve.panel.getByLabel('Reminder')).toHaveValue('10');

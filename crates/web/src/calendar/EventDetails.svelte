@@ -21,13 +21,14 @@
   import { respond } from './rsvp';
   import ScopeDialog from './ScopeDialog.svelte';
   import { lastDayOf } from './recurrence';
-  import { change, look } from './writes';
+  import { requestFor, sendEdit, undoOf } from './scoped';
+  import { look } from './writes';
 
   let { edit }: { edit: Edit } = $props();
   const id = $props.id();
 
   const form = $derived(edit.submitted ?? edit.before);
-  const { uid, event, master, recurrence_id } = $derived(edit.occurrence);
+  const { event, master, recurrence_id } = $derived(edit.occurrence);
   const attendees = $derived(attendeesOf(event));
   const response = $derived(ownResponse(event));
   const withLastDay = (rule: JsonObject) => (typeof rule.until === 'string' ? { ...rule, until: lastDayOf(rule.until, master.start ?? '') } : rule);
@@ -53,10 +54,12 @@
   }
 
   function setReminder(minutes: number | null) {
-    const target = uid;
+    const { occurrence } = edit;
     inTurn(async () => {
-      const seen = await look(target);
-      notices.tell(t.meeting.reminderSaved, (await change(target, seen, reminderPatch(seen.event, minutes))).undo);
+      // The reminder is the user's own, so no colleague's change stands in its way.
+      const { etag, event: current } = await look(occurrence.uid);
+      const result = await sendEdit(requestFor({ ...occurrence, etag }, null, { patch: reminderPatch(current, minutes) }));
+      notices.tell(t.meeting.reminderSaved, undoOf(result));
     }).catch(notices.fail);
   }
 </script>

@@ -11,7 +11,7 @@ import { filter } from './filter.svelte';
 import { completed, entryOf, formOf, newEvent, spanOf, withSpan, type Form } from './form';
 import type { Span } from './moving';
 import { alignedTo } from './recurrence';
-import { create, newUid } from './writes';
+import { create, explainRefusal, newUid } from './writes';
 
 const HOUR = 3_600_000;
 
@@ -90,7 +90,7 @@ class Drafts {
       if (isPassing(error)) return false;
       this.#added = this.#added.filter((it) => it !== added);
       this.#reopen(form);
-      notices.fail(error);
+      notices.fail(explainRefusal(error));
     }
     return true;
   }

@@ -1,7 +1,7 @@
 // Edits of events, from the first keystroke until the node has them. They outlive the editor, a reload and a lost connection.
 // Nothing is sent before Save.
 
-import { announceWrite, explain, inTurn, isPassing } from '../lib/api';
+import { announceWrite, inTurn, isPassing } from '../lib/api';
 import { confirm } from '../lib/confirm.svelte';
 import { directory } from '../lib/directory.svelte';
 import { notices } from '../lib/notices.svelte';
@@ -18,7 +18,7 @@ import { changes, completed, entryOf, formOf, rebased, spanOf, withSpan, wrongWi
 import type { Scope, Span } from './moving';
 import { occurrenceAt, repeatOf } from './recurrence';
 import { isStale, rebase, requestFor, roomChange, seenOver, sendEdit, undoOf, type EditRequest } from './scoped';
-import { Contested, lacksRoom, look, lookEffective, type Seen } from './writes';
+import { Contested, explainRefusal, lacksRoom, look, lookEffective, type Seen } from './writes';
 
 /** By then every view has read what was saved. */
 const REMEMBERED_MS = 60_000;
@@ -148,7 +148,7 @@ export class Edit {
       } catch (error) {
         this.isWaiting = isPassing(error);
         if (error instanceof Contested) this.#contested = error;
-        this.problem = error instanceof Contested ? null : this.isWaiting ? t.event.waits : explain(error);
+        this.problem = error instanceof Contested ? null : this.isWaiting ? t.event.waits : explainRefusal(error);
       }
       if (!this.isWaiting && isSame(this.submitted, submitted)) this.submitted = null;
       if (!this.isWaiting) this.#sent = null;
@@ -261,7 +261,7 @@ export class Edit {
         this.discard();
       } catch (error) {
         this.#isRemoved = false;
-        notices.fail(isStale(error) ? t.event.notDeleted(this.before.title) : error);
+        notices.fail(isStale(error) ? t.event.notDeleted(this.before.title) : explainRefusal(error));
       }
       this.isBusy = false;
     });

@@ -1,10 +1,9 @@
-// Changing events. Each change says only what it changes, goes over what others changed meanwhile as long as that is
-// something else, and can be taken back as long as nobody has written the same since.
+// Reads and creates single events. `scoped.ts` changes and deletes them.
 
-import { Problem, ask, get, segment, withQuery, type Answer } from '../lib/api';
+import { Problem, ask, explain, get, segment, withQuery } from '../lib/api';
 import type { Undo } from '../lib/notices.svelte';
-import { agrees, contested, inverse, isSame, patched } from '../lib/patch';
-import { affectsPolicy, writeAndWarn, writePolicy } from '../lib/surprises';
+import { isSame } from '../lib/patch';
+import { readable } from '../lib/surprises';
 import { t } from '../lib/texts';
 import type { Booking, CalendarEvent, JsonObject, Occurrence } from '../lib/types';
 import { contentOf } from './effective';
@@ -40,10 +39,6 @@ export const seenOf = ({ etag, master }: Occurrence): Seen => ({ etag, event: ma
 
 const path = (uid: string) => `/v1/events/${segment(uid)}`;
 
-/** Every patch of an event goes through here, so that its warnings are shown. */
-export const patchEvent = (uid: string, patch: JsonObject, etag?: string, reason?: string) =>
-  (affectsPolicy(uid) ? writePolicy : writeAndWarn)<{ pending?: boolean }>('PATCH', withQuery(path(uid), { reason }), patch, etag === undefined ? {} : { 'if-match': `"${etag}"` });
-
 export async function look(uid: string): Promise<Seen> {
   const { body, etag } = await ask<CalendarEvent>('GET', path(uid));
   return { event: body, etag };
@@ -55,40 +50,10 @@ export async function lookEffective(uid: string): Promise<Seen> {
   return { event: contentOf({ event: body }), etag };
 }
 
-/** Changes an event that looked so when its reader decided on it. Gives how it looks then, and what takes it back. */
-export async function change(uid: string, seen: Seen, patch: JsonObject, reason?: string) {
-  let now = seen;
-  let written: Answer<{ pending?: boolean }>;
-  for (;;) {
-    const theirs = contested(seen.event, now.event, patch);
-    if (theirs.length > 0) throw new Contested(theirs, now);
-    const isChanged = (name: string) => !(name in patch) && !isSame(seen.event[name], now.event[name]);
-    if ('recurrenceOverrides' in patch && TIMES.some(isChanged)) throw new SeriesChanged();
-    try {
-      written = await patchEvent(uid, patch, now.etag, reason);
-      break;
-    } catch (error) {
-      if (!(error instanceof Problem) || !error.isStale) throw error;
-      now = await look(uid);
-    }
-  }
-  // It is there already if an answer was lost.
-  const before = agrees(now.event, patch) ? seen.event : now.event;
-  const after: Seen = { etag: written.etag, event: patched(now.event, patch) as CalendarEvent };
-  return { seen: after, isPending: written.body.pending === true, undo: () => takeBack(uid, patch, before) };
-}
-
-async function takeBack(uid: string, patch: JsonObject, before: JsonObject): Promise<boolean> {
-  for (;;) {
-    const now = await look(uid);
-    if (!agrees(now.event, patch)) return false;
-    try {
-      await patchEvent(uid, inverse(before, patch, now.event), now.etag);
-      return true;
-    } catch (error) {
-      if (!(error instanceof Problem) || !error.isStale) throw error;
-    }
-  }
+/** Why the node refused a write, without the name of the API's field. */
+export function explainRefusal(error: unknown): string {
+  if (!(error instanceof Problem) || error.path === '') return explain(error);
+  return readable([error.message.replace(`"${error.path}": `, '')])[0]!;
 }
 
 export const bookingsOf = async (uid: string) => (await get<{ bookings: Booking[] }>(withQuery('/v1/bookings', { uid }))).bookings;

@@ -1,4 +1,4 @@
-// JSON Merge Patches (RFC 7396): what one changes, and what takes that back.
+// JSON Merge Patches (RFC 7396): what one changes, and where it meets another user's change.
 
 import type { JsonObject } from './types';
 
@@ -23,34 +23,11 @@ export function patched(before: unknown, patch: unknown): unknown {
   return after;
 }
 
-/** What takes a patch back, as far as it goes. An object that it made stays if others have put something into it by `now`. */
-export function inverse(before: JsonObject, patch: JsonObject, now: JsonObject): JsonObject {
-  const back: JsonObject = {};
-  for (const [name, value] of Object.entries(patch)) {
-    const [old, is] = [before[name], now[name]];
-    const isShared = isObject(value) && isObject(is) && (isObject(old) || !isSame(is, value));
-    back[name] = isShared ? inverse(isObject(old) ? old : {}, value, is) : (old ?? null);
-  }
-  return back;
-}
-
-/** Whether something still is as a patch made it. */
-export function agrees(now: unknown, patch: unknown): boolean {
-  if (!isObject(patch)) return isSame(now, patch);
-  return Object.entries(patch).every(([name, value]) => agrees(isObject(now) ? now[name] : undefined, value));
-}
-
 /** What somebody else has made of the things that a patch is about, where that is something else. */
 export function contested(before: unknown, now: unknown, patch: unknown): unknown[] {
   if (!isObject(patch)) return isSame(before, now) || isSame(now, patch) ? [] : [now ?? null];
   const member = (of: unknown, name: string) => (isObject(of) ? of[name] : undefined);
   return Object.entries(patch).flatMap(([name, value]) => contested(member(before, name), member(now, name), value));
-}
-
-/** The patch that leaves nothing of one value, and puts another in its place. */
-export function replacing(old: unknown, wanted: unknown): unknown {
-  if (!isObject(old) || !isObject(wanted)) return wanted ?? null;
-  return Object.fromEntries(Object.keys({ ...old, ...wanted }).map((name) => [name, replacing(old[name], wanted[name])]));
 }
 
 /** The smallest patch that turns one object into another, apart from the `ignored` members. */
