@@ -3,7 +3,8 @@
 //! Each part links to the `next` one, and each later part to the `first` (RFC 8984, section 4.1.3). Any editor can write a link, so
 //! a part counts only if both links agree.
 
-use serde_json::Value;
+use fasti_events::event;
+use fasti_events::time_fields::RELATIONS;
 
 use crate::State;
 
@@ -44,9 +45,11 @@ fn origin_of(state: State<'_>, uid: &str) -> String {
     origin
 }
 
+/// Reads the merged fields, because a step's events are not all stored yet when their links are needed.
 fn linked(state: State<'_>, uid: &str, relation: &str) -> Option<String> {
-    let copy = state.event(uid)?;
-    let links = copy.event.object().get("relatedTo").and_then(Value::as_object)?;
-    let (other, _) = links.iter().find(|(_, link)| link["relation"][relation] == true)?;
-    Some(other.clone())
+    let fields = state.calendars.visible_fields(state.log.graph(), uid);
+    // A link's path is `relatedTo/UID/relation/next`.
+    let ending = format!("/relation/{relation}");
+    let path = fields.keys().find(|path| path.starts_with(RELATIONS) && path.ends_with(&ending))?;
+    event::keys(path).nth(1)
 }
