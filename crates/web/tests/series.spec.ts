@@ -102,10 +102,17 @@ test('a time and a room change together, over a colleague’s change and a lost 
   await core.patch('Yoga', { description: 'Bring a mat' });
   await starts(month).toBe('02T10 09T10 16T10 23T10');
 
-  line.is('loses answers');
-  await starts(month).toBe('02T10 09T10 16T12 23T12');
+  // The first attempt is stale, and the second loses its response.
+  let isLost = false;
+  await core.page.route('**/edit', async (route) => {
+    const response = await route.fetch();
+    if (isLost || !response.ok()) return route.fulfill({ response });
+    isLost = true;
+    return route.abort();
+  });
   line.is('up');
   await expect(core.notice('was moved')).toBeVisible();
+  await starts(month).toBe('02T10 09T10 16T12 23T12');
   await expect(core.panel).toContainText('Bring a mat');
   await rooms().toBe('Gym Gym Lawn Lawn');
   expect(new Set(writes)).toEqual(new Set(['POST edit if-match']));
