@@ -376,13 +376,30 @@ export interface components {
         };
         /** @description Whether an event can have a resource. */
         Availability: {
+            /** @description The resource's ID. */
             resource: components["schemas"]["Id"];
+            /** @description Whether the event has already booked it for its next occurrence. */
             booked: boolean;
+            /**
+             * Format: int64
+             * @description The number of upcoming occurrences for which it is taken.
+             */
             taken_count: number;
+            /** @description The first five of those. */
             taken: components["schemas"]["TakenTime"][];
+            /** @description The next start in UTC at which the first of those would fit. Null if there is none within three months. */
             next_free: string | null;
         };
+        AvailabilityBody: {
+            /** @description The event. Only its times and its recurrence matter. */
+            event: components["schemas"]["Event"];
+            /** @description Its UID, if it exists. Its own use of a resource is then no obstacle. */
+            uid?: string | null;
+            /** @description Only this resource, by name or ID. The default is all. */
+            resource?: string | null;
+        };
         AvailabilityList: {
+            /** @description This office's first, and then by owner and name. */
             resources: components["schemas"]["Availability"][];
         };
         /** @description The status of scheduled backups. */
@@ -782,9 +799,6 @@ export interface components {
         CollisionKind: "room" | "meeting";
         /** @description Where a policy binds on a report's day, and what each office owes. */
         Compliance: {
-            taken_over?: {
-                [key: string]: components["schemas"]["Signature"];
-            };
             /** @description The report's day. */
             day: string;
             /** @description The time zone in which days begin. */
@@ -837,6 +851,13 @@ export interface components {
             };
             /** @description The approvals that were given while the four-eyes rule was off, oldest first. Absent in an overview, and if there are none. */
             without_four_eyes?: components["schemas"]["UncheckedApproval"][];
+            /**
+             * @description The proposals by which users took over others' rejected edits as their own, by each edit's hash. The four-eyes rule then
+             *     lets the edit's writer approve. Absent in an overview, and if there are none.
+             */
+            taken_over?: {
+                [key: string]: components["schemas"]["Signature"];
+            };
             /** @description All withdrawals and rejections by approvers, oldest first. Absent in an overview, and if there are none. */
             refusals?: components["schemas"]["PolicyRefusal"][];
             /**
@@ -884,7 +905,6 @@ export interface components {
         };
         /** @description A conflict's subject, and the author and the result of each choice. */
         ConflictCard: {
-            recurrence_id?: string;
             /** @description The subject in English, such as `Text from 2027-03-01`, `budget` or a room's name. */
             label: string;
             /** @description A code for the common subjects: `title`, `description`, `location`, `status`, `time`, or a policy's `dates`. */
@@ -893,6 +913,8 @@ export interface components {
             field?: string;
             /** @description The first day of the amendment that has the conflict. */
             amendment?: string;
+            /** @description The recurrence ID of the occurrence that has the conflict. Omitted if it concerns the whole event. */
+            recurrence_id?: string;
             /** @description A one-sentence explanation. */
             problem: string;
             /** @description Whether an approval that includes the subject is refused until the conflict is resolved. */
@@ -973,8 +995,11 @@ export interface components {
             /** @description Those that are new or modified since the previous message. */
             changed: components["schemas"]["Conflict"][];
         };
+        /** @description A policy's standings over time, and the deadlines that apply. */
         Course: {
+            /** @description From the policy's first day on. An amendment also begins a period. */
             periods: components["schemas"]["StandingPeriod"][];
+            /** @description The days of the deadlines that calendars show, by name. A stay, a successor or a cancellation removes some. */
             deadlines: {
                 [key: string]: string;
             };
@@ -1208,6 +1233,15 @@ export interface components {
          * @enum {string}
          */
         Direction: "send" | "receive" | "both";
+        DiscardChangesBody: {
+            /**
+             * @description Discard other users' changes too.
+             * @default false
+             */
+            all: boolean;
+            /** @description The reason, in up to 2,000 bytes. All offices can read it. */
+            reason?: string | null;
+        };
         /** @description A booking that displaces another. */
         DisplacingBooking: {
             /** @description The event's UID. */
@@ -1428,6 +1462,33 @@ export interface components {
             /** @description The policy decision, if the entry is one. */
             decision?: components["schemas"]["Decision"];
         };
+        EditEventBody: {
+            /**
+             * @description The original local start of the chosen occurrence. Without it, the request is about this one event as a whole.
+             * @example 2024-04-08T09:00:00
+             */
+            recurrence_id?: string | null;
+            /**
+             * @description The occurrences that change with the chosen one. The default is none.
+             * @default one
+             */
+            scope: components["schemas"]["EditScope"];
+            /** @description A JSON Merge Patch of the chosen occurrence. Its `start` is that occurrence's new start, in the series' time zone. */
+            patch?: {
+                [key: string]: unknown;
+            };
+            /**
+             * @description Delete the occurrences instead.
+             * @default false
+             */
+            delete: boolean;
+            /** @description The name or ID of a resource to book. */
+            book?: string | null;
+            /** @description The name or ID of a resource to release. The response is 412 if the chosen occurrence does not have it. */
+            release?: string | null;
+            /** @description For a policy: the reason, in up to 2,000 bytes. All offices can read it. */
+            reason?: string | null;
+        };
         EditMeBody: {
             sync_only_mine: boolean;
         };
@@ -1436,6 +1497,8 @@ export interface components {
             time_zone?: string | null;
             /** @description Whether every later policy edit awaits approval. */
             require_approval?: boolean | null;
+            /** @description Whether users are barred from approving policies that they wrote or proposed. */
+            four_eyes?: boolean | null;
         };
         /** @description Changes to a resource. Absent fields keep their values. */
         EditResourceBody: {
@@ -1462,6 +1525,37 @@ export interface components {
             /** @description Whether it is out of use. It then keeps its bookings, and grants no more. */
             retired?: boolean | null;
         };
+        /** @description The result of an edit or of its undo. */
+        EditResult: {
+            /** @description The UID of the event that has it. */
+            uid: string;
+            /** @description Its recurrence ID. Null if that event does not recur. */
+            recurrence_id: string | null;
+            /** @description Whether the change awaits approval. */
+            pending: boolean;
+            /** @description The ID with which the edit can be undone. Null for a policy's meeting, and after an undo. */
+            undo: string | null;
+            /** @description Up to 100 changes to policies: each policy's terms, then its standings, then its duties. Absent if there are none. */
+            effects?: components["schemas"]["Effect"][];
+            /**
+             * Format: int64
+             * @description The number of further effects. Absent if the list is complete.
+             */
+            omitted_effects?: number;
+            /** @description Remarks for people about the request, which did what it says. Their wording may change. */
+            warnings?: string[];
+            /** @description The code of each warning, in the same order. */
+            warning_codes?: components["schemas"]["WarningCode"][];
+        };
+        /**
+         * @description The occurrences that an edit covers, in all parts of a split series.
+         *
+         *     - `one`: Only the chosen one.
+         *     - `following`: The chosen one and all later ones.
+         *     - `all`: All.
+         * @enum {string}
+         */
+        EditScope: "one" | "following" | "all";
         /** @description Changes to a subscription. Absent fields keep their values. See `NewSubscription` for their meanings. */
         EditSubscriptionBody: {
             name?: string | null;
@@ -1508,45 +1602,6 @@ export interface components {
             /** @description Whether the user is responsible for the office's sign-offs. Requires at least the role editor. */
             responsible?: boolean | null;
         };
-        EditEventBody: {
-            /**
-             * @description The original local start of the chosen occurrence. Without it, the request is about this one event as a whole.
-             * @example 2024-04-08T09:00:00
-             */
-            recurrence_id?: string | null;
-            /** @description The occurrences that change with the chosen one. The default is none. */
-            scope?: components["schemas"]["EditScope"];
-            /** @description A JSON Merge Patch of the chosen occurrence. Its `start` is that occurrence's new start, in the series' time zone. */
-            patch?: {
-                [key: string]: unknown;
-            };
-            /** @description Delete the occurrences instead. */
-            delete?: boolean;
-            /** @description The name or ID of a resource to book. */
-            book?: string | null;
-            /** @description The name or ID of a resource to release. The response is 412 if the chosen occurrence does not have it. */
-            release?: string | null;
-            /** @description For a policy: the reason, in up to 2,000 bytes. All offices can read it. */
-            reason?: string | null;
-        };
-        /** @description The result of an edit or of its undo. */
-        EditResult: {
-            /** @description The UID of the event that has it. */
-            uid: string;
-            /** @description Its recurrence ID. Null if that event does not recur. */
-            recurrence_id: string | null;
-            /** @description Whether the change awaits approval. */
-            pending: boolean;
-            /** @description The ID with which the edit can be undone. Null for a policy's meeting, and after an undo. */
-            undo: string | null;
-            effects?: components["schemas"]["Effect"][];
-            warnings?: string[];
-        };
-        /**
-         * @description The occurrences that an edit covers, in all parts of a split series.
-         * @enum {string}
-         */
-        EditScope: "one" | "following" | "all";
         /** @description An office after an edit. */
         EditedMember: {
             /** @description The office's public key. */
@@ -2311,6 +2366,18 @@ export interface components {
             entry: components["schemas"]["Id"] | null;
         };
         Id: string;
+        /** @description A message's problem and remedy, for a program that has its own controls. */
+        ImportAdvice: {
+            /** @description The message without its remedy. */
+            cause: string;
+            /**
+             * @description The choice that settles it: `column`, `forget_column`, `status`, `ignore_status`, `hidden`, `sheet`, `same_list`, `source`,
+             *     `id_prefix`, `overwrite`, `calendar`, `amend` or `reinstate`.
+             */
+            remedy: string;
+            /** @description For `forget_column`: the column's name. */
+            column?: string | null;
+        };
         /** @description How one column was read. */
         ImportColumn: {
             /** @description Its position, such as `C`. */
@@ -2482,11 +2549,6 @@ export interface components {
             path?: string | null;
             /** @description Present if `reason` recommends command-line options. */
             advice?: components["schemas"]["ImportAdvice"] | null;
-        };
-        ImportAdvice: {
-            cause: string;
-            remedy: string;
-            column?: string | null;
         };
         /** @description The result of an import. A dry run predicts it. */
         ImportResult: {
@@ -3071,6 +3133,21 @@ export interface components {
             /** @description The UID of a policy that names it. */
             uid: string;
         };
+        /** @description A policy that a system lacks. */
+        MissingPolicy: {
+            /** @description The policy ID. */
+            policy: string;
+            /** @description The event to replay: the policy, its meeting or a deadline. */
+            uid: string;
+        };
+        /**
+         * @description Who lacks a role that both a user and their office need.
+         *
+         *     - `office`: This office.
+         *     - `user`: Only the user.
+         * @enum {string}
+         */
+        MissingRole: "office" | "user";
         NewSubscription: {
             name: string;
             /** @description A webhook's URL, or another target from docs/systems.md. Credentials in it are never returned. */
@@ -3170,12 +3247,17 @@ export interface components {
             /** @description All its keys, oldest first. */
             keys: components["schemas"]["OfficeKey"][];
         };
+        /** @description A policy's course at some offices. */
         OfficeCourse: {
+            /** @description Indexes into the page's `offices`. */
             offices: number[];
+            /** @description From the policy's first day on. An amendment also begins a period. */
             periods: components["schemas"]["StandingPeriod"][];
+            /** @description The days of the deadlines that calendars show, by name. A stay, a successor or a cancellation removes some. */
             deadlines: {
                 [key: string]: string;
             };
+            /** @description The due dates of their sign-off requests. */
             sign_off_days: string[];
         };
         /** @description One office's standing and duties under a policy. */
@@ -3306,7 +3388,7 @@ export interface components {
             kept: string;
         };
         Overview: {
-            /** @description The offices that this page's policies apply to. */
+            /** @description The offices that this page's policies apply to on any day. */
             offices: components["schemas"]["OverviewOffice"][];
             /**
              * @description Only for the past: the names of the offices that the node has not heard from since then. Their entries could still
@@ -3328,8 +3410,6 @@ export interface components {
         };
         /** @description A policy on the report's day. The lists of offices contain indexes into the page's `offices`. */
         OverviewPolicy: {
-            course: components["schemas"]["Course"];
-            office_courses: components["schemas"]["OfficeCourse"][];
             policy: string;
             title: string;
             state: components["schemas"]["PolicyState"];
@@ -3361,6 +3441,10 @@ export interface components {
             amendments: string[];
             /** @description The due dates of all sign-off requests at the listed offices. */
             sign_off_days: string[];
+            /** @description The most binding standing among all offices over time, and the deadlines that apply at any. */
+            course: components["schemas"]["Course"];
+            /** @description The same at each office that the policy applies to on any day. Offices with the same dates share an item. */
+            office_courses: components["schemas"]["OfficeCourse"][];
             applies_to: number[];
             /** @description The offices that had the adopted version, or its revocation, by the report's day. See `adopted_later` for the exception. */
             received: number[];
@@ -3991,7 +4075,7 @@ export interface components {
         /** @description What the caller may do with a policy, beyond the actions in `may`. */
         PolicyRights: {
             /** @description Who lacks the approver role. Absent if the caller is an approver. */
-            missing_role?: "office" | "user";
+            missing_role?: components["schemas"]["MissingRole"];
             /** @description Whether the caller can end an open proposal. */
             retract: boolean;
             /** @description Whether the caller can revoke the policy. */
@@ -4009,7 +4093,10 @@ export interface components {
             today: string;
             /** @description Whether every policy edit awaits approval. */
             require_approval: boolean;
-            /** @description Whether users are barred from approving policies that they wrote or proposed. */
+            /**
+             * @description Whether users are barred from approving policies that they wrote or proposed.
+             * @default false
+             */
             four_eyes: boolean;
             /** @description Identifies these settings, for `If-Match`. */
             etag: string;
@@ -4507,6 +4594,15 @@ export interface components {
          * @enum {string}
          */
         Role: "admin" | "approver" | "office" | "auditor";
+        /** @description The days on which an event lacks its room. */
+        RoomLabel: {
+            /** @description True if another booking has the room, and false if it is not booked. */
+            taken: boolean;
+            /** @description The first three days. Empty if all occurrences lack the room. */
+            days: string[];
+            /** @description Whether there are further days. */
+            more: boolean;
+        };
         RsvpBody: {
             response: components["schemas"]["RsvpResponse"];
             /**
@@ -4520,25 +4616,41 @@ export interface components {
              */
             attendee?: string | null;
         };
-        /** @description The days on which an event lacks its room. */
-        RoomLabel: {
-            /** @description True if another booking has the room, and false if it is not booked. */
-            taken: boolean;
-            /** @description The first three days. Empty if all occurrences lack the room. */
-            days: string[];
-            /** @description Whether there are further days. */
-            more: boolean;
-        };
         /**
          * @description An attendee's response.
          * @enum {string}
          */
         RsvpResponse: "accepted" | "tentative" | "declined" | "needs-action";
+        SavePolicyBody: {
+            /** @description The type with which the terms are published. The default is `policy_start` for a new policy, and otherwise `policy_update`. */
+            type?: string | null;
+            /** @description The fields to publish, as in a payload. A new policy needs them. */
+            terms?: {
+                [key: string]: unknown;
+            } | null;
+            /** @description A JSON Merge Patch for the policy's event, which follows the terms. */
+            patch?: {
+                [key: string]: unknown;
+            } | null;
+            /** @description The step after the edits. By default, there is none. */
+            then?: components["schemas"]["SaveStep"] | null;
+            /** @description The reason, in up to 2,000 bytes. All offices can read it. `send_back` requires one. */
+            reason?: string | null;
+        };
+        /**
+         * @description What follows the edits of a save.
+         *
+         *     - `propose`: Request approval. The edits do not take effect before it.
+         *     - `send_back`: Reject the open request, with the edits as an approver's correction.
+         * @enum {string}
+         */
+        SaveStep: "propose" | "send_back";
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         SearchResults: {
-            occurrences?: components["schemas"]["Occurrence"][];
             /** @description Title matches come first, and among them upcoming events. */
             events: components["schemas"]["EventView"][];
+            /** @description Only with `zone`: each event's next occurrence, or its first if all are over. They have no `event`. */
+            occurrences?: components["schemas"]["Occurrence"][];
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
@@ -4745,10 +4857,15 @@ export interface components {
          * @enum {string}
          */
         Standing: "in_force" | "upcoming" | "suspended" | "superseded" | "ended" | "cancelled" | "draft" | "not_applicable";
+        /** @description Consecutive days with the same standing and terms, without those terms. */
         StandingPeriod: {
+            /** @description The first day. */
             from: string;
+            /** @description The last day. Null for the last period. */
             until: string | null;
+            /** @description The standing on these days. */
             standing: components["schemas"]["Standing"];
+            /** @description The successor that applies instead, if the standing is `superseded`. */
             superseded_by?: string;
         };
         /** @description A summary of a node's state. */
@@ -5031,26 +5148,32 @@ export interface components {
              */
             unconfirmed_since: number | null;
         };
-        /** @description The status of a policy at one external system. */
+        /**
+         * @description The most important fact about a system. The first that applies is reported.
+         *
+         *     - `gone`: It reported that it no longer exists.
+         *     - `paused`: Nothing is sent to it.
+         *     - `failing`: Every attempt fails, or the last test failed.
+         *     - `needs_attention`: It cannot be read, or holds changes for a decision. Only its own office knows this.
+         *     - `dead`: A delivery has failed for five days.
+         *     - `retrying`: A delivery has failed, and is retried. Only its own office knows this.
+         *     - `late`: A delivery has been unconfirmed for 15 minutes.
+         *     - `missing`: It lacks policies, and gets them only through a replay.
+         *     - `unknown`: Its office is unreachable, so its last report may be outdated.
+         *     - `sending`: Changes are on their way to it, or to its office.
+         *     - `maybe_missing`: It was added after some policies, and only its own office knows whether it got them.
+         *     - `up_to_date`: It has confirmed everything.
+         * @enum {string}
+         */
         SystemCondition: "gone" | "paused" | "failing" | "needs_attention" | "dead" | "retrying" | "late" | "missing" | "unknown" | "sending" | "maybe_missing" | "up_to_date";
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         SystemList: {
+            /** @description Sorted by their offices' names, and then by their own. */
             systems: components["schemas"]["SystemSummary"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
-        SystemSummary: {
-            office: string;
-            office_name: string;
-            name: string;
-            condition: components["schemas"]["SystemCondition"];
-            pending: number;
-            dead: number;
-            missing: number;
-            missing_policies: components["schemas"]["MissingPolicy"][];
-        };
-        MissingPolicy: {
-            policy: string;
-            uid: string;
-        };
+        /** @description The status of a policy at one external system. */
         SystemReach: {
             /** @description The system's name. */
             name: string;
@@ -5085,6 +5208,33 @@ export interface components {
          * @enum {string}
          */
         SystemStatus: "confirmed" | "pending" | "unknown";
+        /** @description An external system, and whether it is up to date. */
+        SystemSummary: {
+            /** @description The delivering office. */
+            office: components["schemas"]["Id"];
+            /** @description That office's name. */
+            office_name: string;
+            /** @description The system's name. */
+            name: string;
+            condition: components["schemas"]["SystemCondition"];
+            /**
+             * Format: int64
+             * @description The number of deliveries that are queued or being retried.
+             */
+            pending: number;
+            /**
+             * Format: int64
+             * @description The number of deliveries that have failed for five days.
+             */
+            dead: number;
+            /**
+             * Format: int64
+             * @description The number of policies that it lacks or may lack, and gets only through a replay.
+             */
+            missing: number;
+            /** @description The first ten of them. */
+            missing_policies: components["schemas"]["MissingPolicy"][];
+        };
         /** @description A system that is missing a policy. */
         SystemToReplay: {
             /** @description The public key of the office at whose node it is registered. */
@@ -5112,9 +5262,19 @@ export interface components {
             /** @description The terms that have changed since just before their first edit. */
             changes: components["schemas"]["ChangedTerm"][];
         };
+        /** @description An occurrence for which a resource is taken. */
         TakenTime: {
+            /**
+             * Format: date-time
+             * @description The occurrence's start in UTC.
+             */
             start: string;
+            /**
+             * @description The name of the office whose booking ends last. Null if no booking is in the way, but a location or a series that is not
+             *     yet booked that far ahead.
+             */
             by: string | null;
+            /** @description The end of that booking in UTC. */
             until: string | null;
         };
         /** @description The limits on a resource's bookings. */
@@ -5564,6 +5724,7 @@ export type AutomergeState = components['schemas']['AutomergeState'];
 export type AutomergeStatus = components['schemas']['AutomergeStatus'];
 export type AutomergeUrl = components['schemas']['AutomergeUrl'];
 export type Availability = components['schemas']['Availability'];
+export type AvailabilityBody = components['schemas']['AvailabilityBody'];
 export type AvailabilityList = components['schemas']['AvailabilityList'];
 export type BackupStatus = components['schemas']['BackupStatus'];
 export type BatchItem = components['schemas']['BatchItem'];
@@ -5622,6 +5783,7 @@ export type DeliveryState = components['schemas']['DeliveryState'];
 export type DeliveryStatus = components['schemas']['DeliveryStatus'];
 export type Diagnosis = components['schemas']['Diagnosis'];
 export type Direction = components['schemas']['Direction'];
+export type DiscardChangesBody = components['schemas']['DiscardChangesBody'];
 export type DisplacingBooking = components['schemas']['DisplacingBooking'];
 export type Dispute = components['schemas']['Dispute'];
 export type DoctorCheck = components['schemas']['DoctorCheck'];
@@ -5690,6 +5852,7 @@ export type HideCalendarBody = components['schemas']['HideCalendarBody'];
 export type HistoryEntry = components['schemas']['HistoryEntry'];
 export type Holder = components['schemas']['Holder'];
 export type Id = components['schemas']['Id'];
+export type ImportAdvice = components['schemas']['ImportAdvice'];
 export type ImportColumn = components['schemas']['ImportColumn'];
 export type ImportContinued = components['schemas']['ImportContinued'];
 export type ImportFinish = components['schemas']['ImportFinish'];
@@ -5723,6 +5886,8 @@ export type MemberList = components['schemas']['MemberList'];
 export type MergeBody = components['schemas']['MergeBody'];
 export type MergedValues = components['schemas']['MergedValues'];
 export type MissingDocument = components['schemas']['MissingDocument'];
+export type MissingPolicy = components['schemas']['MissingPolicy'];
+export type MissingRole = components['schemas']['MissingRole'];
 export type NewSubscription = components['schemas']['NewSubscription'];
 export type NumberedVersion = components['schemas']['NumberedVersion'];
 export type Occurrence = components['schemas']['Occurrence'];
@@ -5773,6 +5938,7 @@ export type PolicyPayload = components['schemas']['PolicyPayload'];
 export type PolicyRefusal = components['schemas']['PolicyRefusal'];
 export type PolicyReport = components['schemas']['PolicyReport'];
 export type PolicyReview = components['schemas']['PolicyReview'];
+export type PolicyRights = components['schemas']['PolicyRights'];
 export type PolicySettings = components['schemas']['PolicySettings'];
 export type PolicySpan = components['schemas']['PolicySpan'];
 export type PolicySpanList = components['schemas']['PolicySpanList'];
@@ -5813,9 +5979,11 @@ export type ReviewLabel = components['schemas']['ReviewLabel'];
 export type Revocations = components['schemas']['Revocations'];
 export type RevokedTicket = components['schemas']['RevokedTicket'];
 export type Role = components['schemas']['Role'];
-export type RsvpBody = components['schemas']['RsvpBody'];
 export type RoomLabel = components['schemas']['RoomLabel'];
+export type RsvpBody = components['schemas']['RsvpBody'];
 export type RsvpResponse = components['schemas']['RsvpResponse'];
+export type SavePolicyBody = components['schemas']['SavePolicyBody'];
+export type SaveStep = components['schemas']['SaveStep'];
 export type SearchResults = components['schemas']['SearchResults'];
 export type SeriesParts = components['schemas']['SeriesParts'];
 export type Session = components['schemas']['Session'];
@@ -5840,13 +6008,12 @@ export type SubscriptionList = components['schemas']['SubscriptionList'];
 export type SucceedBody = components['schemas']['SucceedBody'];
 export type SyncPreview = components['schemas']['SyncPreview'];
 export type System = components['schemas']['System'];
-export type MissingPolicy = components['schemas']['MissingPolicy'];
 export type SystemCondition = components['schemas']['SystemCondition'];
 export type SystemList = components['schemas']['SystemList'];
-export type SystemSummary = components['schemas']['SystemSummary'];
 export type SystemReach = components['schemas']['SystemReach'];
 export type SystemState = components['schemas']['SystemState'];
 export type SystemStatus = components['schemas']['SystemStatus'];
+export type SystemSummary = components['schemas']['SystemSummary'];
 export type SystemToReplay = components['schemas']['SystemToReplay'];
 export type TakeOver = components['schemas']['TakeOver'];
 export type TakenTime = components['schemas']['TakenTime'];
