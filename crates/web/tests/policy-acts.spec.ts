@@ -183,9 +183,13 @@ test('an approval is not reverted after a colleague’s later one', { tag: '@slo
   await ben.approveShown();
   await ben.button('Revert approval…').click();
   await ben.page.getByRole('dialog').waitFor();
-  await propose(ana, 'REVERT', { fee: 2 });
-  await core.approve('REVERT');
-  const history = await historyOf('REVERT');
+  let history: unknown;
+  await onWrite(ben, async (route) => {
+    await propose(ana, 'REVERT', { fee: 2 });
+    await core.approve('REVERT');
+    history = await historyOf('REVERT');
+    await route.continue();
+  });
 
   await ben.choose('Revert approval');
   await expect(ben.page.getByText(STALE).first()).toBeVisible();
