@@ -28,7 +28,6 @@
   const hasOtherTerms = $derived(isDay(day) && !isSame(formOf(draft.seen.event), draftOf(policy, day).form));
   /** Such an amendment would replace the original terms on all days. One that exists already can stay there. */
   const isBeforeFirstDay = $derived(requiresDay && draft.isAmendment && isDay(draft.from) && draft.from < draft.form.first && draft.from !== draft.amendment);
-  const tooEarly = $derived(isBeforeFirstDay ? t.policyForm.beforeFirstDay(atWall(draft.form.first, true)) : '');
   const defaultDay = $derived([policy.terms?.on ?? '', draft.form.first].sort().at(-1));
   /** The period that the form was opened on. */
   const firstPeriod = untrack(() => draft.period);
@@ -81,7 +80,7 @@
         <legend>{t.authoring.fromWhen}</legend>
         <div class="choices">
           {#if !draft.amendment}<label><input type="radio" name="{id}-when" required={requiresDay} aria-describedby="{id}-amends" checked={draft.isAmendment === true} onchange={() => amendFrom(draft.from || defaultDay)} /> {t.authoring.fromDate}</label>{/if}
-          <input type="date" aria-label={t.timeline.appliesFrom} required={requiresDay && draft.isAmendment} bind:value={() => draft.from, amendFrom} {@attach (input) => input.setCustomValidity(tooEarly)} />
+          <input type="date" aria-label={t.timeline.appliesFrom} required={requiresDay && draft.isAmendment} min={isBeforeFirstDay ? draft.form.first : undefined} bind:value={() => draft.from, amendFrom} />
           <span id="{id}-amends" class="quiet">{t.authoring.amends}</span>
         </div>
         {#if !draft.amendment}
@@ -90,7 +89,7 @@
             <span id="{id}-corrects" class="quiet">{t.authoring.corrects}</span>
           </div>
         {/if}
-        {#if tooEarly}<p class="note warn" role="status">{tooEarly}</p>{/if}
+        {#if isBeforeFirstDay}<p class="note warn" role="status">{t.policyForm.beforeFirstDay(atWall(draft.form.first, true))}</p>{/if}
         {#if hasOtherTerms && !isBusy}<p class="note">{t.authoring.otherTerms}</p>{/if}
       </fieldset>
     {/if}

@@ -66,7 +66,7 @@
 <Dialog title={suspends ? t.authoring.suspend : t.authoring.resume} {close}>
   <form class="policy-form" aria-busy={isBusy} onsubmit={submit}>
     <p>{suspends ? t.authoring.suspends : t.authoring.resumes} {seen.changed && act === 'add' ? t.authoring.joins : ''}</p>
-    <div class="choices">
+    <div class="stay-days">
       <label>{t.authoring.from} <input type="date" required bind:value={from} /></label>
       {#if suspends}<label>{t.policyForm.lastDayOfStay} <input type="date" min={from} aria-describedby={id} bind:value={last} /></label>{/if}
     </div>

@@ -56,7 +56,7 @@ export default {
     resume: 'Continue editing',
     beforeFirstDay: (day: string) => `The policy begins on ${day}, so an amendment cannot start earlier. To change its original terms, choose “As a correction”.`,
     lastDayOfStay: 'Last day',
-    openEndedStay: 'Without a last day, the stay lasts until the policy is resumed.',
+    openEndedStay: 'Without a last day, the policy stays suspended until it is resumed.',
   },
   sendBack: {
     correct: 'Correct and send back…',
