@@ -18,7 +18,8 @@ test.beforeEach(async ({ browser }) => {
   writes = [];
   core.page.on('request', (request) => {
     const action = new URL(request.url()).pathname.split('/').at(-1);
-    if (request.method() !== 'GET') writes.push([request.method(), action, request.headers()['if-match'] && 'if-match'].filter(Boolean).join(' '));
+    // The question whether a room is free is a POST, but writes nothing.
+    if (request.method() !== 'GET' && action !== 'availability') writes.push([request.method(), action, request.headers()['if-match'] && 'if-match'].filter(Boolean).join(' '));
   });
 });
 test.afterEach(() => core.close());
