@@ -20,10 +20,11 @@ async function occurrencesFrom(uid: string, from: string, days: number) {
   return found;
 }
 
-/** The same one of a series that others may have changed. Throws `SeriesChanged` if it takes place no more. */
+/** The same occurrence of an event that others may have changed. Throws `SeriesChanged` if it takes place no more. */
 export async function sameNow(it: Occurrence): Promise<Occurrence> {
   const now = occurrenceIn(await (hasVersions(it) ? lookEffective(it.uid) : look(it.uid)), it);
   if (now.etag === it.etag) return it;
+  if (it.recurrence_id === null) return now;
   const around = await occurrencesFrom(it.uid, dayAfter(now.event.start!, -1), 3);
   if (now.recurrence_id === null || !around.some((other) => other.recurrence_id === now.recurrence_id)) throw new SeriesChanged();
   return now;
