@@ -71,6 +71,8 @@ fn of_series(
     let splits = scope == EditScope::Following && id > moving::start_of(seen)?;
     if splits {
         series = fasti_calendar::split(&series, id, "").map_err(split::refusal)?.1;
+        // No event is written here, so the parts have no UIDs to link.
+        series.shift_remove("relatedTo");
     }
 
     let place = Place { has_chosen: true, is_last: true };
