@@ -13,6 +13,7 @@ pub mod meetings;
 mod namesakes;
 pub mod network;
 pub mod policies;
+pub mod policy_form;
 pub mod publications;
 pub mod rooms;
 pub mod series;

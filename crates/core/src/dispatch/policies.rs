@@ -13,7 +13,8 @@ use fasti_policy::PolicyEvent;
 use fasti_query::views;
 use fasti_replication::bodies::approval::FourEyes;
 use fasti_state::rules;
-use fasti_write::handlers::policies::{approvals, discard, reinstate, save, settings, sign_off};
+use fasti_write::handlers::policies::{approvals, discard, reinstate, settings, sign_off};
+use fasti_write::handlers::policy_form;
 use fasti_write::handlers::publications::drafts;
 use fasti_write::transaction::Transaction;
 
@@ -35,7 +36,7 @@ impl Handler<PolicyEvent> for Dispatcher<'_> {
 
 impl Handler<SavePolicy> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: SavePolicy) -> Handled<SavePolicy> {
-        let mut written = save::save(&mut self.transaction(actor), request)?;
+        let mut written = policy_form::save(&mut self.transaction(actor), request)?;
         written.warnings.extend(skipped::warning(self.step_context(), self.outbox, &written.uid));
         Ok(written)
     }

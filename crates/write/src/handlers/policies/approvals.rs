@@ -232,7 +232,7 @@ pub fn reject(
     tx.append(Approval::Reject(Reject { uid, content, reason })).map(drop)
 }
 
-pub(super) fn check_rejectable(record: &PolicyRecord<'_>) -> Result<(), CommandError> {
+pub(crate) fn check_rejectable(record: &PolicyRecord<'_>) -> Result<(), CommandError> {
     let policy = record.view();
     if policy.can_be_rejected() {
         return Ok(());
@@ -335,7 +335,7 @@ fn check_tag(
 }
 
 /// The working copy of a policy that can be decided on, if it meets the request's condition.
-pub(super) fn find_public(
+pub(crate) fn find_public(
     tx: &Transaction<'_>,
     id: &str,
     condition: &Condition,

@@ -3,7 +3,6 @@
 pub mod approvals;
 pub mod discard;
 pub mod reinstate;
-pub mod save;
 pub(crate) mod selection;
 pub mod settings;
 pub mod sign_off;

@@ -13,10 +13,10 @@ use fasti_state::rules::permissions::check_approver;
 use fasti_state::rules::{history, policies};
 use serde_json::{Value, json};
 
-use super::approvals::{self, check_rejectable, find_public};
 use crate::handlers::adoption::submission;
 use crate::handlers::events::own_etag;
 use crate::handlers::meetings::meeting_edits;
+use crate::handlers::policies::approvals::{self, check_rejectable, find_public};
 use crate::handlers::publications;
 use crate::interpret::Change;
 use crate::transaction::Transaction;
