@@ -17,16 +17,19 @@ import { Contested, bookingsOf, newUid, seenOf, type Seen } from './writes';
 /** The statuses with which the node refuses an undo: a later change would be lost, or the edit is too old. */
 const NOT_UNDONE = [412, 422];
 
+/** The node has a default for each member. */
+type Edit = Partial<EditEventBody>;
+
 /** Sending it again repeats nothing, because of its key. */
 export interface EditRequest {
   uid: string;
   etag: string;
   key: string;
-  body: EditEventBody;
+  body: Edit;
 }
 
 /** A request about an event as its user saw it. Without a scope, it is about the event as a whole. */
-export function requestFor({ uid, etag, recurrence_id }: Occurrence, scope: Scope | null, act: EditEventBody): EditRequest {
+export function requestFor({ uid, etag, recurrence_id }: Occurrence, scope: Scope | null, act: Edit): EditRequest {
   const chosen = scope === null || recurrence_id === null ? {} : { recurrence_id, scope };
   return { uid, etag, key: newUid(), body: { ...chosen, ...act } };
 }
@@ -88,7 +91,7 @@ export async function restore(occurrence: Occurrence): Promise<EditResult> {
 }
 
 /** The members of a request that exchange one room for another. An empty ID stands for none. */
-export function roomChange(before: string, after: string): EditEventBody {
+export function roomChange(before: string, after: string): Edit {
   if (before === after) return {};
   return { ...(before !== '' && { release: before }), ...(after !== '' && { book: after }) };
 }
