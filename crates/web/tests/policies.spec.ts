@@ -222,6 +222,10 @@ test('Today, rooms and search show approved meetings while a change is pending',
   await expect(core.page).toHaveURL(/policies\/ROLL$/);
   await core.go(`rooms/${dayFromToday(1)}`);
   await core.page.getByRole('button', { name: /^Roll call/ }).click();
+  const meeting = core.page.getByRole('dialog', { name: 'Roll call' });
+  await expect(meeting).toContainText(/7:00.*Hall/);
+  await expect(meeting.getByLabel('Room', { exact: true })).toBeVisible();
+  await meeting.getByRole('link', { name: 'Open policy' }).click();
   await expect(core.page).toHaveURL(/policies\/ROLL$/);
   await core.go('today');
   await core.page.keyboard.press('/');
