@@ -250,6 +250,12 @@ test('a policy’s meeting is dragged, skipped and given a local room', async ({
   await page.getByLabel('Start time').fill('13:00');
   await denver.choose('Move meeting');
   await expect(denver.event('Referees')).toHaveAccessibleName(/, 1:00.*PM.*Annex/);
+
+  // A policy that was published without approval needs none for a skip.
+  await denver.event('Referees').click();
+  await denver.choose('Skip this date');
+  await denver.notice('is skipped on').waitFor();
+  await expect(denver.event('Referees')).toHaveCount(0);
   await denver.close();
 });
 

@@ -4,7 +4,7 @@
   import { parentOf } from '../calendar/effective';
   import { collisionsOf, whereOf, type SavedEntry } from '../calendar/entries';
   import { describeTimes, formOf, hasTimes, spanOf, withStart } from '../calendar/form';
-  import { changeMeetingRoom, moveMeeting, tellMeeting } from '../calendar/policyMeetings';
+  import { changeMeetingRoom, moveMeeting, skipMeeting } from '../calendar/policyMeetings';
   import RoomChoice from '../calendar/RoomChoice.svelte';
   import { explain, inTurn } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
@@ -12,10 +12,10 @@
   import ReasonField from '../lib/ReasonField.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
-  import { Declined, writePolicy } from '../lib/surprises';
+  import { Declined } from '../lib/surprises';
   import { t } from '../lib/texts';
   import { atDay, isDay } from '../lib/time';
-  import type { Written } from './requests';
+  import { isStale } from './requests';
 
   let props: { entry: SavedEntry; close: () => void } = $props();
   const { entry, close } = untrack(() => ({ ...props }));
@@ -34,7 +34,7 @@
   async function act(event: Event, action: () => Promise<void>) {
     event.preventDefault();
     [isBusy, problem] = [true, null];
-    await inTurn(action).then(close, (error: unknown) => error instanceof Declined || (problem = explain(error)));
+    await inTurn(action).then(close, (error: unknown) => error instanceof Declined || (problem = isStale(error) ? t.policies.stale : explain(error)));
     isBusy = false;
   }
 
@@ -44,13 +44,7 @@
     await moveMeeting(occurrence, spanOf(moved), 'one', reason);
   }
 
-  async function skip() {
-    const regular = (occurrence.recurrence_id ?? occurrence.master.start!).slice(0, 10);
-    const payload = { policy_id: policyId, 'fasti:meeting': { except: { add: [regular] } } };
-    const { body } = await writePolicy<Written>('POST', '/v1/publish', { type: 'policy_update', reason, payload }, {}, ['other_terms']);
-    tellMeeting(occurrence, body.pending, t.review.skipped(shown.title, atDay(entry.start)));
-  }
-
+  const skip = () => skipMeeting(occurrence, reason, t.review.skipped(shown.title, atDay(entry.start)));
   const book = () => changeMeetingRoom(occurrence, booked, room);
 </script>
 
