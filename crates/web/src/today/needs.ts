@@ -1,15 +1,16 @@
 // What only this person can decide, in sentences, each with what can be done about it.
 
 import { summaryOf } from '../conflicts/summary';
-import type { UserDuty } from '../lib/answers';
-import { ask, segment } from '../lib/api';
+import type { DutyList, UserDuty } from '../lib/answers';
+import { announceWrite, ask, get, segment } from '../lib/api';
 import { undoably } from '../lib/notices.svelte';
 import { login } from '../lib/session.svelte';
 import { writePolicy } from '../lib/surprises';
 import { t } from '../lib/texts';
 import { atWall, localAt } from '../lib/time';
-import type { Conflict } from '../lib/types';
+import type { Conflict, Policy } from '../lib/types';
 import { atDue } from '../policies/midnight';
+import { attempt, ifMatch } from '../policies/requests';
 
 export interface Choice {
   label: string;
@@ -48,9 +49,8 @@ export function needOfDuty(duty: UserDuty): Need {
     }
     case 'revise': {
       const run = () => undoably(() => ask('DELETE', `/v1/duties/${segment(id)}`), t.needs.dismissed);
-      const reinstate = () => undoably(() => writePolicy('POST', `/v1/policies/${segment(subject)}/reinstate`, {}), t.needs.reinstated(title));
       const wording = { retracted: t.needs.retracted, draft_discarded: t.needs.draftDiscarded, change_discarded: t.needs.discarded };
-      const undo = duty.ended ? [{ label: t.frame.undo, run: reinstate }] : [];
+      const undo = duty.ended ? [{ label: t.frame.undo, run: () => attempt(() => reinstate(duty), t.needs.reinstated(title)) }] : [];
       const decided = duty.overruled?.length ? t.needs.overruled : t.needs.rejected;
       return { id, title, text: (duty.ended ? wording[duty.ended] : decided)(by, title), overruled: duty.overruled, quote: duty.reason, choices: [...undo, open(t.needs.details), ...(login.isUser ? [{ label: t.frame.dismiss, run }] : [])] };
     }
@@ -67,6 +67,20 @@ export function needOfDuty(duty: UserDuty): Need {
     default:
       return { id, title, text: duty.send_back ? t.needs.sendBack(title) : t.needs.approve(by, title), choices: [open(t.needs.read)] };
   }
+}
+
+/** Undoes the retraction or discard that a duty reports. The node picks the work itself, so it could undo a later one that the user has not seen. */
+async function reinstate({ id, subject }: UserDuty) {
+  const path = `/v1/policies/${segment(subject)}`;
+  // The revision is read first, so that it covers any change after the check.
+  const policy = await get<Policy>(path);
+  const { duties } = await get<DutyList>('/v1/duties');
+  if (!duties.some((duty) => duty.id === id)) {
+    announceWrite();
+    throw new Error(t.policies.stale);
+  }
+
+  await writePolicy('POST', `${path}/reinstate`, {}, ifMatch(policy));
 }
 
 /** A series that lacks its room on 50 dates is one task. The earliest date's item stays, and gets the other dates' conflicts. */
