@@ -1,4 +1,4 @@
-// Lets a link such as "Change room…" open an event in its editor. The address names only the event, which opens for reading.
+// Lets a link such as "Change room…" open an event or a policy in its editor. The address names only the item, which opens for reading.
 
 let requested: string | undefined;
 
@@ -6,7 +6,7 @@ export function requestEditor(uid: string): void {
   requested = uid;
 }
 
-/** Whether the editor was requested for this event. The request ends with the first event that opens. */
+/** Whether the editor was requested for this event's UID or policy's ID. The request ends with the first item that opens. */
 export function takeEditorRequest(uid: string): boolean {
   const isRequested = requested === uid;
   requested = undefined;

@@ -1,6 +1,5 @@
 <!-- A conflict, as every view shows it: the field and its original value, and each choice with its author, result and reason. -->
 <script lang="ts">
-  import { requestEditor } from '../calendar/editorRequest';
   import { segment } from '../lib/api';
   import { isRepeated } from '../lib/clicks';
   import { directory } from '../lib/directory.svelte';
@@ -15,6 +14,7 @@
   import { t } from '../policies/texts';
   import { approveSide } from './approve';
   import { readBackground, type Background } from './background';
+  import ChangeRoom from './ChangeRoom.svelte';
   import { choicesOf, labelOf, originalOf, type Choice } from './choices';
   import Excerpts from './Excerpts.svelte';
   import PendingChanges from './PendingChanges.svelte';
@@ -135,7 +135,7 @@
   {#if mayResolve}
     <div class="buttons">
       <!-- A room's owner can only cancel another office's booking. -->
-      {#if displaced && directory.officeWith(displaced.office)?.key === login.now?.office}<a class="button" href={link} onclick={() => requestEditor(uid)}>{t.needs.otherRoom}</a>{/if}
+      {#if displaced && directory.officeWith(displaced.office)?.key === login.now?.office}<ChangeRoom {conflict} {link} {isNear} />{/if}
       {#each choices.filter((choice) => !hasDetails(choice)) as choice, index (index)}{@render button(choice)}{/each}
     </div>
     {#if isOfPolicy(conflict)}<details><summary class="quiet">{t.needs.addReason}</summary><ReasonField bind:reason /></details>{/if}

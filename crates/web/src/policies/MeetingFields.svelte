@@ -69,7 +69,7 @@
       {#if directory.rooms.length > 0}
         <div class="wide">
           <label for="{id}-room">{t.event.room}</label>
-          <select id="{id}-room" bind:value={meeting.room}>
+          <select id="{id}-room" name="room" bind:value={meeting.room}>
             <RoomOptions rooms={directory.rooms} chosen={meeting.room} />
           </select>
         </div>

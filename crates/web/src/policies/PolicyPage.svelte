@@ -1,11 +1,13 @@
 <!-- Loads a policy, and shows the page that the address names: its text, its review, a version or the history. A form stays on the page where it was opened. -->
 <script lang="ts">
-  import { untrack } from 'svelte';
+  import { tick, untrack } from 'svelte';
+  import { takeEditorRequest } from '../calendar/editorRequest';
   import { segment, withQuery } from '../lib/api';
   import { notices } from '../lib/notices.svelte';
   import { isSame } from '../lib/patch';
   import { reading } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
+  import { isDay } from '../lib/time';
   import { typed } from '../lib/typed.svelte';
   import type { Policy, Report } from '../lib/types';
   import { isUnadopted } from './amendments';
@@ -44,6 +46,19 @@
   function edit(started: Draft) {
     if (draft.now) cancel();
     [draft.now, formPage] = [started, page];
+  }
+
+  /** A conflict's "Change room…" opens the form on the terms of the day that clashes. Unsaved edits stay in it. */
+  let isRoomRequested = $state(takeEditorRequest(id));
+  $effect(() => {
+    if (isRoomRequested && read.askedAt > 0 && forms.loaded) void untrack(editRoom);
+  });
+
+  async function editRoom() {
+    isRoomRequested = false;
+    if (!hasUnsavedEdits) edit(forms.loaded!.draftOf(read.value!, isDay(page) ? page : undefined));
+    await tick();
+    document.querySelector<HTMLElement>('.change-form [name=room]')?.focus();
   }
 
   /** An approver who continues a correction from the review has seen the request as it is now. */
