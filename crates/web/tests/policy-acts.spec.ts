@@ -2,9 +2,10 @@
 
 import { expect, test, type Route } from '@playwright/test';
 import { look } from './look';
-import { Office, nodes } from './office';
+import { Office, dayFromToday, event, nodes } from './office';
 
 const STALE = 'This was just updated';
+const MONDAY = '2080-01-08';
 const stay = (from: string, end: string) => ({ 'fasti:amendments': { [from]: { 'fasti:suspended': true }, [end]: { 'fasti:suspended': false } } });
 
 let core: Office;
@@ -44,6 +45,20 @@ async function requestChange(id: string) {
   await adopt(id);
   await propose(ana, id, { description: 'Park in lot Bee.' });
 }
+
+async function adoptMeeting(policy_id: string) {
+  const meeting = { time: '09:00', timeZone: 'America/Denver', duration: 'PT1H', rule: 'FREQ=WEEKLY;BYDAY=MO' };
+  await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id, title: policy_id, start_date: '2080-01-01', 'fasti:meeting': meeting } });
+  await core.approve(policy_id);
+}
+
+async function openMeeting(id: string, user: Office) {
+  await user.calendar('List', MONDAY);
+  // Another meeting can name the policy too, because they overlap.
+  await user.event(id).getByText(id, { exact: true }).first().click();
+}
+
+const undoButton = (id: string, { page }: Office) => page.getByRole('article', { name: id, exact: true }).getByRole('button', { name: 'Undo' });
 
 interface Act {
   user: () => Office;
@@ -113,6 +128,18 @@ const ACTS: Record<string, Act> = {
     take: async (id, user) => (await user.go(`policies/${id}`), await user.button('Take over and request approval…').click(), user.choose('Take over and request approval')),
     result: { stage: 'proposed' },
   },
+  'skipping a meeting': {
+    user: () => ana,
+    prepare: adoptMeeting,
+    take: async (id, user) => (await openMeeting(id, user), user.choose('Skip this date')),
+    result: { content: { 'fasti:policy': { meetings: [{ except: [MONDAY] }] } } },
+  },
+  'undoing a colleague’s discard': {
+    user: () => ana,
+    prepare: async (id) => (await requestChange(id), core.post(`/v1/policies/${id}/discard`, { all: true })),
+    take: async (id, user) => (await user.go('today'), undoButton(id, user).click()),
+    result: { content: { description: 'Park in lot Bee.' } },
+  },
   revoking: {
     user: () => ben,
     prepare: adopt,
@@ -164,6 +191,64 @@ for (const [index, [name, { user, prepare, take, result }]] of Object.entries(AC
     expect(writes).toBe(1);
   });
 }
+
+test('a meeting is neither skipped nor moved after a colleague has moved that date', { tag: '@slow' }, async () => {
+  await adoptMeeting('MOVED');
+  await openMeeting('MOVED', ana);
+  const { events } = await core.get(`/v1/events?expand=true&from=${MONDAY}&to=2080-01-09`);
+  const { uid } = events.find(({ event }: { event: Record<string, { policy: string }> }) => event['fasti:partOf']?.policy === 'MOVED');
+  await core.post(`/v1/events/${uid}/edit`, { recurrence_id: `${MONDAY}T09:00:00`, patch: { start: '2080-01-09T14:00:00' } });
+  await core.approve('MOVED');
+  const history = await historyOf('MOVED');
+
+  const dialog = ana.page.getByRole('dialog');
+  await dialog.getByLabel('Start time').fill('11:00');
+  for (const act of ['Skip this date', 'Move meeting']) {
+    await ana.choose(act);
+    await expect(dialog.getByRole('alert')).toContainText(STALE);
+  }
+  expect(await historyOf('MOVED')).toEqual(history);
+});
+
+test('undoing a discard restores no later one that its user has not seen', { tag: '@slow' }, async () => {
+  await requestChange('TWICE');
+  await core.post('/v1/policies/TWICE/discard', { all: true });
+  await ana.go('today');
+  await undoButton('TWICE', ana).waitFor();
+  // The click's first request waits, as on a slow line.
+  const discardAgain = async (route: Route) => {
+    await save(ana, 'TWICE', { terms: { description: 'Park in lot C.' }, then: 'propose' });
+    await core.post('/v1/policies/TWICE/discard', { all: true });
+    await route.continue();
+  };
+  await ana.page.route('**/v1/policies/TWICE{,/reinstate}', discardAgain, { times: 1 });
+
+  await undoButton('TWICE', ana).click();
+  await expect(ana.page.getByText(STALE).first()).toBeVisible();
+  expect(await read('TWICE')).toMatchObject({ changed: false });
+});
+
+test('a card leads to the form of a policy that names the taken room', { tag: '@slow' }, async () => {
+  await core.post('/v1/resources', { name: 'Hall' });
+  const annex = await core.post('/v1/resources', { name: 'Annex' });
+  await core.post('/v1/bookings', { resource: 'Hall', event: event('Choir', 8, '13:00') });
+  const meeting = { time: '13:00', timeZone: 'America/Denver', duration: 'PT1H', rule: 'FREQ=DAILY', room: 'Hall' };
+  const payload = { policy_id: 'DRILL', title: 'Drill', start_date: dayFromToday(7), end_date: dayFromToday(9), 'fasti:meeting': meeting };
+  await core.post('/v1/publish?confirm=true', { type: 'policy_start', payload });
+  await core.logIn();
+  await core.go('today');
+
+  await core.conflict('Drill').getByRole('link', { name: 'Change room…' }).click();
+  const room = core.page.getByLabel('Room', { exact: true });
+  await expect(room).toBeFocused();
+  await expect(room).toBeInViewport();
+  await look(core.page, 'policy-room');
+  await room.selectOption(annex.id as string);
+  await core.button('Save and request approval').click();
+  await expect.poll(() => read('DRILL')).toMatchObject({ changed: true });
+  await core.approve('DRILL');
+  await expect.poll(async () => (await core.get('/v1/bookings?state=displaced')).bookings).toEqual([]);
+});
 
 test('a new policy is proposed even if the connection fails after one request', { tag: '@slow' }, async () => {
   await onWrite(ana, async (route) => (await route.fetch(), route.abort()));
