@@ -231,15 +231,15 @@ test('Ctrl+Z removes no user or integration, and does not reach past an import',
   await expectFinal();
   await page.getByRole('button', { name: /^Webhook/ }).click();
   await page.getByLabel('URL').fill(`${process.env.FASTI_CLOSED_ORIGIN}/hook`);
-  await page.getByLabel('Name', { exact: true }).fill('Payroll');
+  await page.getByLabel('Name', { exact: true }).fill('Stockroom');
   await denver.button('Connect').click();
-  await page.getByText('Payroll is not responding').waitFor();
+  await page.getByText('Stockroom is not responding').waitFor();
   await expectFinal();
 
-  await expect(denver.notice(/^(Uma|Payroll) was added/).getByRole('button', { name: 'Undo' })).toHaveCount(0);
+  await expect(denver.notice(/^(Uma|Stockroom) was added/).getByRole('button', { name: 'Undo' })).toHaveCount(0);
   expect((await denver.get('/v1/users')).users).toContainEqual(expect.objectContaining({ name: 'Uma' }));
   expect((await denver.get('/v1/search?words=Kickoff')).events[0].event).not.toHaveProperty('status');
-  expect((await denver.api.delete('/v1/subscriptions/Payroll')).ok()).toBe(true);
+  expect((await denver.api.delete('/v1/subscriptions/Stockroom')).ok()).toBe(true);
 });
 
 test('a disabled user sees nothing more, in any tab, and the browser keeps no answer', async () => {
