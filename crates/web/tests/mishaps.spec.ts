@@ -281,7 +281,9 @@ test('a policy’s text outlives a reload, and takes the place of nobody’s', a
   await page.reload();
   await page.getByRole('button', { name: 'New policy' }).click();
   await page.getByRole('button', { name: 'Publish' }).click();
+  await page.getByRole('button', { name: 'Publish now' }).click();
   await expect(page.getByRole('alert')).toContainText('Policy DOGS already exists');
+  await saved('policy-DOGS').toMatchObject({ title: 'Dogs in parks' });
 });
 
 test('an approver previews everything that a signature covers, can cancel, and signs no later change', async () => {
