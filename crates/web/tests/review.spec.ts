@@ -353,6 +353,15 @@ test('text from Word keeps its headings, lists and tables', async () => {
   await expect(page.getByLabel('Text')).toHaveValue('HR (hr@example.org) or it@example.org');
   await paste('<ol type="a" start="2"><li>Meals<ol type="i" start="4"><li>Lunch</li><li><del>Wine</del></li></ol></li><li style="list-style-type:upper-alpha"><p>Fares</p></li></ol>', 'Meals\nLunch');
   await expect(page.getByLabel('Text')).toHaveValue('- b. Meals\n    - iv. Lunch\n    - v. [struck out: Wine]\n- C. Fares\n\n');
+
+  const link = '<a href="https://example.org/gdpr" title="General rules">GDPR</a>';
+  await paste(`<h2>Law</h2><p>See ${link} for more.</p>`, 'Law\nSee GDPR for more.');
+  await expect(page.getByLabel('Text')).toHaveValue('## Law\n\nSee [GDPR](https://example.org/gdpr) for more.\n\n');
+  await page.getByLabel('Text').fill('See [GDPR](https://example.org/gdpr "General rules") for more.');
+  await core.button('Preview').click();
+  await expect(prose).toHaveText('See GDPR for more.');
+  await expect(prose.getByRole('link')).toHaveAttribute('title', 'https://example.org/gdpr "General rules"');
+  await core.button('Preview').click();
 });
 
 test('conflicting texts show to their authors and the approver, and either version keeps the other edits', async ({ browser }) => {

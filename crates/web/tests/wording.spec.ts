@@ -32,6 +32,7 @@ test('small edits are marked by word, and rewritten sentences whole', () => {
     ['- 1. Pay $5.', '- 1. Pay $6.', ['1. Pay $ [-5-] {+6+} .']],
     ['Wine is not paid.', 'Wine is **not** paid.', ['Wine is ~not~ paid.']],
     ['Use [the form](https://a.example/f).', 'Use [the form](https://b.example/f).', ['Use the form [-(https://a.example/f)-] {+(https://b.example/f)+} .']],
+    ['Use [the form](https://a.example/f "Old").', 'Use [the form](https://a.example/f "New").', ['Use the form [-"Old")-] {+"New")+} .']],
     ['Pay rate*hours*2.', 'Pay rate*hours*3.', ['Pay rate*hours* [-2-] {+3+} .']],
     ['| **City** | Fee |\n|-|-|\n| Rome | £5 |', '| **City** | Fee |\n|-|-|\n| Rome | £6 |', ['Rome [-£5-] {+£6+}']],
     ['出張の前に上司の承認が必要です。', '出張の前に部長の承認が必要です。', ['出張の前に [-上司-] {+部長+} の承認が必要です。']],

@@ -74,7 +74,7 @@ export function withoutMarkup(line: string): string {
   return line
     .trim()
     .replace(/^(#+|[-*>]) |^\||\|$|\*\*/g, '')
-    .replace(/\[([^[\]]+)\]\(http[^\s()]+\)/g, '$1')
+    .replace(/\[([^[\]]+)\]\(http[^\s()]+(?: +(?:"[^"]*"|'[^']*'|\([^()]*\)))?\)/g, '$1')
     .replace(/ ?\| ?/g, ' · ')
     .trim();
 }

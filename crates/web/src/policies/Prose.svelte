@@ -5,7 +5,7 @@
   import Matches from '../lib/Matches.svelte';
   import { scrolls } from '../lib/scrolls';
   import { tokensOf } from '../wording/parser.svelte';
-  import { hasClauseNumber, isPlainLink, isPlainTable, NESTING_MAX } from '../wording/tokens';
+  import { hasClauseNumber, isPlainLink, isPlainTable, NESTING_MAX, targetOf } from '../wording/tokens';
 
   interface Props {
     text: string;
@@ -44,7 +44,7 @@
           <tbody>{#each token.rows as row, index (index)}<tr>{#each row as cell, index (index)}<td>{@render render(cell.tokens, depth + 1)}</td>{/each}</tr>{/each}</tbody>
         </table>
       </div>
-    {:else if token.type === 'link' && isPlainLink(token)}<a href={token.href} title={token.href} target="_blank" rel="external noopener noreferrer">{@render render(token.tokens, depth + 1)}</a>
+    {:else if token.type === 'link' && isPlainLink(token)}<a href={token.href} title={targetOf(token)} target="_blank" rel="external noopener noreferrer">{@render render(token.tokens, depth + 1)}</a>
     {:else if token.type === 'text' && token.tokens}{@render render(token.tokens, depth + 1)}
     {:else if token.type === 'escape'}{token.text}
     {:else if token.type === 'codespan'}<code>{token.text}</code>

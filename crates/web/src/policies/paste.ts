@@ -132,6 +132,8 @@ export function markdownOf(html: string, pictureLabel: string): { text: string; 
     item.setAttribute('data-marker', oneLine(marker.textContent ?? ''));
     marker.remove();
   }
+  // A tooltip is not part of the copied words, and Fasti's own tooltips repeat the address.
+  for (const link of body.querySelectorAll('a')) link.removeAttribute('title');
   body.querySelectorAll('ol').forEach(markClauses);
   const pictures = markPictures(body, pictureLabel);
   markText(body);

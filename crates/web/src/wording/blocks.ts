@@ -1,7 +1,7 @@
 // Flattens parsed Markdown into paragraphs and table rows that know their section, so that one can be shown without the others.
 
 import type { MarkedToken, Token, Tokens } from 'marked';
-import { hasClauseNumber, isPlainLink, isPlainTable, NESTING_MAX } from './tokens';
+import { hasClauseNumber, isPlainLink, isPlainTable, NESTING_MAX, targetOf } from './tokens';
 import { plainWords, textOf, withoutAddresses, wordsOf, type Span, type Style, type Word } from './words';
 
 export interface Paragraph {
@@ -108,7 +108,8 @@ function spansOf(tokens: Token[], style: Style, depth: number): Span[] {
         return [{ text: '\n', style }];
       case 'link': {
         if (!isPlainLink(token)) return asTyped;
-        const address = token.text === token.href ? [] : [{ text: ` (${token.href})`, style: { isAddress: true } }];
+        const target = targetOf(token);
+        const address = token.text === target ? [] : [{ text: ` (${target})`, style: { isAddress: true } }];
         return [...spansOf(token.tokens, { ...style, href: token.href }, depth + 1), ...address];
       }
       default:

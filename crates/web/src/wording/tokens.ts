@@ -5,8 +5,11 @@ import { isWebAddress } from '../lib/links';
 
 export const NESTING_MAX = 24;
 
-/** Formatting would hide a title, another kind of address, or an address without a text. */
-export const isPlainLink = ({ href, text, title }: Tokens.Link): boolean => isWebAddress(href) && text.trim() !== '' && !title;
+/** Formatting would hide another kind of address, or an address without a text. */
+export const isPlainLink = ({ href, text }: Tokens.Link): boolean => isWebAddress(href) && text.trim() !== '';
+
+/** A link's address and title. Its tooltip shows both, and a comparison marks a change to either. */
+export const targetOf = ({ href, title }: Tokens.Link): string => (title ? `${href} "${title}"` : href);
 
 /** Formatting would hide the cells beyond the header's. */
 export function isPlainTable({ raw, header }: Tokens.Table): boolean {
