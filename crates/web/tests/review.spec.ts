@@ -357,6 +357,10 @@ test('text from Word keeps its headings, lists and tables', async () => {
   const link = '<a href="https://example.org/gdpr" title="General rules">GDPR</a>';
   await paste(`<h2>Law</h2><p>See ${link} for more.</p>`, 'Law\nSee GDPR for more.');
   await expect(page.getByLabel('Text')).toHaveValue('## Law\n\nSee [GDPR](https://example.org/gdpr) for more.\n\n');
+  await paste(`<p>See ${link} for <b>more</b>.</p>`, 'See GDPR for more.');
+  await expect(page.getByLabel('Text')).toHaveValue('See [GDPR](https://example.org/gdpr) for **more**.');
+  await paste('<table><tr><td><h2>Only <em>this</em></h2></table>', 'Only this');
+  await expect(page.getByLabel('Text')).toHaveValue('Only *this*');
   await page.getByLabel('Text').fill('See [GDPR](https://example.org/gdpr "General rules") for more.');
   await core.button('Preview').click();
   await expect(prose).toHaveText('See GDPR for more.');

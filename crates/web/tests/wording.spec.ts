@@ -1,6 +1,7 @@
 // A change reads as its author meant it, in the review, on cards and in the form.
 
 import { expect, test, type Locator } from '@playwright/test';
+import { shapeOf } from '../src/policies/clipboard';
 import { parse } from '../src/policies/markdown';
 import { blocksOf } from '../src/wording/blocks';
 import { changedPassages } from '../src/wording/passages';
@@ -39,6 +40,18 @@ test('small edits are marked by word, and rewritten sentences whole', () => {
     ['* Keep each receipt and\n  file it.', '- Keep each\n  receipt and file it.', []],
   ];
   for (const [before, after, expected] of cases) expect.soft(marked(before, after), after).toEqual(expected);
+});
+
+test('one pasted line is converted only if its plain text would lose something', () => {
+  const googleDocs = (weight: number) => `<b style="font-weight:normal;" id="docs-internal-guid-1"><span style="font-weight:${weight};white-space:pre;white-space:pre-wrap;">a_b</span></b>`;
+  const cases: [html: string, plain: string, expected: string][] = [
+    [googleDocs(700), 'a_b', 'inline'],
+    [googleDocs(400), 'a_b', 'plain'],
+    ["<p class=MsoNormal><b style='mso-bidi-font-weight:normal'>Never</b></p>", 'Never', 'inline'],
+    ['<div style="white-space: pre;"><div><span style="font-weight: bold;"># Scope</span></div></div>', '# Scope', 'plain'],
+    ['<a href="https://example.org/">Example Domain</a>', 'https://example.org/', 'plain'],
+  ];
+  for (const [html, plain, expected] of cases) expect.soft(shapeOf(html, plain), html).toBe(expected);
 });
 
 test('in generated revisions, the marks account for every word that came or went', () => {

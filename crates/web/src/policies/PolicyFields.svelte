@@ -1,6 +1,7 @@
 <!-- What a policy is made of. -->
 <script lang="ts">
   import AudienceFields from './AudienceFields.svelte';
+  import { hasPictures, shapeOf } from './clipboard';
   import CustomFields from './CustomFields.svelte';
   import DayZone from './DayZone.svelte';
   import DeadlineFields from './DeadlineFields.svelte';
@@ -22,23 +23,20 @@
   /** Formatted text becomes Markdown. Anything else, such as Markdown from a code editor, is pasted as it is. */
   async function paste(event: ClipboardEvent & { currentTarget: HTMLTextAreaElement }) {
     const [area, html, plain] = [event.currentTarget, event.clipboardData?.getData('text/html') ?? '', event.clipboardData?.getData('text/plain') ?? ''];
-    const hasPictures = /<(img|svg|v:imagedata)[\s>/]/i.test(html);
     // A copied picture or a screenshot comes as a file. Word adds a picture of any copied text, which is no loss.
     lostPictures = plain.trim() ? 0 : [...(event.clipboardData?.files ?? [])].filter(({ type }) => type.startsWith('image/')).length;
     if (lostPictures > 0) return event.preventDefault();
 
-    const isBlocks = /<(h[1-6]|li|table|p)[\s>]/i.test(html) && plain.trim().includes('\n');
-    // Plain text would change the meaning of even one line that has raised, lowered or struck text, or an address behind a name.
-    const hidesAddress = /href=["']?(mailto|tel):/i.test(html);
-    if (!isBlocks && !hasPictures && !hidesAddress && !/<(sup|sub|s|del|strike)[\s>]|<[^<>]*(line-through|vertical-align:\s*su)/i.test(html)) return;
+    const shape = shapeOf(html, plain);
+    if (shape === 'plain') return;
     event.preventDefault();
-    const { text, pictures } = await import('./paste').then(({ markdownOf }) => markdownOf(html, t.wording.picture)).catch(() => ({ text: plain, pictures: Number(hasPictures) }));
+    const { text, pictures } = await import('./paste').then(({ markdownOf }) => markdownOf(html, t.wording.picture, shape)).catch(() => ({ text: plain, pictures: Number(hasPictures(html)) }));
     lostPictures = pictures;
     // Blank lines keep the pasted blocks apart from the text around them.
     const [before, after] = [area.value.slice(0, area.selectionStart), area.value.slice(area.selectionEnd)];
     area.focus();
     // Unlike setting the value, this can be undone.
-    document.execCommand('insertText', false, !isBlocks ? plain.replace(/\S(.*\S)?|^\s*$/s, () => text) : `${/^$|\n\n$/.test(before) ? '' : before.endsWith('\n') ? '\n' : '\n\n'}${text}${after.startsWith('\n\n') ? '' : '\n\n'}`);
+    document.execCommand('insertText', false, shape === 'inline' ? plain.replace(/\S(.*\S)?|^\s*$/s, () => text) : `${/^$|\n\n$/.test(before) ? '' : before.endsWith('\n') ? '\n' : '\n\n'}${text}${after.startsWith('\n\n') ? '' : '\n\n'}`);
   }
 </script>
 

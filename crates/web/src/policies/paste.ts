@@ -122,10 +122,16 @@ function markPictures(body: HTMLElement, label: string): number {
   return count;
 }
 
+/** Words that are copied from one heading, item or cell arrive inside it, but belong in the line at the cursor. */
+function unwrapBlocks(body: HTMLElement) {
+  for (const block of body.querySelectorAll('h1, h2, h3, h4, h5, h6, ul, ol, li, table, thead, tbody, tfoot, tr, th, td')) block.replaceWith(...block.childNodes, ' ');
+}
+
 /** `pictureLabel` stands in for each picture. */
-export function markdownOf(html: string, pictureLabel: string): { text: string; pictures: number } {
+export function markdownOf(html: string, pictureLabel: string, shape: 'blocks' | 'inline'): { text: string; pictures: number } {
   const inert = html.replace(/<style[^]*?<\/style>|<(link|base)\b[^>]*>/gi, '').replace(/<\w[^>]*>/g, (tag) => tag.replace(/\sstyle=/gi, ` ${STYLE}=`));
   const { body } = new DOMParser().parseFromString(inert, 'text/html');
+  if (shape === 'inline') unwrapBlocks(body);
   for (const marker of body.querySelectorAll(`[${STYLE}*="mso-list:Ignore"], p [${STYLE}*="mso-list: Ignore"]`)) {
     const item = marker.closest('p');
     if (!item) continue;
