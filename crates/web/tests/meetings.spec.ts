@@ -192,3 +192,16 @@ test('an event is scheduled in another time zone', async () => {
   await ann.save();
   await expect.poll(async () => (await stored('briefing')).event).toMatchObject({ start: at(6, '11:00'), duration: 'PT1H', timeZone: 'America/Los_Angeles' });
 });
+
+test('a colleague with an email address is no outsider', { tag: '@slow' }, async () => {
+  await denver.post('/v1/users', { name: 'Ben', addresses: ['ben@example.org'] });
+  await expect.poll(async () => (await core.get('/v1/people?words=ben')).people).toHaveLength(1);
+  const note = ann.panel.getByText('People outside your offices');
+  await ann.calendar('Day', dayFromToday(7));
+  // The outsider's address is part of the colleague's.
+  await draft(ann, 'Intro 9-10', 'ben', 'en@example.org');
+  await expect(note).toBeVisible();
+  await ann.button('Remove: en@example.org').click();
+  await expect(note).toBeHidden();
+  await save(ann, 'Intro');
+});

@@ -6,9 +6,10 @@
   import { firstDayOfWeek, isDay, readersZone } from '../lib/time';
   import type { CalendarEvent } from '../lib/types';
   import AttendeeField from './AttendeeField.svelte';
-  import { originOf, type Invitee } from './attendees';
+  import type { Invitee } from './attendees';
   import FindTime from './FindTime.svelte';
   import { hasTimes, inZone, spanOf, withStart, type Form } from './form';
+  import OutsiderNote from './OutsiderNote.svelte';
   import { DAYS, alignedTo, describeNth, nthsOf, weekdayName, weekdayOf } from './recurrence';
   import ReminderSelect from './ReminderSelect.svelte';
   import RoomChoice from './RoomChoice.svelte';
@@ -55,7 +56,6 @@
 
   let isFinding = $state(false);
   const people = $derived([organizer ?? directory.me ?? [], form.attendees].flat());
-  const isExternal = ({ address }: Invitee) => originOf(address) === address;
 </script>
 
 <fieldset class="fields">
@@ -99,7 +99,7 @@
     <p class="quiet">{t.meeting.seriesOnly}</p>
   {:else}
     <AttendeeField attendees={form.attendees} bind:words={form.typedGuest} update={(attendees) => (form.attendees = attendees)} />
-    {#if form.attendees.some(isExternal)}<p class="quiet">{t.meeting.external}</p>{/if}
+    <OutsiderNote attendees={form.attendees} />
   {/if}
   {#if directory.rooms.length > 0}
     <RoomChoice bind:room={form.room} {uid} {span} {isOne} series={isOne ? undefined : form} {master} {pick} />

@@ -24,11 +24,14 @@ const INTERNAL = '.fasti.invalid';
 const addressIn = (uris: unknown) => (isObject(uris) && typeof uris.imip === 'string' ? uris.imip.trim().toLowerCase().replace(/^mailto:/, '') : '');
 const capitalized = (slug: string) => slug.split('-').map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join(' ');
 
+/** Whether Fasti made the address, for a user who has no email address. */
+export const isInternal = (address: string): boolean => address.endsWith(INTERNAL);
+
 /** Other offices share only addresses, such as ann-lee@denver.fasti.invalid. */
-export const nameOf = (address: string): string => (address.endsWith(INTERNAL) ? capitalized(address.split('@')[0]!) : address);
+export const nameOf = (address: string): string => (isInternal(address) ? capitalized(address.split('@')[0]!) : address);
 
 /** The office of an internal address, or the email address itself. */
-export const originOf = (address: string): string => (address.endsWith(INTERNAL) ? capitalized(address.slice(address.indexOf('@') + 1, -INTERNAL.length)) : address);
+export const originOf = (address: string): string => (isInternal(address) ? capitalized(address.slice(address.indexOf('@') + 1, -INTERNAL.length)) : address);
 
 /** Without rooms. The organizer comes first. */
 export function attendeesOf(event: CalendarEvent): Attendee[] {
