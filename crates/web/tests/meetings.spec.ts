@@ -205,3 +205,17 @@ test('a colleague with an email address is no outsider', { tag: '@slow' }, async
   await expect(note).toBeHidden();
   await save(ann, 'Intro');
 });
+
+test('deleting a meeting asks once, whether or not it recurs', { tag: '@slow' }, async () => {
+  const day = dayFromToday(9);
+  await ann.calendar('Day', day);
+  for (const [title, when, choice] of [['Standup', `weekly from ${day}`, 'All events'], ['Kickoff', day, 'Delete']] as const) {
+    await draft(ann, `${title} ${when} at 15:00`, 'bob');
+    await save(ann, title);
+    await ann.event(title).click();
+    await ann.button('Delete').click();
+    await expect(ann.page.getByRole('dialog')).toContainText('This affects all attendees');
+    await ann.choose(choice);
+    await expect(ann.notice(`“${title}” was deleted`)).toBeVisible();
+  }
+});

@@ -3,6 +3,7 @@
   import { untrack } from 'svelte';
   import type { EditResult } from '../lib/answers';
   import { inTurn, segment } from '../lib/api';
+  import { confirm } from '../lib/confirm.svelte';
   import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
@@ -57,11 +58,15 @@
     wantsEditor ||= edit.hasDraft;
   }
 
-  /** The editor has its own choice of occurrences. The card asks. */
   let isDeleting = $state(false);
+  /** Asks at most once. On a series' card, the choice of occurrences is the confirmation. The editor has its own choice. */
   export function remove() {
-    if (recurrence_id === null || isEditing) void edit.remove(removed);
+    if (recurrence_id === null || isEditing) void confirmAndRemove();
     else isDeleting = true;
+  }
+  async function confirmAndRemove() {
+    const text = edit.deletionWarning;
+    if (!text || (await confirm({ title: edit.before.title, text, action: t.event.delete, isDanger: true }))) await edit.remove(removed);
   }
   function removeScope(scope: Scope | null) {
     isDeleting = false;
@@ -136,5 +141,5 @@
   {/if}
 </aside>
 {#if isDeleting}
-  <ScopeDialog heading={t.event.deleteWhich} title={edit.before.title} canSplit={!hasVersions(edit.occurrence)} choose={removeScope} />
+  <ScopeDialog heading={t.event.deleteWhich} title={edit.before.title} note={edit.deletionWarning} canSplit={!hasVersions(edit.occurrence)} choose={removeScope} />
 {/if}

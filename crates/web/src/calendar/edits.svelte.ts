@@ -2,7 +2,6 @@
 // Nothing is sent before Save.
 
 import { announceWrite, inTurn, isPassing } from '../lib/api';
-import { confirm } from '../lib/confirm.svelte';
 import { directory } from '../lib/directory.svelte';
 import { notices } from '../lib/notices.svelte';
 import { isSame } from '../lib/patch';
@@ -238,12 +237,16 @@ export class Edit {
     this.problem = null;
   }
 
-  /** Deletes it, and as many of its series as are meant. It is out of sight at once, and back if that fails. */
-  async remove(close: () => void): Promise<void> {
-    const { savedAt, shown } = this;
+  /** What a deletion means for other people, which its user must confirm. Undefined if it affects none. */
+  get deletionWarning(): string | undefined {
     const organizer = attendeesOf(this.occurrence.event).find(({ isOrganizer }) => isOrganizer);
-    const text = organizer && !directory.isMe(organizer.address) ? t.meeting.cancelForAll(this.before.title, organizer.name) : this.before.attendees.length > 0 && t.meeting.notifies;
-    if (text && !(await confirm({ title: this.before.title, text, action: t.event.delete, isDanger: true }))) return;
+    if (organizer && !directory.isMe(organizer.address)) return t.meeting.cancelForAll(this.before.title, organizer.name);
+    return this.before.attendees.length > 0 ? t.meeting.notifies : undefined;
+  }
+
+  /** Deletes it, and as many of its series as are meant. It is out of sight at once, and back if that fails. */
+  remove(close: () => void): Promise<void> {
+    const { savedAt, shown } = this;
     this.#isRemoved = true;
     close();
     return inTurn(async () => {
