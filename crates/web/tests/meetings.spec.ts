@@ -12,7 +12,7 @@ test.setTimeout(400_000);
 test.beforeAll(async ({ browser }) => {
   [core, denver] = [await Office.open(browser, nodes()[0]!), await Office.open(browser, nodes()[1]!)];
   // A failed test restarts the worker, and this runs again.
-  for (const [office, name] of [[core, 'Ann'], [core, 'Carl'], [denver, 'Bob Lee']] as const) await office.api.delete(`/v1/users/${name}`);
+  for (const [office, name] of [[core, 'Ann'], [core, 'Carl'], [denver, 'Bob Lee'], [denver, 'Ben']] as const) await office.api.delete(`/v1/users/${name}`);
   [ann, bob, carl] = [await core.user('Ann'), await denver.user('Bob Lee'), await core.user('Carl', 'reader')];
   await expect.poll(async () => (await core.get('/v1/people')).people).toHaveLength(3);
 });
