@@ -31,7 +31,7 @@ use fasti_state::rules::record::PolicyRecord;
 use fasti_state::rules::{bookings, meetings, permissions, staff};
 use jiff::Timestamp;
 
-pub(crate) use self::conflict::displaced;
+pub(crate) use self::conflict::{displaced, displaced_occurrence};
 pub use self::pages::list;
 pub use self::resources::{resource, resources};
 use super::title;

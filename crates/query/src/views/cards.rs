@@ -20,6 +20,7 @@ use fasti_state::rules::adoption::Scope;
 use fasti_state::rules::conflicts::{self, labels, nested, outdated};
 
 pub(super) use self::of_fields::describe as describe_value;
+use super::bookings::displaced_occurrence;
 use super::conflicts::{id, is_visible};
 use crate::viewer::Context;
 
@@ -41,9 +42,7 @@ pub fn describe(cx: Context<'_>, view: &ConflictView) -> Option<ConflictCard> {
 
     match view.kind {
         ConflictKind::Booking => {
-            // The displaced claim is the last value.
-            let id = view.values.last().and_then(|side| side.value["recurrence_id"].as_str());
-            card.recurrence_id = id.map(str::to_owned);
+            card.recurrence_id = displaced_occurrence(cx, view);
             of_times::free_times(view, &mut card.choices);
         }
         ConflictKind::Fork => card.label = "History".into(),

@@ -54,6 +54,16 @@ pub(crate) fn displaced(cx: Context<'_>, register: ResourceBookings<'_>, key: Ke
     }
 }
 
+/// The recurrence ID of the claim that a conflict from [`displaced`] is about. `None` for a single event.
+pub(crate) fn displaced_occurrence(cx: Context<'_>, view: &ConflictView) -> Option<String> {
+    let occurrence = cx.state.calendars.bookings().registers().find_map(|register| {
+        let mut claims = register.live(&view.uid, |_| true);
+        let key = claims.find(|key| id(register, *key) == view.id)?;
+        Some(register.slot(key).occurrence)
+    })?;
+    (!occurrence.is_empty()).then_some(occurrence)
+}
+
 /// One of the claims in the conflict about the `displaced` claim, with its event and its author.
 fn side(
     cx: Context<'_>,
@@ -64,14 +74,10 @@ fn side(
     let Context { state, actor, .. } = cx;
     let booked = register.book(claim.book);
     let span = register.span(claim);
-    let mut value = json!({
+    let value = json!({
         "title": title(state, actor, &booked.uid), "uid": booked.uid,
         "start": utc(span.start), "end": utc(span.end),
     });
-    let slot = register.slot(claim);
-    if !slot.occurrence.is_empty() {
-        value["recurrence_id"] = json!(slot.occurrence);
-    }
     let label = if claim == displaced { "displaced" } else { "has the booking" };
     let mut side = conflict_value(state.log, booked.at, value, label);
 
