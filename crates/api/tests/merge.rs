@@ -24,7 +24,7 @@ fn values_merge_by_their_parts_and_nothing_is_written() {
         String::from_iter((0..3500).map(|nth| {
             format!(
                 "Rule {nth} of the code is {}.\n",
-                if changed.contains(&nth) { "new" } else { "old" }
+                if changed.contains(&nth) { "fresh" } else { "stale" }
             )
         }))
     };
