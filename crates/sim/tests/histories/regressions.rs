@@ -895,7 +895,8 @@ fn the_document_has_a_predecessor_whose_first_proposal_has_ended() {
         publish("policy_start", &json!({ "start_date": "2090-03-06" })),
         decide(bob(Core), "propose"),
     ];
-    assert_passes(&[&proposal[..], &succession()].concat());
+    let [successor, approval] = succession();
+    assert_passes(&[&proposal[..], &[successor, confirmed(approval)]].concat());
 }
 
 /// Core's approval ends with the supersession, so Denver's applies. Each limit is on each side once, because digests break ties.
