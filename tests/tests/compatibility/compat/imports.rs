@@ -22,6 +22,7 @@ fn imported_lists_do_not_double_after_an_upgrade() {
     says(&path("restored"), &["restore", path("backup").to_str().unwrap()]);
     let mut node = Node::new(&fasti(), "Denver", &path("restored"));
     node.start().unwrap();
+    activate_floor(&node);
     assert_recognized(&node);
 }
 
@@ -39,7 +40,6 @@ fn lists_of_the_previous_release_do_not_double() {
 }
 
 fn assert_recognized(node: &Node) {
-    activate_floor(node);
     for list @ (subject, _, count) in LISTS {
         // An import has no report while the node is indexing.
         wait_for("the index", || Ok(import(&fasti(), node, list, "new", &["--dry-run"]).is_some()))
