@@ -22,6 +22,7 @@ pub(crate) mod branch;
 mod calendar_name;
 mod change;
 mod completion;
+mod corrections;
 mod descriptions;
 mod guests;
 mod import;

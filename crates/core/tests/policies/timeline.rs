@@ -296,6 +296,30 @@ fn a_correction_that_moves_the_first_day_before_an_amendment_applies_today() {
 }
 
 #[test]
+fn a_correction_that_delays_the_first_day_past_an_amendment_applies_from_that_day() {
+    let patch = json!({"start": "2024-03-01T00:00:00", "title": "Typed"});
+    for is_from_app in [false, true] {
+        let mut network = Network::new(json!({"title": "Original", "limit": 50}));
+        network.update(json!({"fasti:from": "2024-02-01", "title": "Amended", "limit": 75}));
+        if is_from_app {
+            let shown = Reader::office(&*disk(&network.world, network.branch))
+                .event_in("policy-A", Version::Effective)
+                .unwrap()
+                .unwrap();
+            let patch = patch.as_object().unwrap().clone();
+            let condition = Condition::Matches(vec![shown.etag]);
+            network.world.ask(network.branch, Patch { uid: shown.uid, patch, condition }).unwrap();
+        } else {
+            // The record repeats today's limit, which is no edit of the amendment's.
+            network.update(json!({"start_date": "2024-03-01", "title": "Typed", "limit": 50}));
+        }
+
+        let (_, terms) = network.terms("2024-03-01");
+        assert_eq!(json!([terms["title"], terms["limit"]]), json!(["Typed", 75]), "{is_from_app}");
+    }
+}
+
+#[test]
 fn a_concurrent_edit_keeps_a_removed_amendment_whole() {
     for (choice, limit) in [("keep", 75), ("remove", 50)] {
         let mut network = Network::new(json!({"limit": 50}));

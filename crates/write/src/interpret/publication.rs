@@ -26,7 +26,7 @@ use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use super::target::EditTarget;
-use super::{partial, terms};
+use super::{corrections, partial, terms};
 
 /// Whether a publication is known to be a whole record.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -111,7 +111,8 @@ fn edits_in(
             // A correction must not disappear with an amendment that this publication removes.
             let removed = amendments.iter().filter(|(_, fields)| fields.is_none());
             let remaining = amendments::without(event, removed.map(|(day, _)| *day));
-            event::carried_over(fields, &amendments::correct(&remaining, edits, day))
+            let directed = corrections::direct(&remaining, edits, day, correction.start);
+            event::carried_over(fields, &directed)
         }
     };
 

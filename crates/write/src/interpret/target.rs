@@ -18,6 +18,8 @@ use fasti_state::rules::effective;
 use fasti_state::rules::names::check_uid;
 use jiff::civil::Date;
 
+use super::corrections;
+
 /// The event or calendar that a change is about. It need not exist.
 pub(crate) struct EditTarget<'a> {
     uid: &'a str,
@@ -210,7 +212,8 @@ impl<'a> EditTarget<'a> {
         let before = copy.event.object();
         let after = event::unflatten(&event::edited(self.fields.clone(), &edits));
         let first = policy::new_first_day(before, &after);
-        amendments::correct(&amendments::correctable(before, first, self.today), edits, self.today)
+        let correctable = amendments::correctable(before, first, self.today);
+        corrections::direct(&correctable, edits, self.today, first)
     }
 
     /// The result of these edits, if it is valid.
