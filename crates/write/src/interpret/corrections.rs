@@ -1,9 +1,10 @@
 //! Directs the edits of a correction to the periods that supply their fields.
 
 use fasti_base::error::Object;
-use fasti_events::event::{FieldEdits, Leaf, LeafExt as _};
+use fasti_events::event::{FieldEdits, Leaf};
 use fasti_policy::amendments;
 use fasti_policy::carry::forward;
+use fasti_policy::fields::TITLE;
 use jiff::civil::Date;
 use serde_json::Value;
 
@@ -28,7 +29,9 @@ pub(super) fn direct(
     directed
 }
 
+/// A title has no sentences that an amendment's own title could take over.
 fn is_carried(path: &str, leaf: Option<&Leaf>) -> bool {
+    let Some((_, name)) = amendments::locate(path) else { return false };
     let value = leaf.map_or(Value::Null, Leaf::to_json);
-    amendments::locate(path).is_some_and(|(_, name)| forward::is_carried(name, &value))
+    name != TITLE.name && forward::is_carried(name, &value)
 }
