@@ -109,9 +109,10 @@ fn a_member_who_goes_as_who_let_it_in_was_removed_is_found() {
 #[ignore = "slow: .ci/test --slow runs it"]
 fn an_event_that_hangs_on_the_order_in_which_its_edits_came_is_found() {
     // Offices that took the same in another order differ; each differs from itself when it takes it again.
-    let found = found("partitions.toml", Mutation::ForgetBeside, 20).unwrap();
+    // In some seeds, a forgotten edit first breaks the rule that the newer one wins.
+    let mut found = violations("partitions.toml", Mutation::ForgetBeside, 20);
     let either = [Invariant::EqualFrontiersShowTheSame, Invariant::AnyOrderShowsTheSame];
-    assert!(either.contains(&found), "{found}");
+    assert!(found.any(|invariant| either.contains(&invariant)));
 }
 
 #[test]
