@@ -155,8 +155,11 @@ fn is_expected_alarm(world: &World, text: &str) -> bool {
     let about_clock = text.contains("this machine's clock") && clocks_are_off(world);
     // Calendars edit events that have conflicts, and may be unable to show a note.
     let about_conflict = text.contains("an edit in a calendar ended a conflict");
+    // An operator redirects a subscription, and then restores a backup that has its former URL.
+    let can_miss_revocation = faults.restore > 0.0 && world.scenario.systems.operate_every_ms > 0;
+    let is_expected_pause = text.starts_with("paused subscription") && can_miss_revocation;
 
-    is_expected_refusal || is_expected_fork || about_clock || about_conflict
+    is_expected_refusal || is_expected_fork || is_expected_pause || about_clock || about_conflict
 }
 
 /// Whether an office's clock can be wrong, or liars can claim that it is.
