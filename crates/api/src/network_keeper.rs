@@ -300,6 +300,7 @@ impl NetworkKeeper {
             }
         };
 
+        self.heartbeat.beat_before_work(&release);
         let run = || match work {
             Work::Id(reply) => drop(reply.send(Ok(identity))),
             Work::Save(reply) => {
@@ -337,24 +338,15 @@ impl NetworkKeeper {
 
     /// Takes the document from `self.loaded`, or loads it, with all released changes. Damage destroys the stored ones.
     fn take_loaded(&mut self, release: &Release) -> Result<Loaded, Unserved> {
-        let earlier = self.loaded.take();
-        let rows = &mut self.derivation.rows;
-        let heartbeat = &self.heartbeat;
-        let load = || match earlier {
-            Some(mut loaded) => loaded.advance(rows, release, heartbeat).map(|_| (loaded, None)),
-            None => Loaded::new(rows, release, heartbeat),
-        };
+        let mut loaded = self.loaded.take().unwrap_or_default();
+        let load = || loaded.advance(&mut self.derivation.rows, release, &self.heartbeat);
 
-        let (loaded, cache) = match catch_unwind(AssertUnwindSafe(load)) {
-            Ok(Ok(result)) => result,
-            Ok(Err(LoadError::Refused(reason))) => return Err(reason),
-            Ok(Err(LoadError::Rows(error))) => return Err(self.derivation.recover(error)),
-            Err(_) => return Err(self.derivation.discard("internal error")),
-        };
-        if let Some(rows) = cache {
-            self.derivation.store_cache(rows);
+        match catch_unwind(AssertUnwindSafe(load)) {
+            Ok(Ok(())) => Ok(loaded),
+            Ok(Err(LoadError::Refused(reason))) => Err(reason),
+            Ok(Err(LoadError::Rows(error))) => Err(self.derivation.recover(error)),
+            Err(_) => Err(self.derivation.discard("internal error")),
         }
-        Ok(loaded)
     }
 
     fn unload_if_unused(&mut self) {

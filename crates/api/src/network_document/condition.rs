@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 /// The limit on the document's [size](fasti_document::network::Release::size). A JavaScript client has at most 4 GiB for it.
 pub(crate) const SIZE_MAX: u64 = 20_000_000;
 
-/// The document's thread is *stuck* if one step of its work takes this long.
+/// The document's thread is *stuck* if one step of its work takes this long. Work on a large document gets more time.
 pub(crate) const STEP_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// Published by the document's thread. The counts begin at startup.

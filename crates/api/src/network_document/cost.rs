@@ -14,7 +14,7 @@ use fasti_document::network::Release;
 const TO_HOLD: Rates = Rates { operation: 8, whole_byte: 2, change: 500 };
 /// Saving a loaded document.
 const TO_SAVE: Rates = Rates { operation: 25, whole_byte: 4, change: 500 };
-/// Turning a document back into changes, as for a sync. Loading a saved document does that too, to verify its heads.
+/// Turning a document back into changes, as for a sync.
 const TO_EXTRACT: Rates = Rates { operation: 130, whole_byte: 6, change: 2000 };
 /// Applying a batch of changes.
 const TO_APPLY: Rates = Rates { operation: 2000, whole_byte: 12, change: 4000 };
@@ -63,10 +63,6 @@ impl Amount {
 
     pub(crate) fn cost_to_save(self) -> u64 {
         self.cost(&TO_SAVE)
-    }
-
-    pub(crate) fn cost_to_load_saved(self) -> u64 {
-        self.cost(&TO_HOLD) + self.cost(&TO_EXTRACT)
     }
 
     pub(crate) fn cost_to_apply(self) -> u64 {

@@ -184,7 +184,7 @@ impl Derivation {
     }
 
     /// Stores rows that only save time later, and returns whether that worked. A failure is no damage, and fails no request.
-    pub(super) fn store_cache(&mut self, rows: RowBatch) -> bool {
+    fn store_cache(&mut self, rows: RowBatch) -> bool {
         let result = self.rows.0.put(rows);
         if let Err(error) = &result {
             tracing::debug!(%error, "cannot store a cache of the network's Automerge document");

@@ -1,6 +1,6 @@
 //! Works around the memory that Automerge wastes when it inserts into a large block of values (see `docs/upstream.md`).
 //!
-//! Automerge keeps all values in *slabs*, ordered by their objects. A load or a large batch creates one huge slab. An insertion
+//! Automerge keeps all values in *slabs*, ordered by their objects. A large batch creates one huge slab. An insertion
 //! copies the rest of its slab, and the first part keeps its whole allocation. A batch inserts in ascending order, so editing 1,500
 //! policies in a slab of 30 MB takes 22 GB. In descending order, each insertion copies only one policy.
 
