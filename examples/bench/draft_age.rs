@@ -13,6 +13,7 @@ use serde_json::{Value, json};
 use crate::age::text;
 use crate::cpu::CpuClock;
 use crate::network::spread;
+use crate::network_document::description_as_text;
 
 const YOUNG_EDITS: usize = 30;
 const EDITS_PER_APPROVAL: usize = 10;
@@ -137,7 +138,7 @@ impl Policy {
         match edit {
             Edit::Number => draft.put(&terms, "limit", 1_000_000 + round as u64)?,
             Edit::Text => {
-                let (_, text) = draft.get(&terms, "description")?.context("there is no text")?;
+                let text = description_as_text(&mut draft, &terms)?;
                 draft.splice_text(&text, 0, 0, &format!("Rule {round} applies. "))?;
             }
         }

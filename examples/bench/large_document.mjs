@@ -62,8 +62,7 @@ const tasks = {
   async sync_and_drafts() {
     const calendar = await timed('first_sync', () => connect(url.websocket));
     requireAll(calendar.policies);
-    await timed('draft_of_text', () => addSentence(calendar, 'YSP-0'));
-    await timed('draft_of_whole_string', () => addSentence(calendar, `YSP-${policyCount - 1}`));
+    await timed('draft', () => addSentence(calendar, 'YSP-0'));
     await timed('many_edits', () => editMany(calendar));
   },
 };

@@ -39,17 +39,11 @@ pub(crate) fn measure(
     }
     figures["build"] = rebuild(node, Some(fasti))?;
 
-    // The first request applies every change, and stores the result. Later ones load that.
-    for (name, task) in [
-        ("first_download", "download"),
-        ("download", "download"),
-        ("stock_sync", "stock_sync"),
-        ("sync_and_drafts", "sync_and_drafts"),
-    ] {
-        eprintln!("large-document: {name}");
+    for task in ["download", "stock_sync", "sync_and_drafts"] {
+        eprintln!("large-document: {task}");
         restart(node)?;
         wait_until_idle(node)?;
-        figures[name] = run_client(node, task, policies)?;
+        figures[task] = run_client(node, task, policies)?;
     }
     Ok(figures)
 }

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
 use automerge::transaction::Transactable as _;
-use automerge::{AutoCommit, ROOT, ReadDoc as _};
+use automerge::{AutoCommit, ObjId, ObjType, ROOT, ReadDoc as _};
 use fasti_tests::{Cluster, Fasti, Node};
 use serde_json::{Value, json};
 
@@ -126,15 +126,26 @@ fn draft(document: &mut AutoCommit, number: u64) -> anyhow::Result<Vec<u8>> {
     let base = draft.get_heads();
 
     let id = network::policy(number)["payload"]["policy_id"].take();
-    let mut text = ROOT;
-    for key in ["policies", id.as_str().context("no policy ID")?, "terms", "description"] {
-        text = draft.get(&text, key)?.with_context(|| format!("the document lacks {key}"))?.1;
+    let mut terms = ROOT;
+    for key in ["policies", id.as_str().context("no policy ID")?, "terms"] {
+        terms = draft.get(&terms, key)?.with_context(|| format!("the document lacks {key}"))?.1;
     }
+    let text = description_as_text(&mut draft, &terms)?;
     for (position, key) in "Schools may apply. ".chars().cycle().take(KEYSTROKES).enumerate() {
         draft.splice_text(&text, position, 0, &key.to_string())?;
         draft.commit();
     }
     Ok(draft.save_after(&base))
+}
+
+/// Replaces a whole string with a text, as an editor does.
+pub(crate) fn description_as_text(draft: &mut AutoCommit, terms: &ObjId) -> anyhow::Result<ObjId> {
+    let (value, id) = draft.get(terms, "description")?.context("there is no text")?;
+    let Some(whole) = value.as_str().map(str::to_owned) else { return Ok(id) };
+
+    let text = draft.put_object(terms, "description", ObjType::Text)?;
+    draft.splice_text(&text, 0, 0, &whole)?;
+    Ok(text)
 }
 
 pub(crate) fn editing_url(node: &Node) -> anyhow::Result<Value> {

@@ -1,8 +1,6 @@
 //! Failures of the document, and the limits and reasons for refusing a client's change.
 
-/// The limit on one change.
-pub(crate) const CHANGE_BYTES_MAX: u64 = 256 << 10;
-/// The limit on the rows in each of its columns.
+/// The limit on the rows in each column of a change.
 pub(crate) const ROWS_MAX: u64 = 1 << 17;
 /// The limit on a client's sync message, and on a draft's changes.
 pub const MESSAGE_BYTES_MAX: usize = 4 << 20;
@@ -29,9 +27,6 @@ pub enum Refusal {
     /// The bytes are not an uncompressed change.
     #[error("expected an uncompressed Automerge change: {0}")]
     Malformed(&'static str),
-    /// The change has this many bytes.
-    #[error("a change has {0} bytes, and the limit is {CHANGE_BYTES_MAX}")]
-    TooLarge(u64),
     /// The change expands too much.
     #[error("a change has more than {ROWS_MAX} operations, or too many keys or too long ones")]
     TooManyOperations,

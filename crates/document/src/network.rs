@@ -39,4 +39,4 @@ pub use log::{Adopted, Authorship, Clock, Entry, Log, Place, Position, Rival, Su
 pub use rows::{RowBatch, RowSource, read_change};
 
 /// The version of the derivation's rules. It is part of the document's ID.
-pub const FORMAT: u32 = 2;
+pub const FORMAT: u32 = 3;

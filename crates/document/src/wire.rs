@@ -11,11 +11,11 @@
 use automerge::ChangeHash;
 use sha2::{Digest as _, Sha256};
 
-use crate::error::Refusal::{self, Malformed, TooLarge, TooManyOperations};
-use crate::error::{CHANGE_BYTES_MAX, ROWS_MAX, require};
+use crate::error::Refusal::{self, Malformed, TooManyOperations};
+use crate::error::{MESSAGE_BYTES_MAX, ROWS_MAX, require};
 
-/// The limit on the expanded size of a change's keys, and on that of its values.
-const EXPANDED_BYTES_MAX: u64 = 1 << 20;
+/// The limit on the expanded size of a change's keys.
+const KEY_BYTES_MAX: u64 = 1 << 20;
 /// Each decoded operation has copies of actor IDs. Automerge's own have 16 bytes, or 21 after `changeAt`.
 const ACTOR_BYTES_MAX: usize = 64;
 /// Automerge stores counters in 32 bits.
@@ -42,7 +42,6 @@ pub(crate) fn scan(bytes: &mut &[u8]) -> Result<Scanned, Refusal> {
     let all = *bytes;
     let mut reader = UnreadBytes(bytes);
     let Envelope { checksum, length } = Envelope::read(&mut reader)?;
-    require(length <= CHANGE_BYTES_MAX, TooLarge(length))?;
     let mut body = UnreadBytes(reader.take(length)?);
     let chunk = &all[..all.len() - reader.0.len()];
 
@@ -175,7 +174,12 @@ fn check_column(column: Column, mut reader: UnreadBytes<'_>, actors: u64) -> Res
     let mut rows = 0_u64;
     // The bytes that the rows stand for. In a group column, the rows of other columns.
     let mut expanded = 0_u64;
-    let expanded_max = if column == Column::Group { ROWS_MAX } else { EXPANDED_BYTES_MAX };
+    let expanded_max = match column {
+        Column::Group => ROWS_MAX,
+        // One change can replace the whole strings of all its policies.
+        Column::ValueHeader => MESSAGE_BYTES_MAX as u64,
+        _ => KEY_BYTES_MAX,
+    };
     // The sum of a delta column's rows so far.
     let mut counter = 0_i64;
 

@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use automerge::{Automerge, ObjId, ObjType, PatchLog, ROOT, ReadDoc as _, hydrate};
+use automerge::legacy::{Key, OpType};
+use automerge::{Automerge, Change, ObjId, ObjType, PatchLog, ROOT, ReadDoc as _, hydrate};
 use fasti_document::Error;
 use fasti_document::network::{
     Adopted, Authorship, Clock, Deriver, Entry, Log, Place, Position, Progress, Rival, RowBatch,
@@ -69,23 +70,47 @@ fn every_order_of_arrival_gives_the_same_document() {
         let mut random = Random(seed);
         let world = World::generate(&mut random, 140, Random::edit);
 
-        let nodes = [1, 7, 1000].map(|batch| {
-            let mut node = Node::new();
-            for entries in world.any_order(&mut random).chunks(batch) {
-                if node.receive(&world, entries) {
-                    node.assert_shows_adopted(&world, seed);
-                }
-            }
-            node
-        });
-
-        for node in &nodes {
-            assert_eq!(node.progress.released(), node.progress.derived(), "seed {seed}");
-            assert_eq!(node.document.get_heads(), nodes[0].document.get_heads(), "seed {seed}");
-        }
-        merges += nodes[0].messages().iter().filter(|message| message["merges"].is_array()).count();
+        let node = world.assert_order_is_irrelevant(&mut random, seed);
+        merges += node.messages().iter().filter(|message| message["merges"].is_array()).count();
     }
     assert!(merges > 100, "only {merges} merges were tested");
+}
+
+/// The concurrent edits begin shortly before or after the string becomes a text.
+#[test]
+fn every_order_of_arrival_turns_a_string_into_a_text_at_the_same_edit() {
+    let mut splices = 0;
+    for seed in 0..16 {
+        let mut random = Random(seed);
+        let mut world = World::with_long_string(24 + seed as usize);
+        (1..OFFICES).for_each(|peer| world.send(0, peer));
+        world.continue_to(&mut random, 70, Random::edit);
+
+        let node = world.assert_order_is_irrelevant(&mut random, seed);
+        let changes = node.document.get_changes(&[]);
+        splices += changes.iter().filter(|change| deletes_characters(change)).count();
+    }
+    assert!(splices > 100, "only {splices} splices were tested");
+}
+
+#[test]
+fn a_long_string_is_whole_32_times_and_then_a_text_until_it_is_rewritten() {
+    let mut world = World::with_long_string(40);
+    world.write(0, Some(("A", json!({ "clause 00": "Ask first. ".repeat(400) }))));
+
+    let mut node = Node::new();
+    let mut texts = Vec::new();
+    for entry in 0..=40 {
+        node.receive(&world, &[entry]);
+        node.assert_shows_adopted(&world, 0);
+        let description = node.object(&["policies", "A", "terms", "description"]).unwrap();
+        texts.push(node.document.object_type(&description).is_ok().then_some(description));
+    }
+
+    assert_eq!(texts[..32], vec![None; 32]);
+    assert!(texts[32].is_some());
+    assert_eq!(texts[32..40], vec![texts[32].clone(); 8]);
+    assert_eq!(texts[40], None);
 }
 
 /// An app renders an object that only Automerge's patches update. Any batch can leave it with a mix, but no later merge may.
@@ -96,6 +121,12 @@ fn patches_keep_an_open_copy_equal_to_a_fresh_load() {
         // In a long history, a later edit usually overwrites a wrong value before a copy gets it.
         let world = match seed % 30 {
             0 => World::generate(&mut random, 60, Random::edit),
+            1 => {
+                let mut world = World::with_long_string(31);
+                (1..OFFICES).for_each(|peer| world.send(0, peer));
+                world.continue_to(&mut random, 50, Random::edit);
+                world
+            }
             _ => World::generate(&mut random, 10, Random::edit_of_one_field),
         };
 
@@ -179,20 +210,26 @@ fn history_grows_with_the_edit_and_not_with_the_text() {
     world.write(0, Some(("A", clauses.collect())));
     let mut node = Node::new();
     node.receive(&world, &[0]);
-    let first = node.progress.released().operation_count;
-    assert!(first > 19_000);
+    assert!(node.progress.released().operation_count < 10);
 
+    let mut size_as_text = 0;
     let mut largest_history = 0;
     for edit in 1..=200 {
         let clause = format!("Pay {edit} dollars. {}", "Pay 0 dollars. ".repeat(109));
         world.write(0, Some(("A", json!({ "clause 3": clause }))));
         node.receive(&world, &[edit]);
-        largest_history = largest_history.max(node.rows.history_bytes());
+        if edit == 32 {
+            size_as_text = node.progress.released().size;
+        }
+        if edit >= 64 {
+            largest_history = largest_history.max(node.rows.history_bytes());
+        }
     }
     node.assert_shows_adopted(&world, 0);
 
-    // Each edit inserts and deletes up to three digits, and writes `version`.
-    assert!(node.progress.released().operation_count <= first + 200 * 7);
+    // The whole copies take as much as the text. Each later edit inserts and deletes up to three digits, and writes `version`.
+    assert!(size_as_text < 2 * 20_000);
+    assert!(node.progress.released().size <= size_as_text + 168 * 7);
     // The row that each edit reads and writes has the text and the recent steps, whatever the policy's age.
     assert!(largest_history < 32_000, "{largest_history} bytes");
 }
@@ -200,11 +237,11 @@ fn history_grows_with_the_edit_and_not_with_the_text() {
 #[test]
 fn a_huge_value_is_written_without_an_operation_for_each_character() {
     let mut world = World::default();
-    world.write(0, Some(("A", json!({ "annex": "x".repeat(600_000) }))));
+    world.write(0, Some(("A", json!({ "annex": vec!["x".repeat(200); 3000] }))));
     let mut node = Node::new();
     node.receive(&world, &[0]);
     node.assert_shows_adopted(&world, 0);
-    assert!(node.progress.released().operation_count < 100);
+    assert!(node.progress.released().operation_count < 3100);
 }
 
 #[test]
@@ -259,21 +296,56 @@ impl World {
             (1..OFFICES).for_each(|peer| world.send(0, peer));
         }
 
-        while world.entries.len() < length {
+        world.continue_to(random, length, edit);
+        world
+    }
+
+    /// One office writes the text of policy `A` this many times.
+    fn with_long_string(writes: usize) -> Self {
+        let mut world = Self::default();
+        for number in 0..writes {
+            let clause = format!("Pay {number} dollars. {}", "Keep the receipts. ".repeat(20));
+            let fields = json!({ "clause 00": clause, "clause 99": "End. ".repeat(60) });
+            world.write(0, Some(("A", fields)));
+        }
+        world
+    }
+
+    fn continue_to(&mut self, random: &mut Random, length: usize, edit: fn(&mut Random) -> Edit) {
+        while self.entries.len() < length {
             let office = random.below(OFFICES as usize) as u32;
             for peer in 0..OFFICES {
                 let odds = if peer.max(office) == OFFICES - 1 { 60 } else { 2 };
                 if random.below(odds) == 0 {
-                    world.send(peer, office);
+                    self.send(peer, office);
                 }
             }
             let edit = (random.below(4) > 0).then(|| edit(random));
-            world.write(office, edit);
+            self.write(office, edit);
         }
 
-        (0..OFFICES).for_each(|peer| world.send(peer, 0));
-        world.write(0, None);
-        world
+        (0..OFFICES).for_each(|peer| self.send(peer, 0));
+        self.write(0, None);
+    }
+
+    /// Three nodes get the entries in different orders and batches. Returns one of them.
+    fn assert_order_is_irrelevant(&self, random: &mut Random, seed: u64) -> Node {
+        let nodes = [1, 7, 1000].map(|batch| {
+            let mut node = Node::new();
+            for entries in self.any_order(random).chunks(batch) {
+                if node.receive(self, entries) {
+                    node.assert_shows_adopted(self, seed);
+                }
+            }
+            node
+        });
+
+        for node in &nodes {
+            assert_eq!(node.progress.released(), node.progress.derived(), "seed {seed}");
+            assert_eq!(node.document.get_heads(), nodes[0].document.get_heads(), "seed {seed}");
+        }
+        let [first, ..] = nodes;
+        first
     }
 
     fn send(&mut self, from: u32, to: u32) {
@@ -499,6 +571,11 @@ impl OpenCopy {
     fn shown(&self) -> Value {
         plain(&self.shown)
     }
+}
+
+fn deletes_characters(change: &Change) -> bool {
+    let operations = change.decode().operations;
+    operations.iter().any(|op| matches!((&op.action, &op.key), (OpType::Delete, Key::Seq(_))))
 }
 
 /// The values without their conflict flags.

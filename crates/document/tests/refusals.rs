@@ -98,8 +98,26 @@ fn only_small_uncompressed_changes_are_parsed() {
             .contains("compressed")
     );
     assert!(
-        reason(|_, change| encode(with_message(change, 256 << 10))).contains("the limit is 262144")
+        reason(|_, change| encode(with_message(change, 4 << 20))).contains("exceed 4194304 bytes")
     );
+}
+
+#[test]
+fn one_change_can_replace_the_whole_strings_of_128_policies() {
+    let mut shared = AutoCommit::new();
+    let policies = shared.put_object(ROOT, "policies", ObjType::Map).unwrap();
+    let mut all_terms = Vec::new();
+    for number in 0..128 {
+        let policy = shared.put_object(&policies, format!("P{number}"), ObjType::Map).unwrap();
+        all_terms.push(shared.put_object(policy, "terms", ObjType::Map).unwrap());
+    }
+
+    let mut draft = shared.fork();
+    for terms in all_terms {
+        draft.put(terms, "description", "x".repeat(20_000)).unwrap();
+    }
+    let body = draft.save_after(&shared.get_heads());
+    assert_eq!(refusal(&mut shared, &body), None);
 }
 
 #[test]

@@ -25,7 +25,7 @@ fn an_unusable_file_is_reported_until_it_works_again() {
     add_policies(node, 0..1, 5_000);
     let before = heads(node);
     assert_check(node.dir(), "automerge_network", "ok", "");
-    assert!(metric(node.api(), "fasti_automerge_network_operations ") >= 5_000);
+    assert!(metric(node.api(), "fasti_automerge_network_operations ") >= 5_000 / 32);
     for name in [FILE, "fasti.redb"] {
         assert!(metric(node.api(), &format!("fasti_file_bytes{{file={name:?}}}")) > 5_000);
     }
@@ -124,7 +124,6 @@ fn the_document_leaves_a_full_disks_last_space_to_the_log() {
     assert_eq!(metric(node.api(), "fasti_automerge_network_rebuilds_total"), 0);
 }
 
-/// The largest size has whole strings too. The second round of each size starts from the first one's cache, if it left one.
 #[test]
 #[ignore = "slow: .ci/test --slow runs it"]
 fn slow_no_download_ends_a_node_with_one_gibibyte() {
@@ -134,19 +133,17 @@ fn slow_no_download_ends_a_node_with_one_gibibyte() {
     node.upgrade_to(&limited);
 
     let mut statuses = Vec::new();
-    for numbers in [0..120, 120..480, 480..6_000] {
+    for numbers in [0..480, 480..3_000, 3_000..9_000] {
         add_policies(node, numbers, 20_000);
-        for _ in 0..2 {
-            let before = heads(node);
-            node.stop().unwrap();
-            node.start().unwrap();
-            assert_eq!(heads(node), before);
-            statuses.push(download(node).0);
-            assert_eq!(metric(node.api(), "fasti_automerge_network_rebuilds_total"), 0);
-        }
+        let before = heads(node);
+        node.stop().unwrap();
+        node.start().unwrap();
+        assert_eq!(heads(node), before);
+        statuses.push(download(node).0);
+        assert_eq!(metric(node.api(), "fasti_automerge_network_rebuilds_total"), 0);
     }
 
-    assert_eq!(statuses, [200, 200, 200, 200, 503, 503]);
+    assert_eq!(statuses, [200, 200, 503]);
     assert_check(node.dir(), "automerge_network", "warning", "MiB of memory");
     assert_eq!(metric(node.api(), "fasti_automerge_network_refused_reads_total"), 1);
     node.api().publish("AFTER", "2090-04-01", "Still writable").unwrap();

@@ -9,7 +9,8 @@ use super::operation::{AutomergeActor, OpId};
 use crate::json;
 use crate::operations::{self, ElementId, Key, ObjectId, Op, OpType};
 
-/// A string with this many bytes is *long*. Only long texts are spliced. Shorter ones, such as dates, are replaced.
+/// A string with this many bytes is *long*. Shorter ones, such as dates, are texts, which JavaScript shows as plain strings.
+/// They are replaced, and never spliced.
 pub(super) const LONG_TEXT_BYTES: usize = 256;
 
 /// This many bytes of whole strings take about as much of a client's memory as one operation.
@@ -26,7 +27,6 @@ pub(super) struct Encoder {
 /// The strings to write *whole*, as scalars. The others become texts, with one operation for each character.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Whole {
-    None,
     Long,
     All,
 }
@@ -62,10 +62,6 @@ impl Encoder {
     pub(super) fn new(actor: AutomergeActor, first_counter: u64) -> Self {
         let first = OpId { counter: first_counter, actor };
         Self { first, operations: Vec::new(), whole_bytes: 0 }
-    }
-
-    pub(super) fn first_counter(&self) -> u64 {
-        self.first.counter
     }
 
     /// The change's share of [`Release::size`](super::Release::size).
@@ -193,7 +189,6 @@ impl Encoder {
 impl Whole {
     fn includes(self, string: &str) -> bool {
         match self {
-            Self::None => false,
             Self::Long => string.len() >= LONG_TEXT_BYTES,
             Self::All => true,
         }

@@ -30,8 +30,18 @@ pub(super) enum NewValue {
     Map,
     /// An empty text, which later operations fill.
     Text,
-    /// A value that is only ever replaced whole, as canonical JSON.
-    Whole(Vec<u8>),
+    Whole(WholeValue),
+}
+
+/// A value that is only ever replaced whole.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct WholeValue {
+    /// Canonical JSON.
+    pub(super) json: Vec<u8>,
+    /// For a long string, the number of whole writes in a row that end with this one. Otherwise 0.
+    ///
+    /// The value has the count, and not its key, because each node forgets deleted keys at another time.
+    pub(super) writes: u32,
 }
 
 impl OpId {

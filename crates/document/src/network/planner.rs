@@ -6,6 +6,9 @@
 //!
 //! The planner reuses a live value that is equal, *splices* the changed words into a long text, and otherwise writes a new value.
 //!
+//! A text takes an operation for each character, so a long string is written *whole*, as one scalar. Each edit then adds another copy.
+//! After [`WHOLE_WRITES_MAX`] copies, the string becomes a text. A text that cannot be spliced, as after a rewrite, starts again whole.
+//!
 //! **A shown value has the highest ID that its key has ever had.** Suppose that an open app shows Boston's budget, and one batch
 //! deletes it and brings Denver's, which has a lower ID. Automerge then reports no change, and the app keeps showing Boston's
 //! (see `docs/upstream.md`). So the planner writes Denver's budget again, instead of only uncovering it.
@@ -17,7 +20,7 @@ use fasti_events::event::canonical;
 use serde_json::Value;
 
 use super::encoder::{Destination, Encoder, LONG_TEXT_BYTES, Whole};
-use super::operation::{NewValue, OpId, Operation};
+use super::operation::{NewValue, OpId, Operation, WholeValue};
 use super::table::Table;
 use super::wanted::{Members, Wanted};
 use super::words;
@@ -29,9 +32,8 @@ const VERSION: &str = "version";
 /// change therefore writes its strings as scalars.
 const TEXT_OPERATIONS_MAX: usize = 500_000;
 
-/// Each operation also takes memory in every client. A change whose first counter is past this one therefore writes new long
-/// strings as scalars. No document of format 1 had more operations, so the apps of that format keep their plain strings.
-const TEXT_COUNTER_MAX: u64 = 10_000_000;
+/// This many copies of a string take about as much of a client's memory as one text.
+const WHOLE_WRITES_MAX: u32 = 32;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum ChangeKind {
@@ -195,32 +197,25 @@ impl<'a> Planner<'a> {
 
     fn put(&mut self, slot: MapKey<'_>, value: &Value, replaces: Vec<OpId>) {
         let json = canonical(value);
-        let whole = self.whole_strings(json.len());
+        let has_room = self.has_room(json.len());
+        let long_string = value.as_str().filter(|string| string.len() >= LONG_TEXT_BYTES);
+        let counts = replaces.iter().map(|id| self.table.whole_writes(*id));
+        let earlier_writes = counts.max().unwrap_or_default();
 
-        match value {
-            Value::String(characters)
-                if whole == Whole::None && characters.len() >= LONG_TEXT_BYTES =>
-            {
-                let text = self.plan.encoder.make(slot.target(&replaces), ObjType::Text);
-                self.record_put(slot, text, NewValue::Text, replaces);
-                self.insert(text, None, characters);
-            }
-            _ => {
-                let id = self.plan.encoder.put(slot.target(&replaces), value, whole);
-                self.record_put(slot, id, NewValue::Whole(json), replaces);
-            }
+        if let Some(characters) = long_string
+            && earlier_writes >= WHOLE_WRITES_MAX
+            && has_room
+        {
+            let text = self.plan.encoder.make(slot.target(&replaces), ObjType::Text);
+            self.record_put(slot, text, NewValue::Text, replaces);
+            self.insert(text, None, characters);
+            return;
         }
-    }
 
-    /// The strings that become scalars in a new value of this size.
-    fn whole_strings(&self, bytes: usize) -> Whole {
-        if !self.has_room(bytes) {
-            Whole::All
-        } else if self.plan.encoder.first_counter() > TEXT_COUNTER_MAX {
-            Whole::Long
-        } else {
-            Whole::None
-        }
+        let whole = if has_room { Whole::Long } else { Whole::All };
+        let id = self.plan.encoder.put(slot.target(&replaces), value, whole);
+        let writes = if long_string.is_some() { earlier_writes + 1 } else { 0 };
+        self.record_put(slot, id, NewValue::Whole(WholeValue { json, writes }), replaces);
     }
 
     fn record_put(&mut self, slot: MapKey<'_>, id: OpId, value: NewValue, replaces: Vec<OpId>) {
@@ -292,7 +287,12 @@ mod tests {
     #[test]
     fn the_protocols_vector_of_a_whole_string_holds() {
         let terms = json!({ "title": "T", "description": "x".repeat(256) });
-        let plan = plan(&Table::new(POLICIES), 10_000_001, &terms);
+        let members = [("terms".to_owned(), terms)].into_iter().collect();
+        let content = wanted::of_policy(Adopted { members, rivals: Vec::new() });
+
+        let table = Table::new(POLICIES);
+        let planner = Planner::new(&table, ChangeKind::Edit, Encoder::new([0; 16], 10_000_001));
+        let plan = planner.policy(POLICIES, "A", Some(&content), 1).unwrap();
         // Six operations, and 256 bytes that count as eight.
         assert_eq!(plan.encoder.size(), 6 + 8);
 
@@ -300,26 +300,5 @@ mod tests {
             Header { sequence: 1, dependencies: Vec::new(), time: 0, message: "{}".into() };
         let expected = PROTOCOL.split("```whole\n").nth(1).unwrap().lines().next().unwrap();
         assert_eq!(plan.encoder.finish(header).hash().to_string(), expected);
-    }
-
-    #[test]
-    fn a_text_from_before_the_threshold_is_still_spliced() {
-        let text = |limit: u32| format!("{}Pay {limit} dollars.", "Ask first. ".repeat(100));
-        let mut table = Table::new(POLICIES);
-        let first = plan(&table, 10_000_000, &json!({ "description": text(100) }));
-        assert!(first.encoder.operation_count() > 1100);
-        first.operations.iter().for_each(|operation| table.apply(operation));
-
-        let second = plan(&table, 10_002_000, &json!({ "description": text(150) }));
-        // It inserts and deletes three digits. Both plans have the same `version`.
-        assert_eq!(second.encoder.size(), 3 + 3);
-    }
-
-    fn plan(table: &Table, first_counter: u64, terms: &Value) -> PlannedChange {
-        let members = [("terms".to_owned(), terms.clone())].into_iter().collect();
-        let content = wanted::of_policy(Adopted { members, rivals: Vec::new() });
-
-        let planner = Planner::new(table, ChangeKind::Edit, Encoder::new([0; 16], first_counter));
-        planner.policy(POLICIES, "A", Some(&content), 1).unwrap()
     }
 }

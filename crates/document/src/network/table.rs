@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use fasti_events::event::canonical;
 use serde::{Deserialize, Serialize};
 
-use super::operation::{NewValue, OpId, Operation};
+use super::operation::{NewValue, OpId, Operation, WholeValue};
 use super::text::Text;
 
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -19,8 +19,7 @@ pub(super) struct Table {
 enum Object {
     Map(BTreeMap<String, KeyValues>),
     Text(Text),
-    /// Canonical JSON.
-    Whole(Vec<u8>),
+    Whole(WholeValue),
 }
 
 /// The values of one key.
@@ -72,7 +71,15 @@ impl Table {
         match self.objects.get(&id)? {
             Object::Map(_) => None,
             Object::Text(text) => Some(canonical(&text.string().into())),
-            Object::Whole(json) => Some(json.clone()),
+            Object::Whole(value) => Some(value.json.clone()),
+        }
+    }
+
+    /// See [`WholeValue::writes`].
+    pub(super) fn whole_writes(&self, id: OpId) -> u32 {
+        match self.objects.get(&id) {
+            Some(Object::Whole(value)) => value.writes,
+            _ => 0,
         }
     }
 
@@ -82,7 +89,7 @@ impl Table {
                 let object = match value {
                     NewValue::Map => Object::Map(BTreeMap::new()),
                     NewValue::Text => Object::Text(Text::default()),
-                    NewValue::Whole(json) => Object::Whole(json.clone()),
+                    NewValue::Whole(value) => Object::Whole(value.clone()),
                 };
                 self.objects.insert(*id, object);
                 self.replace(*map, key, replaces, Some(*id));

@@ -13,7 +13,7 @@ pub(crate) struct Content {
     pub(crate) json: Value,
     /// The paths that have several values.
     pub(crate) conflicts: Vec<String>,
-    /// The paths of the strings that cannot be spliced.
+    /// The paths of the short strings that JavaScript would not show as plain ones.
     pub(crate) immutable: Vec<String>,
 }
 
@@ -60,7 +60,8 @@ impl Content {
             self.conflicts.extend((all.len() > 1).then(|| path.clone()));
             match all.pop().unwrap() {
                 (automerge::Value::Scalar(scalar), _) => {
-                    self.immutable.extend(json!(scalar).is_string().then_some(path));
+                    let is_short = json!(scalar).as_str().is_some_and(|string| string.len() < 256);
+                    self.immutable.extend(is_short.then_some(path));
                     json!(scalar)
                 }
                 (_, id) => self.object(document, &id, &path),
@@ -98,11 +99,20 @@ impl Editor<'_> {
                 self.copy.get(&map, key).unwrap()
         {
             self.copy.update_text(&id, new).unwrap();
+        } else if let Some(new) = value.as_str()
+            && self.splices
+            && self.is_whole_string(&map, key)
+        {
+            self.copy.put(&map, key, new).unwrap();
         } else if !value.is_null() {
             self.write(&map, key.into(), value);
         } else if self.copy.get(&map, key).unwrap().is_some() {
             self.copy.delete(&map, key).unwrap();
         }
+    }
+
+    fn is_whole_string(&self, map: &ObjId, key: &str) -> bool {
+        self.copy.get(map, key).unwrap().is_some_and(|(value, _)| value.as_str().is_some())
     }
 
     /// Splices a list or a Text, and replaces a scalar.

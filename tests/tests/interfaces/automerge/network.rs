@@ -228,8 +228,38 @@ fn the_client_settles_only_the_conflicts_that_its_user_chooses() {
 
 #[test]
 #[ignore = "needs Node.js and the JavaScript client"]
-fn the_client_reads_whole_strings_and_converts_one_at_its_first_edit() {
+fn the_client_reads_whole_strings_and_converts_one_at_its_second_edit() {
     run("module-drafts.mjs", "wholeStrings", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn two_apps_edits_of_a_whole_string_or_a_text_merge_by_sentence() {
+    run("module-drafts.mjs", "concurrentTexts", &["Ohio", "Texas"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn the_client_submits_edits_of_128_long_policies() {
+    run("module-size.mjs", "largeDraft", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn slow_an_app_opens_2000_policies_in_400_megabytes() {
+    run("module-size.mjs", "twoThousandPolicies", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn slow_an_app_opens_and_edits_10000_policies() {
+    run("module-size.mjs", "tenThousandPolicies", &["Ohio"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and the JavaScript client"]
+fn slow_an_app_opens_and_edits_a_policy_with_3000_edits() {
+    run("module-size.mjs", "oldPolicy", &["Ohio"]);
 }
 
 #[test]

@@ -58,7 +58,7 @@ impl Roaming {
         let mut mixes = content.conflicts;
         mixes.retain(|path| path.ends_with("/version") && path.matches('/').count() == 3);
         findings.compare(MIX, &format!("At {office}"), Vec::new(), mixes);
-        findings.compare(VALUES, "Strings that are not plain", Vec::new(), content.immutable);
+        findings.compare(VALUES, "Short strings that are whole", Vec::new(), content.immutable);
 
         let copy = self.copies.entry(served.url).or_default();
         if let Err(error) = copy.merge(&mut served.document) {
