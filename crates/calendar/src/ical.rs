@@ -46,6 +46,7 @@ pub use self::reading::properties::{attachment_id, participant_id};
 pub use self::strict::strict_form;
 
 pub use self::groups::KEPT;
+pub use crate::object::occurrence_of_lines;
 
 /// The events and errors from reading a file.
 #[derive(Clone, Debug, Default)]

@@ -29,6 +29,8 @@ mod agenda;
 mod diagnostics;
 mod duration;
 pub mod encoding;
+#[cfg(test)]
+mod growth_tests;
 #[doc(hidden)]
 pub mod html;
 pub mod ical;

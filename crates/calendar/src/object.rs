@@ -13,6 +13,22 @@ pub(crate) const RANGE: &str = "fasti:range";
 pub const ADDED: &str = "fasti:added";
 pub(crate) const THIS_AND_FUTURE: &str = "thisAndFuture";
 
+/// The event member that preserves iCalendar lines which JSCalendar cannot represent exactly.
+///
+/// For each component and group of related lines, it records the original lines and the output that they replace.
+pub const KEPT: &str = "fasti:icalendar";
+
+/// The recurrence ID in a key of [`KEPT`], as in `2027-06-07T09:00:00#SUMMARY`. `None` for the lines of the series itself.
+pub fn occurrence_of_lines(key: &str) -> Option<&str> {
+    key.split(['#', '/']).next().filter(|id| id.starts_with(|first: char| first.is_ascii_digit()))
+}
+
+/// A copy of an event without some members. It does not copy them first, because they can be most of the event.
+pub(crate) fn without(event: &Object, names: &[&str]) -> Object {
+    let others = event.iter().filter(|(name, _)| !names.contains(&name.as_str()));
+    others.map(|(name, value)| (name.clone(), value.clone())).collect()
+}
+
 /// The type of a calendar object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {

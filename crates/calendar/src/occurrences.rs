@@ -8,10 +8,11 @@
 pub(crate) mod lost;
 mod reading;
 mod regular;
+mod template;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use jiff::civil::DateTime;
 use jiff::{SignedDuration, Timestamp};
@@ -25,6 +26,7 @@ use crate::zone::Zone;
 
 use reading::{OwnZones, Times, overrides, plans, this_and_future};
 use regular::Regular;
+use template::Template;
 
 /// The most occurrences or periods that are searched, both to find the end of an event's counted rules and for one
 /// query. For a daily rule, that is over 250 years.
@@ -187,6 +189,8 @@ pub struct Series {
     /// The event's own `recurrenceId`, if it is a single occurrence of another series.
     recurrence_id: Option<DateTime>,
     problems: Vec<Problem>,
+    /// Most callers need only times, so [`Self::instance`] builds it.
+    template: OnceLock<Template>,
 }
 
 impl Series {
@@ -217,6 +221,7 @@ impl Series {
             this_and_future,
             recurrence_id,
             problems,
+            template: OnceLock::new(),
         };
         series.place_added();
         Ok(series)
@@ -363,11 +368,12 @@ impl Series {
     }
 
     /// Returns an occurrence as a standalone event (RFC 8984, 4.3.5), with its recurrence ID, its override applied and
-    /// no rules. An invalid patch is ignored entirely.
+    /// no rules. It lacks the preserved iCalendar lines of the other occurrences. An invalid patch is ignored entirely.
     ///
     /// It does not check that the occurrence exists. If the event does not recur, `recurrence_id` is ignored.
     pub fn instance(&self, recurrence_id: DateTime) -> Object {
-        let mut event = template(&self.event);
+        let template = self.template.get_or_init(|| Template::of(&self.event));
+        let mut event = template.occurrence(recurrence_id);
         if !self.is_recurring() {
             return event;
         }
@@ -405,10 +411,17 @@ impl Series {
 
     /// The patch of an override.
     fn patch(&self, recurrence_id: DateTime) -> Option<&Object> {
-        let overrides = self.event.get("recurrenceOverrides").and_then(Value::as_object);
-        let mut overrides = overrides.into_iter().flatten();
+        if !self.overrides.contains_key(&recurrence_id) {
+            return None;
+        }
+        let overrides = self.event.get("recurrenceOverrides")?.as_object()?;
+        if let Some(patch) = overrides.get(&recurrence_id.to_string()) {
+            return patch.as_object();
+        }
+
+        // The key has another spelling, such as `09:00:00.000`.
         let of_id = |(key, _): &(&String, &Value)| local_date_time(key) == Some(recurrence_id);
-        overrides.find(of_id).and_then(|(_, patch)| patch.as_object())
+        overrides.iter().find(of_id).and_then(|(_, patch)| patch.as_object())
     }
 
     /// An upper bound on the end of the last occurrence in any zone, as Unix time in seconds. `None` for an endless
@@ -498,11 +511,4 @@ fn utc_seconds(local: DateTime) -> i64 {
 
 fn is_task(event: &Object) -> bool {
     event.get("@type").is_some_and(|kind| kind == "Task")
-}
-
-/// An event without its rules and overrides.
-fn template(event: &Object) -> Object {
-    let recurring = ["recurrenceRules", "excludedRecurrenceRules", "recurrenceOverrides"];
-    let kept = event.iter().filter(|(name, _)| !recurring.contains(&name.as_str()));
-    kept.map(|(name, value)| (name.clone(), value.clone())).collect()
 }

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::error::Object;
+use fasti_calendar::ical::KEPT;
 use fasti_calendar::lost;
 use serde_json::{Value, json};
 
@@ -47,14 +48,15 @@ pub fn not_in_rules<'a>(event: &Object, ids: impl Iterator<Item = &'a str>) -> B
     if changes.is_empty() {
         return BTreeSet::new();
     }
-    let mut probe = event.clone();
+    let others = event.iter().filter(|(name, _)| ![OVERRIDES, KEPT].contains(&name.as_str()));
+    let mut probe: Object = others.map(|(name, value)| (name.clone(), value.clone())).collect();
     probe.insert(OVERRIDES.into(), changes.into());
     lost(&probe).into_iter().collect()
 }
 
 /// Removes the orphaned overrides, and the whole member if that empties it.
 pub fn remove_orphans(event: &mut Object) {
-    let orphans = lost(event);
+    let orphans: BTreeSet<String> = lost(event).into_iter().collect();
     if let Some(Value::Object(overrides)) = event.get_mut(OVERRIDES) {
         overrides.retain(|id, _| !orphans.contains(id));
         if overrides.is_empty() && !orphans.is_empty() {
@@ -67,10 +69,9 @@ pub fn remove_orphans(event: &mut Object) {
 pub fn without_orphans(mut fields: Flat) -> Flat {
     let start = format!("{OVERRIDES}/");
     if fields.range(start.clone()..).next().is_some_and(|(path, _)| path.starts_with(&start)) {
-        for id in lost(&event::unflatten(&fields)) {
-            let prefix = prefix(&id);
-            fields.retain(|path, _| !path.starts_with(&prefix));
-        }
+        let orphans: BTreeSet<String> = lost(&event::unflatten(&fields)).into_iter().collect();
+        let is_of_orphan = |path: &str| recurrence_id(path).is_some_and(|id| orphans.contains(id));
+        fields.retain(|path, _| field_of(path).is_none() || !is_of_orphan(path));
     }
     fields
 }

@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::Object;
 use fasti_calendar::ADDED;
-use fasti_calendar::ical::KEPT;
+use fasti_calendar::ical::{KEPT, occurrence_of_lines};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -174,7 +174,7 @@ fn put_overrides(event: &mut Object, part: &Object) -> BTreeSet<String> {
 /// Adds a part's preserved lines, except for those of the occurrences that are `gone`.
 fn put_lines(event: &mut Object, part: &Object, gone: &BTreeSet<String>) {
     for (key, value) in lines(part) {
-        if let Some(id) = occurrence_of(key) {
+        if let Some(id) = occurrence_of_lines(key) {
             if gone.contains(id) {
                 continue;
             }
@@ -189,16 +189,21 @@ fn put_lines(event: &mut Object, part: &Object, gone: &BTreeSet<String>) {
 pub fn remove_empty_overrides(event: &mut Object, ids: &BTreeSet<String>) {
     // An override that no rule generates adds its occurrence, so it must stay even if it is empty.
     let added = overrides::not_in_rules(event, ids.iter().map(String::as_str));
-    for id in ids.iter().filter(|id| !added.contains(*id)) {
+    let with_lines: BTreeSet<&str> =
+        custom_lines(event).into_keys().filter_map(|key| occurrence_of_lines(key)).collect();
+    let is_empty = |id: &str| {
         let patch = event.get(OVERRIDES).and_then(|all| all.get(id)).and_then(Value::as_object);
-        let is_here = |key: &str| occurrence_of(key) == Some(id);
-        let is_empty = patch.is_some_and(|patch| patch.keys().all(|name| name == "sequence"));
-        if is_empty && !custom_lines(event).keys().any(|key| is_here(key)) {
-            child(event, OVERRIDES).shift_remove(id);
-            if let Some(Value::Object(lines)) = event.get_mut(KEPT) {
-                lines.retain(|key, _| !is_here(key));
-            }
-        }
+        let has_no_change = patch.is_some_and(|patch| patch.keys().all(|name| name == "sequence"));
+        has_no_change && !with_lines.contains(id)
+    };
+    let empty: BTreeSet<&str> =
+        ids.difference(&added).map(String::as_str).filter(|id| is_empty(id)).collect();
+
+    if let Some(Value::Object(patches)) = event.get_mut(OVERRIDES) {
+        patches.retain(|id, _| !empty.contains(id.as_str()));
+    }
+    if let Some(Value::Object(lines)) = event.get_mut(KEPT) {
+        lines.retain(|key, _| occurrence_of_lines(key).is_none_or(|id| !empty.contains(id)));
     }
     if event.get(OVERRIDES).and_then(Value::as_object).is_some_and(Object::is_empty) {
         event.shift_remove(OVERRIDES);
@@ -207,7 +212,7 @@ pub fn remove_empty_overrides(event: &mut Object, ids: &BTreeSet<String>) {
 
 /// The recurrence IDs that the result of [`Aspect::take`] mentions.
 pub fn occurrences_in(part: &Object) -> BTreeSet<String> {
-    let of_lines = lines(part).filter_map(|(key, _)| occurrence_of(key));
+    let of_lines = lines(part).filter_map(|(key, _)| occurrence_of_lines(key));
     overrides::all(part).map(|(id, _)| id.as_str()).chain(of_lines).map(str::to_owned).collect()
 }
 
@@ -227,11 +232,6 @@ pub fn custom_lines(event: &Object) -> BTreeMap<&String, &Value> {
 
 fn lines(event: &Object) -> impl Iterator<Item = (&String, &Value)> {
     event.get(KEPT).and_then(Value::as_object).into_iter().flatten()
-}
-
-/// The recurrence ID in the key of preserved lines.
-fn occurrence_of(key: &str) -> Option<&str> {
-    key.split(['#', '/']).next().filter(|id| id.starts_with(|first: char| first.is_ascii_digit()))
 }
 
 /// Moves the members whose keys `selects` accepts into a new object.

@@ -4,16 +4,12 @@
 //! example, `("", "ATTENDEE")` holds all attendees of the main component, and `("2027-06-07T09:00:00", "SUMMARY")` the
 //! title of one occurrence.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
 use crate::Object;
-
-/// The event member that preserves iCalendar lines which JSCalendar cannot represent exactly.
-///
-/// For each component and group of related lines, it records the original lines and the output that they replace.
-pub const KEPT: &str = "fasti:icalendar";
+pub use crate::object::KEPT;
 
 /// Unfolded lines, by place (see [`component_path`]) and group name (see [`group`]).
 pub(super) type Groups = BTreeMap<(String, String), Vec<String>>;
@@ -43,10 +39,8 @@ pub(super) fn is_reminder_state(place: &str, group: &str) -> bool {
     }
 }
 
-/// Whether an occurrence came in a component of its own.
-pub(super) fn has_component(event: &Object, id: &str) -> bool {
-    let kept = event.get(KEPT).and_then(Value::as_object);
-    kept.is_some_and(|kept| {
-        kept.keys().any(|key| key.split_once('#').is_some_and(|(place, _)| place == id))
-    })
+/// The places of the components that an event came in.
+pub(super) fn imported_places(event: &Object) -> BTreeSet<&str> {
+    let keys = event.get(KEPT).and_then(Value::as_object).into_iter().flat_map(Object::keys);
+    keys.filter_map(|key| key.split_once('#')).map(|(place, _)| place).collect()
 }

@@ -101,7 +101,7 @@ fn replace_periods(event: &mut Object) {
     let periods = overrides.filter(|(_, patch)| patch["duration"].is_string());
     let ids = Vec::from_iter(periods.map(|(id, _)| id.clone()));
     // No rule produces these, so they need an RDATE beside their component.
-    let added = crate::lost(event);
+    let added: BTreeSet<String> = crate::lost(event).into_iter().collect();
     for id in ids {
         if let Value::Object(kept) = event.entry(KEPT).or_insert(json!({})) {
             // This empty entry among the preserved lines makes the writer give the occurrence a component.

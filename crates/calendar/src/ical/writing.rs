@@ -6,11 +6,13 @@
 //! [`Line::new`] omits empty parameters, so `""` means "no parameter" throughout. `JSID` carries an item's key in its
 //! JSCalendar map, and is written only if a reader would derive a different key.
 
+use std::collections::BTreeSet;
+
 use jiff::Span;
 use jiff::civil::DateTime;
 use serde_json::{Value, json};
 
-use super::groups::{self, Groups, component_path};
+use super::groups::{self, Groups, KEPT, component_path};
 use super::lines::Line;
 use super::reading::properties::{
     LOCATION_ID, NUMBERS, PARTICIPANT_KINDS, PARTICIPANT_PARAMS, PARTICIPANT_ROLES,
@@ -18,8 +20,12 @@ use super::reading::properties::{
 };
 use super::values::{self, Clock};
 use super::zones;
-use crate::object::{ADDED, Kind, Object, RANGE, THIS_AND_FUTURE};
+use crate::object::{ADDED, Kind, Object, RANGE, THIS_AND_FUTURE, without};
 use crate::zone::Zone;
+
+/// The members of a series from which no line of an override is written.
+const NOT_INHERITED: [&str; 4] =
+    ["recurrenceRules", "excludedRecurrenceRules", "recurrenceOverrides", KEPT];
 
 /// The clock of an event's local times: whether they are written as dates, in UTC, in a zone, or without one.
 pub(super) fn clock(object: &Object) -> Clock {
@@ -37,20 +43,24 @@ pub(super) fn clock(object: &Object) -> Clock {
 pub(super) fn event(event: &Object) -> Groups {
     let mut groups = Groups::new();
     let clock = clock(event);
+    let imported = groups::imported_places(event);
     let mut main = Writer { groups: &mut groups, place: String::new() };
     main.component(event, &clock, None);
-    main.recurrence(event, &clock);
+    main.recurrence(event, &clock, &imported);
     let id = event.get("recurrenceId").and_then(Value::as_str).and_then(values::parse_local);
     if let Some(id) = id {
         main.time("RECURRENCE-ID", id, &clock, event);
     }
 
+    let mut inherited = None;
     for (id, patch) in entries(event, "recurrenceOverrides") {
-        let Some(patch) = patch.as_object().filter(|patch| is_component(event, id, patch)) else {
+        let Some(patch) = patch.as_object().filter(|patch| is_component(id, patch, &imported))
+        else {
             continue;
         };
         let Some(at) = values::parse_local(id) else { continue };
-        let occurrence = patched(event, id, patch);
+        let inherited = inherited.get_or_insert_with(|| without(event, &NOT_INHERITED));
+        let occurrence = patched(inherited, id, patch);
         let own = self::clock(&occurrence);
         let mut part = Writer { groups: &mut groups, place: id.clone() };
         part.component(
@@ -63,19 +73,16 @@ pub(super) fn event(event: &Object) -> Groups {
 }
 
 /// Whether an override needs a component. An excluded occurrence is an EXDATE instead. One that is merely added is an
-/// RDATE, unless it was imported with a component.
-fn is_component(event: &Object, id: &str, patch: &Object) -> bool {
+/// RDATE, unless it is among the `imported` components.
+fn is_component(id: &str, patch: &Object, imported: &BTreeSet<&str>) -> bool {
     let is_gone = patch.get("excluded") == Some(&Value::Bool(true));
     let is_added = patch.keys().all(|name| ["duration", ADDED].contains(&name.as_str()));
-    !is_gone && (!is_added || groups::has_component(event, id))
+    !is_gone && (!is_added || imported.contains(id))
 }
 
 /// The occurrence `id` as a standalone event, with its patch applied.
-fn patched(event: &Object, id: &str, patch: &Object) -> Object {
-    let mut occurrence = event.clone();
-    for name in ["recurrenceRules", "excludedRecurrenceRules", "recurrenceOverrides"] {
-        occurrence.remove(name);
-    }
+fn patched(inherited: &Object, id: &str, patch: &Object) -> Object {
+    let mut occurrence = inherited.clone();
     occurrence.insert("start".into(), json!(id));
     for (path, value) in patch {
         let mut parts: Vec<String> =
@@ -273,7 +280,7 @@ impl Writer<'_> {
     }
 
     /// Adds the rules, and the dates that overrides add or exclude.
-    fn recurrence(&mut self, event: &Object, clock: &Clock) {
+    fn recurrence(&mut self, event: &Object, clock: &Clock, imported: &BTreeSet<&str>) {
         for (name, member) in [("RRULE", "recurrenceRules"), ("EXRULE", "excludedRecurrenceRules")]
         {
             for rule in event.get(member).and_then(Value::as_array).into_iter().flatten() {
@@ -291,7 +298,7 @@ impl Writer<'_> {
             };
             if patch.get("excluded") == Some(&Value::Bool(true)) {
                 self.time("EXDATE", at, clock, event);
-            } else if is_component(event, id, patch) {
+            } else if is_component(id, patch, imported) {
                 // No rule produces this occurrence, and a component alone would not add it.
                 if patch.contains_key(ADDED) {
                     self.time("RDATE", at, clock, event);

@@ -3,6 +3,7 @@
 //! Each such occurrence becomes an override. The [`Baseline`] records the overrides that imports wrote, which
 //! distinguishes them from users' edits. iCalendar's `RANGE` parameter extends an override to all later occurrences.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jiff::ToSpan as _;
@@ -11,7 +12,7 @@ use serde_json::{Value, json};
 use super::baseline::Baseline;
 use super::parts::{self, OVERRIDES, Parts};
 use super::{Incoming, Merged, Note};
-use crate::ical::{self, KEPT};
+use crate::ical::{self, KEPT, occurrence_of_lines};
 use crate::object::{Object, RANGE};
 use crate::occurrences::Series;
 use crate::recurrence::local_date_time;
@@ -26,6 +27,7 @@ pub(super) fn apply(stored: &Object, incoming: &Incoming, overwrite: bool) -> Me
     let mut baseline = Baseline::of(stored);
     let series = Series::new(Arc::new(stored.clone())).ok();
     let is_later = overwrite || super::is_later(stored, incoming);
+    let mut applied = BTreeSet::new();
 
     for (id, patch) in update.get(OVERRIDES).and_then(Value::as_object).into_iter().flatten() {
         // The baseline knows an override by this name.
@@ -79,7 +81,11 @@ pub(super) fn apply(stored: &Object, incoming: &Incoming, overwrite: bool) -> Me
         }
         baseline.record_message(&name, found, &new);
         parts::set_entry(&mut event, OVERRIDES, id, Some(new));
-        copy_lines(if is_cancel { None } else { Some(&update) }, id, &mut event);
+        applied.insert(id.as_str());
+    }
+
+    if !applied.is_empty() {
+        copy_lines(if is_cancel { None } else { Some(&update) }, &applied, &mut event);
         baseline.store(&mut event);
     }
     Merged { event: Some(event), notes }
@@ -128,15 +134,16 @@ fn cancel_later_overrides(event: &mut Object, from: &str) {
     }
 }
 
-/// Replaces an occurrence's preserved lines, and adds the zone definitions that it needs.
-fn copy_lines(update: Option<&Object>, id: &str, event: &mut Object) {
+/// Replaces these occurrences' preserved lines, and adds the zone definitions that they need.
+fn copy_lines(update: Option<&Object>, ids: &BTreeSet<&str>, event: &mut Object) {
+    let is_replaced = |key: &str| occurrence_of_lines(key).is_some_and(|id| ids.contains(id));
     if let Some(Value::Object(lines)) = event.get_mut(KEPT) {
-        lines.retain(|key, _| !key.starts_with(id));
+        lines.retain(|key, _| !is_replaced(key));
     }
     for member in [KEPT, "timeZones"] {
         let entries =
             update.and_then(|update| update.get(member)?.as_object()).into_iter().flatten();
-        for (key, value) in entries.filter(|(key, _)| member != KEPT || key.starts_with(id)) {
+        for (key, value) in entries.filter(|(key, _)| member != KEPT || is_replaced(key)) {
             parts::set_entry(event, member, key, Some(value.clone()));
         }
     }

@@ -5,11 +5,11 @@
 //!
 //! Each group of preserved lines in [`KEPT`] is `[original iCalendar lines, lines that Fasti generates]`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use crate::ical::KEPT;
+use crate::ical::{KEPT, occurrence_of_lines};
 use crate::object::{ADDED, Object};
 
 /// The part that holds [`SCHEDULE_MEMBERS`], which depend on each other.
@@ -117,9 +117,9 @@ pub(super) fn set_entry(event: &mut Object, member: &str, key: &str, value: Opti
 pub(super) fn adopt_lines(file: &Object, kept: &[&str], event: &mut Object) {
     let Some(Value::Object(lines)) = file.get(KEPT) else { return };
     let Value::Object(stored) = event.entry(KEPT).or_insert_with(|| json!({})) else { return };
-    let ids: Vec<&str> = kept.iter().filter_map(|name| Parts::occurrence(name)).collect();
+    let ids: BTreeSet<&str> = kept.iter().filter_map(|name| Parts::occurrence(name)).collect();
     let stays = |key: &str, lines: &Value| {
-        is_content(key, lines) || ids.iter().any(|id| key.starts_with(id))
+        is_content(key, lines) || occurrence_of_lines(key).is_some_and(|id| ids.contains(id))
     };
     stored.retain(|key, lines| stays(key, lines));
     for (key, lines) in lines.iter().filter(|(key, lines)| !stays(key, lines)) {

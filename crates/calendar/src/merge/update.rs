@@ -91,8 +91,9 @@ impl<'a> Update<'a> {
         }
 
         let is_override = Parts::occurrence(name).is_some();
-        let is_moved_here =
-            self.kept.contains(&SCHEDULE) && self.stored.get("start") != self.file.get("start");
+        // The schedule is decided first.
+        let is_schedule_kept = self.kept.first() == Some(&SCHEDULE);
+        let is_moved_here = is_schedule_kept && self.stored.get("start") != self.file.get("start");
         let last_message = self.baseline.message(name).filter(|message| message.wrote(our));
         let take = match last_message {
             _ if self.file_wins_all => true,
@@ -144,9 +145,8 @@ impl<'a> Update<'a> {
 
         // An edit of an occurrence that the new schedule lacks would add a second occurrence.
         let orphans = if self.taken.contains(SCHEDULE) { lost(&merged) } else { Vec::new() };
-        let is_orphan = |name: &str| {
-            Parts::occurrence(name).is_some_and(|id| orphans.iter().any(|lost| lost == id))
-        };
+        let orphans: BTreeSet<String> = orphans.into_iter().collect();
+        let is_orphan = |name: &str| Parts::occurrence(name).is_some_and(|id| orphans.contains(id));
         for name in self.kept.extract_if(.., |name| is_orphan(name)) {
             parts::copy(name, self.file, &mut merged);
             self.replaced.push(name);

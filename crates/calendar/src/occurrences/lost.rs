@@ -5,6 +5,7 @@
 //! marks the overrides of deliberately added occurrences. An unmarked override that has changes and matches no rule is
 //! *lost*, and a user must resolve it.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use jiff::civil::DateTime;
@@ -12,7 +13,7 @@ use jiff::{SignedDuration, ToSpan as _};
 use serde_json::Value;
 
 use super::Series;
-use crate::object::{ADDED, Object};
+use crate::object::{ADDED, KEPT, Object, without};
 use crate::recurrence::local_date_time;
 
 /// The widening distances, in hours, within which a replacement for a lost occurrence is sought.
@@ -39,10 +40,10 @@ pub fn added(before: &Object, after: &Object) -> Vec<String> {
     let mut added = without_rule(after, unmarked_changes(after));
     if !added.is_empty() {
         // An override that matched a rule before the edit is lost, not added.
-        let already_lost = lost(before);
-        let had_rule: Vec<&String> =
-            unmarked_changes(before).filter(|id| !already_lost.contains(id)).collect();
-        added.retain(|id| !had_rule.contains(&id));
+        let already_lost: BTreeSet<String> = lost(before).into_iter().collect();
+        let had_rule: BTreeSet<&String> =
+            unmarked_changes(before).filter(|id| !already_lost.contains(*id)).collect();
+        added.retain(|id| !had_rule.contains(id));
     }
     added
 }
@@ -93,8 +94,6 @@ fn without_rule<'a>(event: &Object, ids: impl Iterator<Item = &'a String>) -> Ve
 
 /// The series that an event's rules produce, without overrides and exclusions.
 fn rules(event: &Object) -> Option<Series> {
-    let mut event = event.clone();
-    event.remove("recurrenceOverrides");
-    event.remove("excludedRecurrenceRules");
+    let event = without(event, &["recurrenceOverrides", "excludedRecurrenceRules", KEPT]);
     Series::new(Arc::new(event)).ok()
 }

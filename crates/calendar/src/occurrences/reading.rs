@@ -14,7 +14,7 @@ use crate::patch::check_override;
 use crate::recurrence::{CompiledRule, Expansion, Purpose, Rule, local_date_time};
 use crate::zone::Zone;
 
-use super::{Anchor, Override, Placement, Problem, STEPS_MAX, is_task, template};
+use super::{Anchor, Override, Placement, Problem, STEPS_MAX, is_task};
 
 /// The most rules that apply to an event, and also the most exclusion rules. Real events have one or two.
 const RULES_MAX: usize = 32;
@@ -223,7 +223,6 @@ pub(super) fn overrides(
 ) -> BTreeMap<DateTime, Override> {
     let mut overrides = BTreeMap::new();
     let Some(Value::Object(items)) = event.get("recurrenceOverrides") else { return overrides };
-    let template = template(event);
     for (key, patch) in items {
         let (Some(id), Value::Object(patch)) = (local_date_time(key), patch) else {
             problems.push(Problem::Override { key: key.clone() });
@@ -234,7 +233,7 @@ pub(super) fn overrides(
             continue;
         }
         let nothing = Object::new();
-        let patch = match check_override(&template, patch) {
+        let patch = match check_override(event, patch) {
             Ok(()) => patch,
             Err(source) => {
                 problems.push(Problem::Patch { key: key.clone(), source });

@@ -34,7 +34,9 @@ pub fn use_defaults(event: &mut Object, defaults: &Object) -> bool {
         is_changed |= own != default;
     }
 
-    occurrences.retain(|id| overrides::all(defaults).all(|(other, _)| other != id));
+    for (id, _) in overrides::all(defaults) {
+        occurrences.remove(id);
+    }
     remove_empty_overrides(event, &occurrences);
     is_changed
 }

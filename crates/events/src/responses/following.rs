@@ -150,7 +150,8 @@ impl SeriesEdit<'_> {
         match self.before.get(path) {
             Some(old) => old == leaf,
             None => {
-                leaf.to_json().is_null() && !self.before.keys().any(|old| old.starts_with(path))
+                let next = self.before.range(path.to_owned()..).next();
+                leaf.to_json().is_null() && !next.is_some_and(|(old, _)| old.starts_with(path))
             }
         }
     }

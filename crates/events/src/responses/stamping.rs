@@ -7,6 +7,8 @@
 //! [`stamps`] adds the stamps to an edit, and [`settle`] applies and hides them for readers. A [`Slot`] is one participant's
 //! response to the series or to one occurrence. An occurrence without a response of its own inherits that of the series.
 
+use std::collections::BTreeSet;
+
 use fasti_base::error::Object;
 
 use super::{Slot, dangling, escape, leaf};
@@ -129,7 +131,7 @@ fn is_inherited(occurrence: &Slot, fields: &Flat) -> bool {
 /// these words, separated by spaces.
 struct Stamp<'a> {
     status: &'a str,
-    moved: Vec<&'a str>,
+    moved: BTreeSet<&'a str>,
 }
 
 impl<'a> Stamp<'a> {
@@ -150,7 +152,7 @@ impl<'a> Stamp<'a> {
             return Vec::new();
         }
         let unseen =
-            moved.iter().filter(|occurrence| !self.moved.contains(&occurrence.digest.as_str()));
+            moved.iter().filter(|occurrence| !self.moved.contains(occurrence.digest.as_str()));
         unseen.map(|occurrence| Slot::new(Some(occurrence.id), &slot.participant)).collect()
     }
 }
