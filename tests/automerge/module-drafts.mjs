@@ -61,7 +61,7 @@ async function ownWrites(ohio) {
   for (const submitted of await Promise.all([first, twice.submit()])) deepStrictEqual(summary(submitted), ['terms/budget: applied', 'terms/owner: applied']);
 
   const tooLarge = calendar.draft();
-  for (const name of ['a', 'b', 'c']) tooLarge.change(({ policies }) => (policies.A.terms[name] = name.repeat(99_000)));
+  for (const name of ['a', 'b', 'c']) tooLarge.change(({ policies }) => (policies.A.terms[name] = name.repeat(1_500_000)));
   await rejects(tooLarge.submit(), { code: 'invalid' });
   deepStrictEqual([tooLarge.state, tooLarge.unsent.length], ['open', 3]);
 }
@@ -303,10 +303,8 @@ async function keptConflicts(ohio) {
 }
 
 async function wholeStrings(ohio) {
-  // A change stores strings whole once it would exceed 500,000 operations.
   const description = `Pay 🙂 100 dollars.\n\n${rules(700)}`;
-  const annex = 'Annex text '.repeat(45_000);
-  await ohio.create('2016/679', { annex, description, notes: [description] });
+  await ohio.create('2016/679', { description, notes: [description] });
   const calendar = await connect(await editorUrls('2016/679', ohio));
   const stored = calendar.doc.policies['2016/679'].terms;
   ok(Automerge.isImmutableString(stored.description) && Automerge.isImmutableString(stored.notes[0]));
@@ -322,13 +320,60 @@ async function wholeStrings(ohio) {
   });
   deepStrictEqual(draft.unsent, []);
 
-  // Converting the string at each key would exceed a draft's 262,144 operations.
-  const heading = 'Travel and meals of all staff\n\n';
+  // Writing the string whole at each key would exceed a draft's 4 MiB, which matters once an office has written a part of the draft.
+  draft.change(({ policies }) => Object.assign(policies['2016/679'].terms, { owner: 'Ann', 'fasti:review': 'proposal' }));
+  await draft.submit();
+  const heading = 'Travel and meals of all staff. '.repeat(8);
   type(binding, 0, heading);
   draft.change(({ policies }) => (policies['2016/679'].terms.description = heading + description.replace('🙂', '🙃')));
   strictEqual(binding.handle.doc().text, heading + description.replace('🙂', '🙃'));
-  deepStrictEqual(summary(await draft.submit()), ['terms/description: applied']);
+  deepStrictEqual(summary(await draft.submit()), ['terms/description: pending']);
+  ohio.approve('2016/679');
   strictEqual((await ohio.terms('2016/679')).description, heading + description.replace('🙂', '🙃'));
+
+  // As texts, the strings of these new policies would exceed a draft's 262,144 operations.
+  const ids = Array.from({ length: 16 }, (_, number) => `NEW-${number}`);
+  const adding = calendar.draft();
+  adding.change(({ policies }) => {
+    for (const id of ids) policies[id] = { terms: { title: id, start_date: '2090-01-01', description, notes: [description] } };
+  });
+  await adding.submit();
+  for (const id of ids) deepStrictEqual([calendar.policies[id].terms.description, calendar.policies[id].terms.notes], [description, [description]]);
+}
+
+async function concurrentTexts(ohio, texas) {
+  await ohio.create('WHOLE', { description: TEXT });
+  for (let edit = 32; edit >= 0; edit -= 1) await ohio.create('TEXT', { description: TEXT.replace('100', 100 + edit) });
+  const [ann, bob] = await Promise.all((await editorUrls('TEXT', ohio, texas)).map((url) => connect(url)));
+  const bothShow = (id, text) => Promise.all([ann, bob].map((calendar) => becomes(() => calendar.policies[id]?.terms.description, text)));
+  const replace = (calendar, id, old, text) => draftOf(calendar, id, ({ terms }) => (terms.description = terms.description.replace(old, text)));
+  const ids = ['WHOLE', 'TEXT'];
+  for (const id of ids) await bothShow(id, TEXT);
+  deepStrictEqual(ids.map((id) => Automerge.isImmutableString(ann.doc.policies[id].terms.description)), [true, false]);
+
+  await control('partition');
+  for (const id of ids) await Promise.all([replace(ann, id, '100', '150').submit(), replace(bob, id, 'Ann', 'Bob').submit()]);
+  await control('heal');
+  const merged = TEXT.replace('100', '150').replace('Ann', 'Bob');
+  for (const id of ids) {
+    await bothShow(id, merged);
+    deepStrictEqual([(await texas.terms(id)).description, ann.conflicts(id), bob.conflicts(id)], [merged, [], []]);
+  }
+
+  // Two edits of one sentence clash. A key that its user takes back settles nothing.
+  for (const id of ids) {
+    const drafts = [replace(ann, id, '150', '200'), replace(ann, id, '150', '300')];
+    for (const draft of drafts) await draft.submit();
+    const conflicts = [{ path: ['terms', 'description'], shown: merged.replace('150', '300'), others: [merged.replace('150', '200')] }];
+    await becomes(() => ann.conflicts(id), conflicts);
+
+    const typo = replace(ann, id, 'Bob', 'Bobx');
+    typo.change(({ policies }) => Object.assign(policies[id].terms, { description: conflicts[0].shown, owner: 'Ann' }));
+    deepStrictEqual([summary(await typo.submit()), ann.conflicts(id)], [['terms/owner: applied'], conflicts]);
+
+    await replace(ann, id, '', '').submit();
+    deepStrictEqual(ann.conflicts(id), []);
+  }
 }
 
 async function reverts(ohio, texas) {
@@ -501,4 +546,4 @@ async function largeIntegers(ohio) {
   match(stored, /"codes":\[-9223372036854775808,18446744073709551615,9007199254740991,9007199254740993\]/);
 }
 
-await main({ olderEdit, demotion, editInPartition, lists, largeIntegers, ownWrites, confirmation, reverts, pendingDraft, decisions, checksInPartition, sharedStorage, resultNeverArrives, retries, damagedStorage, replacement, keptConflicts, wholeStrings });
+await main({ olderEdit, demotion, editInPartition, lists, largeIntegers, ownWrites, confirmation, reverts, pendingDraft, decisions, checksInPartition, sharedStorage, resultNeverArrives, retries, damagedStorage, replacement, keptConflicts, wholeStrings, concurrentTexts });

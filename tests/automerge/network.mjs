@@ -38,6 +38,10 @@ class Client {
     return this.handle.doc().policies.A;
   }
 
+  get text() {
+    return String(this.policy.terms.description);
+  }
+
   hasHeadsOf(office) {
     return eventually(async () => deepStrictEqual(headsOf(this.handle.doc()), await office.networkHeads(Automerge)));
   }
@@ -64,7 +68,7 @@ class Draft {
   }
 
   write(text, message) {
-    this.handle.change((doc) => Automerge.updateText(doc, ['policies', 'A', 'terms', 'description'], text), { message });
+    this.handle.change((doc) => (doc.policies.A.terms.description = new Automerge.ImmutableString(text)), { message });
     return this;
   }
 
@@ -98,26 +102,26 @@ async function moving(ohio, texas) {
   const draft = client.draft().write(wording(120), 'Act 12');
   const { outcomes } = await draft.submit(atOhio);
   deepStrictEqual(outcomes.map(({ field, outcome }) => [field, outcome]), [['terms/description', 'applied']]);
-  await becomes(() => client.policy.terms.description, wording(120));
+  await becomes(() => client.text, wording(120));
 
   // A colleague reverts the edit at the other office, which then recognizes a retry, and names the field that differs.
   first.disconnect();
   await becomes(async () => (await texas.terms('A')).description, wording(120));
   await texas.update('A', { description: wording(100) });
   await client.connect(atTexas);
-  await becomes(() => client.policy.terms.description, wording(100));
+  await becomes(() => client.text, wording(100));
   const [repeated, ...differing] = (await draft.submit(atTexas)).outcomes;
   deepStrictEqual(repeated, { policy: 'A', outcome: 'already_written', entry: outcomes[0].entry });
   deepStrictEqual(differing.map(({ field, outcome }) => [field, outcome]), [['terms/description', 'not_applied']]);
   await draft.write(wording(120).replace('Ann', 'Bob'), 'Act 13').submit(atTexas);
-  await becomes(() => client.policy.terms.description, wording(100).replace('Ann', 'Bob'));
+  await becomes(() => client.text, wording(100).replace('Ann', 'Bob'));
   for (const office of [ohio, texas]) await client.hasHeadsOf(office);
 
   const history = Automerge.getHistory(client.handle.doc()).filter(({ snapshot }) => snapshot.policies.A);
   const byAnn = history.filter(({ change }) => JSON.parse(change.message).person === 'ann');
   const described = byAnn.map(({ change, snapshot }) => {
     const { office, reason } = JSON.parse(change.message);
-    return [office, reason, snapshot.policies.A.terms.description.split('\n')[0]];
+    return [office, reason, String(snapshot.policies.A.terms.description).split('\n')[0]];
   });
   deepStrictEqual(described, [
     ['Ohio', 'Act 12', 'Pay 120 dollars. Ask Ann.'],
@@ -138,7 +142,7 @@ async function partition(ohio, texas) {
   for (const url of [atOhio, atTexas]) strictEqual((await draft.submit(url)).outcomes[0].outcome, 'applied');
   await control('heal');
   for (const office of [ohio, texas, ohio]) await client.hasHeadsOf(office);
-  strictEqual(client.policy.terms.description, wording(200));
+  strictEqual(client.text, wording(200));
   strictEqual(Automerge.getConflicts(client.policy.terms, 'description'), undefined);
   deepStrictEqual((await ohio.get('/v1/conflicts')).conflicts, []);
 
@@ -158,8 +162,8 @@ async function partition(ohio, texas) {
   await eventually(() => strictEqual(Automerge.getConflicts(client.policy, 'version'), undefined));
   for (const office of [ohio, texas]) await client.hasHeadsOf(office);
   const values = Object.values(Automerge.getConflicts(client.policy.terms, 'description'));
-  deepStrictEqual(values.toSorted(), [wording(1200), wording(250)]);
-  strictEqual(client.policy.terms.description, (await ohio.terms('A')).description);
+  deepStrictEqual(values.map(String).toSorted(), [wording(1200), wording(250)]);
+  strictEqual(client.text, (await ohio.terms('A')).description);
   deepStrictEqual((await early.submit(atTexas)).outcomes.map(({ field }) => field), ['terms/budget']);
   await client.becomesQuiet();
 
@@ -215,13 +219,13 @@ async function crash(ohio) {
 
 /** Runs the code of the reference, which needs no other package. */
 async function reference(ohio) {
-  await ohio.create('2016/679', { description: 'Pay 100 dollars.' });
+  await ohio.create('2016/679', { description: wording(100) });
   await ohio.create('GONE', {});
   const urls = ohio.cli('feed', 'automerge', '--edit');
   const { printed } = await runCodeOf('docs/reference/network-document.md', urls);
 
   const terms = await ohio.terms('2016/679');
-  deepStrictEqual([terms.budget, terms.description], [300000, 'Pay 150 dollars.']);
+  deepStrictEqual([terms.budget, terms.description], [300000, wording(150)]);
   await ohio.eraseFromNetwork('GONE');
   await becomes(() => printed.at(-1), ['Switch to', await ohio.networkDocument(), 'and delete', urls.document]);
 }

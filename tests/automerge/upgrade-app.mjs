@@ -29,8 +29,8 @@ async function draftTitle(page, title) {
   await page.getByLabel('Title').fill(title);
 }
 
-async function submit(page) {
-  await page.getByRole('button', { name: 'Submit', exact: true }).click();
+async function submit(page, name = 'Submit') {
+  await page.getByRole('button', { name, exact: true }).click();
   await shows(page, '#outcomes .mark', 'Applied');
 }
 
@@ -39,13 +39,17 @@ function isConnected(page) {
   return becomes(states, ['Connected']);
 }
 
-/** The user writes a draft while her office is down for its upgrade, and submits it to the new release. */
+/**
+ * The user writes a draft while her office is down for its upgrade. The new release's document has another format and ID, so the app
+ * offers her values, and she submits them.
+ */
 async function editAcrossUpgrade(page, office, title) {
   await control(`kill ${office.name}`);
   await draftTitle(page, title);
   await control(`upgrade ${office.name}`);
   await isConnected(page);
-  await submit(page);
+  await shows(page, '#replaced .text', title);
+  await submit(page, 'Submit these changes');
 }
 
 async function rollingUpgrade(ohio, texas) {

@@ -10,6 +10,7 @@ import type { OpenRecord, Path, ReplacedRecord, Submission } from './draft-recor
 import { editable } from './editing.js';
 import { FastiError } from './error.js';
 import { entriesOf, headsWithEntries, originOf } from './history.js';
+import { LongStrings } from './long-strings.js';
 import type { Edit, EditableDocument, Policies } from './model.js';
 import { apply, baseInCopy, baseWithout, hasPlace, hasValue, type TimedEdit } from './moving.js';
 import { Observable } from './observable.js';
@@ -21,6 +22,9 @@ import { bindText, type TextBinding } from './text-binding.js';
 
 /** No office announces a rejection, so a draft with pending values asks this often. */
 const CHECK_INTERVAL_MS = 15_000;
+/** An office's limits on a draft's bytes, and on the operations of one change. */
+const BYTES_MAX = 4 << 20;
+const OPERATIONS_MAX = 131_072;
 /** The directive that makes each submit of a policy a proposal. */
 const REVIEW = ['terms', 'fasti:review'];
 
@@ -63,6 +67,7 @@ export class Draft extends Observable {
   /** Aborted when the draft gets another base. */
   #moving = new AbortController();
   #doc: Doc;
+  #strings = new LongStrings();
   #policies: Policies;
   #sending?: Promise<Submitted>;
   #delay?: string;
@@ -159,6 +164,7 @@ export class Draft extends Observable {
       return this.#latestResult();
     }
 
+    this.#shrink();
     this.#addSubmission(reason ?? submission?.reason, confirm);
     const sending = this.#sending ?? this.#startSending();
     this.#leaveLostBase();
@@ -243,7 +249,7 @@ export class Draft extends Observable {
     const paths: Path[] = [];
     const patchCallback = (patches: Automerge.Patch[]): void => void paths.push(...patches.flatMap(editedPath));
 
-    const doc = Automerge.change(this.#doc, { patchCallback, time }, (proxy) => edit(editable(proxy)));
+    const doc = Automerge.change(this.#doc, { patchCallback, time }, (proxy) => edit(editable(proxy, this.#strings)));
     if (doc === this.#doc) return false;
 
     const edited = withPaths(this.#record.edited, paths);
@@ -251,6 +257,16 @@ export class Draft extends Observable {
     if (edited !== this.#record.edited || touches !== this.#record.touches) this.#updateRecord({ edited, touches });
     this.#commit(doc);
     return true;
+  }
+
+  /** Keeps only each field's last value, if the changes are too large to submit. An office that has written some of them needs them all. */
+  #shrink(): void {
+    const { base, submission, wasAnswered } = this.#record;
+    if (submission || wasAnswered) return;
+
+    const bytes = this.#changes.reduce((sum, change) => sum + change.length, 0);
+    const operations = Automerge.getChangesMetaSince(this.#doc, base).reduce((sum, { startOp, maxOp }) => sum + maxOp + 1 - startOp, 0);
+    if (bytes > BYTES_MAX || operations > OPERATIONS_MAX) this.#moveTo(this.#host.replica.copy!, base);
   }
 
   /** Marks all changes so far as submitted. The last change's message is the reason. */
@@ -336,6 +352,7 @@ export class Draft extends Observable {
     this.#record = { ...newRecord(copy, base), created, dropped };
     this.#changes = [];
     this.#doc = copy.clone(base);
+    this.#strings = new LongStrings();
     this.#policies = policiesOf(this.#doc);
 
     this.#replay(submitted);

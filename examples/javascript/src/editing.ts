@@ -1,25 +1,24 @@
 // The object that `Draft.change` passes to its callback.
 //
 // It wraps Automerge's own proxy, so that an app needs only reads and assignments: every string reads as a string, and assigning
-// one records just the part that differs.
+// one to a text records just the part that differs.
 
-import { getConflicts, ImmutableString, isImmutableString, splice } from '@automerge/automerge';
+import { getConflicts, isImmutableString, splice } from '@automerge/automerge';
+import { type LongStrings, TEXT_LENGTH_MAX, withWholeStrings } from './long-strings.js';
 import { isMap, plain, writable } from './reading.js';
 
 type Container = Record<string | symbol, unknown>;
 
-/** Each character of a text is an operation, and an office accepts 131,072 in one change. A longer string is stored whole. */
-const TEXT_LENGTH_MAX = 100_000;
 /** Automerge must implement these. A list's other methods run on the wrapper, so that they see plain strings too. */
 const LIST_WRITERS = new Set(['push', 'pop', 'shift', 'unshift', 'splice', 'fill', 'insertAt', 'deleteAt']);
 
-export function editable<T extends object>(proxy: T): T {
-  return (Array.isArray(proxy) ? editableList(proxy) : editableMap(proxy as Container)) as T;
+export function editable<T extends object>(proxy: T, strings: LongStrings): T {
+  return (Array.isArray(proxy) ? editableList(proxy, strings) : editableMap(proxy as Container, strings)) as T;
 }
 
-function editableMap(map: Container): Container {
+function editableMap(map: Container, strings: LongStrings): Container {
   // Automerge's functions find their state under symbols.
-  const read = (key: string | symbol): unknown => (typeof key === 'symbol' ? map[key] : readable(map[key]));
+  const read = (key: string | symbol): unknown => (typeof key === 'symbol' ? map[key] : readable(map[key], strings));
   return new Proxy(map, {
     get: (_, key) => read(key),
     getOwnPropertyDescriptor(_, key) {
@@ -28,28 +27,28 @@ function editableMap(map: Container): Container {
     },
     set(_, key, value) {
       if (typeof key === 'symbol') return Reflect.set(map, key, value);
-      assign(map, key, writable(value));
+      assign(map, key, writable(value), strings);
       return true;
     },
   });
 }
 
 /** Automerge's list cannot be the target, because it throws when JavaScript asks whether it has a property such as `push`. */
-function editableList(list: unknown[]): unknown[] {
+function editableList(list: unknown[], strings: LongStrings): unknown[] {
   function read(key: string | symbol): unknown {
     const value: unknown = Reflect.get(list, key);
     if (typeof value === 'function' && LIST_WRITERS.has(key as string)) {
-      return (...items: unknown[]) => readable(value.apply(list, items.map(writable)));
+      return (...items: unknown[]) => readable(value.apply(list, items.map(storableItem)), strings);
     }
     if (key !== 'length' && key in Array.prototype) return Reflect.get(Array.prototype, key);
-    return typeof key === 'symbol' ? value : readable(value);
+    return typeof key === 'symbol' ? value : readable(value, strings);
   }
 
   return new Proxy<unknown[]>([], {
     get: (_, key) => read(key),
     has: (_, key) => Reflect.has(list, key),
     deleteProperty: (_, key) => Reflect.deleteProperty(list, key),
-    set: (_, key, value) => Reflect.set(list, key, writable(value)),
+    set: (_, key, value) => Reflect.set(list, key, storableItem(value)),
     ownKeys: () => [...Array.from(list, (_, index) => String(index)), 'length'],
     getOwnPropertyDescriptor(_, key) {
       if (key === 'length') return { value: list.length, writable: true };
@@ -58,45 +57,46 @@ function editableList(list: unknown[]): unknown[] {
   });
 }
 
-function readable(value: unknown): unknown {
-  return Array.isArray(value) || isMap(value) ? editable(value) : plain(value);
+function readable(value: unknown, strings: LongStrings): unknown {
+  return Array.isArray(value) || isMap(value) ? editable(value, strings) : plain(value);
 }
 
-function assign(map: Container, key: string, value: unknown): void {
+function storableItem(value: unknown): unknown {
+  return withWholeStrings(writable(value));
+}
+
+function assign(map: Container, key: string, value: unknown, strings: LongStrings): void {
   const old = map[key];
   const isSameScalar = value !== undefined && !Array.isArray(old) && (isImmutableString(old) ? old.toString() : old) === value;
 
   if (isSameScalar) {
-    if (getConflicts(map, key)) keep(map, key, old);
+    if (getConflicts(map, key)) keep(map, key, value);
   } else if (typeof value !== 'string') {
-    map[key] = value;
-  } else if (typeof old === 'string') {
-    editText(map, key, old, value);
+    map[key] = withWholeStrings(value);
   } else {
-    // A string that was stored whole becomes a text here, so later edits are splices.
-    map[key] = storable(value);
+    const isSpliced = typeof old === 'string' && spliceText(map, key, old, value);
+    if (!isSpliced) map[key] = strings.storable(map, key, value);
   }
 }
 
 /** Settles a conflict in favor of the shown value. Deleting first makes Automerge report the field as changed. */
 function keep(map: Container, key: string, shown: unknown): void {
   delete map[key];
-  map[key] = typeof shown === 'string' ? storable(shown) : shown;
+  map[key] = withWholeStrings(shown);
 }
 
-/** One splice is enough, because the office compares the whole texts. `updateText` takes seconds for a rewrite of 20 kB. */
-function editText(map: Container, key: string, old: string, text: string): void {
+/**
+ * Returns `false` if the text must be replaced instead. One splice is enough, because the office compares the whole texts. `updateText`
+ * takes seconds for a rewrite of 20 kB.
+ */
+function spliceText(map: Container, key: string, old: string, text: string): boolean {
   const { start, deleted, inserted } = difference(old, text);
   const operations = deleted + inserted.length;
 
   // Automerge splits a path at slashes. The path starts at the map, so only the field's own name matters.
   const canSplice = !key.includes('/') && operations <= Math.min(text.length, TEXT_LENGTH_MAX);
   if (canSplice) splice(map, [key], start, deleted, inserted);
-  else map[key] = storable(text);
-}
-
-function storable(text: string): string | ImmutableString {
-  return text.length > TEXT_LENGTH_MAX ? new ImmutableString(text) : text;
+  return canSplice;
 }
 
 export interface Splice {

@@ -10,6 +10,7 @@
 // | replica.ts | Syncs the copy with the offices, through connection.ts |
 // | succession.ts | Decides which of the offices' documents is the current one |
 // | draft.ts | A draft's life cycle, with editing.ts for its changes and delivery.ts for its submits |
+// | long-strings.ts | Decides whether a draft stores a long string whole or as a text |
 // | outcomes.ts | Follows a draft's pending values until they are approved or rejected |
 // | moving.ts | Finds a new base for a draft whose base no office has |
 // | replaced-draft.ts | The values that need their user's confirmation, some of which lost-values.ts finds |

@@ -54,7 +54,7 @@ export function isMap(value: unknown): value is Record<string, unknown> {
   return isObject && !Array.isArray(value) && !isImmutableString(value);
 }
 
-function mapScalars<T>(value: T, convert: (scalar: unknown) => unknown): T {
+export function mapScalars<T>(value: T, convert: (scalar: unknown) => unknown): T {
   if (Array.isArray(value)) return Object.freeze(Array.from(value, (item) => mapScalars(item, convert))) as T;
   if (!isMap(value)) return convert(value) as T;
 
