@@ -30,6 +30,7 @@ mod mapping;
 mod options;
 mod output;
 mod policy_rows;
+mod private_rows;
 mod reading;
 mod recognition;
 mod report;

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_model::command::PrivateRow;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -66,6 +67,9 @@ pub struct Mapping {
     /// Hashes of some of the source's rows. The node sets it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub sample: Vec<String>,
+    /// The source's private events that have no UID. The node sets it.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub private_rows: Vec<PrivateRow>,
     /// The meanings of the columns that the last import read, by the fingerprint of each sheet. Imports set it.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub last_read: BTreeMap<String, BTreeMap<String, String>>,
@@ -89,6 +93,9 @@ pub struct OtherSource {
     pub(crate) mapping: String,
     /// Hashes of some of its rows.
     pub(crate) sample: Vec<String>,
+    /// Its private events that have no UID.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub private_rows: Vec<PrivateRow>,
 }
 
 impl OtherSource {
@@ -104,13 +111,13 @@ impl OtherSource {
         let json = serde_json::json!(mapping).to_string();
         let Mapping { mut columns, sheets, last_read, .. } = mapping;
         columns.retain(|_, meaning| meaning == SKIP);
-        Self { columns, sheets, last_read, mapping: json, sample }
+        Self { columns, sheets, last_read, mapping: json, sample, private_rows: Vec::new() }
     }
 
     /// The source's mapping, with its sample.
     pub fn to_mapping(&self) -> Mapping {
         let stored = serde_json::from_str(&self.mapping).unwrap_or_default();
-        Mapping { sample: self.sample.clone(), ..stored }
+        Mapping { sample: self.sample.clone(), private_rows: self.private_rows.clone(), ..stored }
     }
 
     /// Reads a stored [`Mapping`]. `None` if it skips nothing.

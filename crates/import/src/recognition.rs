@@ -20,6 +20,7 @@ use crate::error::Error;
 use crate::item::{Item, Subject};
 use crate::mapping::{Mapping, OtherSource, name_key};
 use crate::options::Options;
+use crate::private_rows::DepartedRows;
 use crate::report::{Continued, Message};
 use crate::summary::Summary;
 use crate::survey::{Namesakes, Overlap, Survey};
@@ -36,6 +37,7 @@ pub(crate) struct Recognition {
     /// See [`Item::list`].
     list: Option<u32>,
     namesakes: Namesakes,
+    departed: DepartedRows,
     continues: Option<Continued>,
     /// Higher than that of every other source. See [`Mapping::sequence`].
     sequence: u64,
@@ -55,6 +57,7 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
     let others = std::mem::take(&mut options.remembered.other_sources);
     let others = Vec::from_iter(others.iter().map(OtherSource::to_mapping));
     let sample = std::mem::take(&mut options.remembered.sample);
+    let mut private_rows = std::mem::take(&mut options.remembered.private_rows);
     let sequence =
         others.iter().filter_map(|other| other.sequence).max().unwrap_or(0).saturating_add(1);
 
@@ -65,6 +68,7 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
         options,
         list: None,
         namesakes: Namesakes::default(),
+        departed: DepartedRows::default(),
         continues,
         sequence,
         warnings: Vec::new(),
@@ -85,6 +89,14 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
         survey = Survey::take(bytes, &found.options, found.options.remembered.clone());
     }
     found.namesakes = survey.namesakes();
+
+    // The list's other editions count too, because a source does not take over the rows that its files lack.
+    for other in others {
+        if survey.compare(&other.sample).is_same_list() {
+            private_rows.extend(other.private_rows);
+        }
+    }
+    found.departed = DepartedRows::new(&private_rows, &survey);
     Ok(found)
 }
 
@@ -93,6 +105,7 @@ impl Recognition {
     pub(crate) fn mark(&self, item: &mut Item) {
         item.list = self.list;
         item.namesakes = self.namesakes.of(item, self.options.subject);
+        item.may_revise = self.departed.resembling(item);
         item.first_source = match self.list {
             None => self.options.remembered.lender.clone(),
             Some(_) => None,
@@ -242,8 +255,12 @@ impl Recognition {
         self.continues = Some(Continued { source: mapping.name.clone(), by_content: true });
         // The lender may have borrowed from an earlier source itself.
         let first = mapping.lender.take().filter(|name| !name.is_empty()).or(mapping.name.clone());
-        self.options.remembered =
-            Mapping { lender: Some(first.unwrap_or_default()), sample: Vec::new(), ..mapping };
+        self.options.remembered = Mapping {
+            lender: Some(first.unwrap_or_default()),
+            sample: Vec::new(),
+            private_rows: Vec::new(),
+            ..mapping
+        };
     }
 
     /// Stops if a similar source has a choice that this import lacks, and that is private or comes with shared rows. Any other

@@ -5,7 +5,7 @@
 //! The comparison shows whether a file under a new name is an edition of a known list. The survey also finds namesakes: rows with
 //! different keys and the same title and start, which the node must not mistake for each other when it looks for a changed ID.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::ical::fingerprint;
 
@@ -16,7 +16,7 @@ use crate::mapping::Mapping;
 use crate::options::Options;
 use crate::output::Keys;
 use crate::summary::Summary;
-use crate::twins::Twins;
+use crate::twins::{Twins, content_key};
 
 /// Rows that share a title and start with more others are not compared with earlier imports.
 const NAMESAKES_MAX: usize = 128;
@@ -24,6 +24,8 @@ const NAMESAKES_MAX: usize = 128;
 pub(crate) struct Survey {
     /// By the hash of each row's key.
     rows: BTreeMap<u32, RowHashes>,
+    /// The [`content_key`] of each event without a UID.
+    contents: BTreeSet<String>,
     pub(crate) summary: Summary,
     /// False if the import would fail as a whole with these choices.
     pub(crate) is_readable: bool,
@@ -65,7 +67,9 @@ impl Survey {
     pub(crate) fn take(bytes: &[u8], options: &Options, remembered: Mapping) -> Self {
         let options = Options { remembered, ..options.clone() };
         let mut rows = BTreeMap::new();
+        let mut contents = BTreeSet::new();
         let mut take = |item: Item| {
+            contents.extend(item.traits().as_deref().and_then(content_key));
             rows.extend(hashes(&item, options.subject));
             true
         };
@@ -76,7 +80,7 @@ impl Survey {
         if let Err(Error::Columns { sheets, .. }) = result {
             summary.sheets = sheets;
         }
-        Self { rows, summary, is_readable }
+        Self { rows, contents, summary, is_readable }
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -86,6 +90,11 @@ impl Survey {
     /// Whether the file has the row with this fingerprint of a key.
     pub(crate) fn has(&self, key: &str) -> bool {
         hash(key).is_some_and(|key| self.rows.contains_key(&key))
+    }
+
+    /// Whether the file has an event with the title, start, location and description of an earlier row's traits.
+    pub(crate) fn has_content(&self, traits: &str) -> bool {
+        content_key(traits).is_some_and(|key| self.contents.contains(&key))
     }
 
     pub(crate) fn namesakes(&self) -> Namesakes {

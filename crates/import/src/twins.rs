@@ -62,6 +62,12 @@ impl Twins {
     }
 }
 
+/// Identifies an event's title, start, location and description, whatever its position in the file.
+pub(crate) fn content_key(traits: &str) -> Option<String> {
+    let Traits { identity, hashes: [location, description, _], .. } = Traits::parse(traits)?;
+    Some(format!("{identity} {location} {description}"))
+}
+
 /// Removes the events that resemble an `old` one from `new`, and returns the old key for each new one.
 ///
 /// Closer matches go first: all three hashes, then the first two, then only the location.

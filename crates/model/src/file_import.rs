@@ -76,6 +76,8 @@ pub struct ItemContext {
     pub first_source: Option<String>,
     /// The beginnings of the key fingerprints of the file's other items with this title and start. `None` if they are unknown.
     pub namesakes: Option<Vec<String>>,
+    /// The UIDs of the private events of which the row may be a revision.
+    pub may_revise: Vec<String>,
 }
 
 /// The status of a policy's row.
@@ -98,6 +100,21 @@ pub struct ImportSample {
     pub mapping: Option<String>,
     /// The rows with the lowest keys: 8 hex digits each of the hashes of the key, the title and the start, or `-` if unknown.
     pub rows: Vec<String>,
+    /// All of its rows that have no UID and are private events now.
+    pub private_rows: Vec<PrivateRow>,
+}
+
+/// A source's row without a UID, whose event is private.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(inline)]
+pub struct PrivateRow {
+    /// The event's UID.
+    pub uid: String,
+    /// Hashes of the row's key, title and start.
+    pub hashes: String,
+    /// Its generated key, and hashes of its location, description and other details.
+    pub traits: String,
 }
 
 /// A list that is imported repeatedly. A list of events belongs to one user, and a list of policies to the office.

@@ -217,7 +217,7 @@ pub(crate) async fn finish(
     // Mirrors `mapping_item`, which replaces the name and drops the samples.
     let is_stored = |name: &str, value: &Value| match name {
         "name" => value.as_str() == query.source.as_deref(),
-        _ => !["sample", "other_sources"].contains(&name),
+        _ => !["sample", "private_rows", "other_sources"].contains(&name),
     };
     if let Some(mapping) = &body.mapping {
         result.report.warnings.extend(ignored(mapping, is_stored));
@@ -303,6 +303,7 @@ fn mapping_item(mapping: Mapping, query: &ItemsQuery) -> SourceItem {
         name: query.source.clone(),
         calendar: query.calendar.clone().or(mapping.calendar),
         sample: Vec::new(),
+        private_rows: Vec::new(),
         other_sources: Vec::new(),
         ..mapping
     };

@@ -1,11 +1,13 @@
 //! Files that list events which another file created.
 
+use fasti_api::path_segment;
 use fasti_test_node::TestNode;
 use serde_json::{Value, json};
 
 use super::revisions::assert_warns;
 use super::sources::{member, missing};
 use super::{events, import, upload};
+use crate::common::json;
 
 fn clinics(node: &TestNode, source: &str, header: &str, rows: &str) -> Value {
     let rows = String::from_iter(rows.split(' ').map(|row| format!("\nClinic,2087-06-14,{row}")));
@@ -67,6 +69,73 @@ fn a_possible_copy_of_a_private_event_is_private() {
     assert_warns(&clinics(&node, "b&calendar=other", "Location", "North"), "stays private");
     assert_warns(&clinics(&node, "c", "Location", "South"), "stays private");
     assert_eq!(member(&node, "/privacy"), json!(["private", "private", "private"]));
+}
+
+/// Makes the event with this title and location private or confidential in Fasti.
+fn hide(node: &TestNode, title: &str, location: &str, privacy: &str) {
+    let is_it = |event: &Value| event["title"] == title && event["locations"]["1"]["name"] == location;
+    let event = events(node).into_iter().find(is_it).unwrap();
+    let request = format!("PATCH /v1/events/{}", path_segment(event["uid"].as_str().unwrap()));
+    let got = json(node, &request, &json!({ "privacy": privacy }).to_string());
+    assert_eq!(got.status, 200, "{}", got.text);
+}
+
+/// The sorted descriptions of the events that have this privacy.
+fn notes_of(node: &TestNode, privacy: &str) -> String {
+    let mut events = events(node);
+    events.retain(|event| event["privacy"].as_str().unwrap_or("public") == privacy);
+    let mut notes: Vec<&str> =
+        events.iter().map(|event| event["description"].as_str().unwrap()).collect();
+    notes.sort_unstable();
+    notes.join(" ")
+}
+
+fn agenda_file(rows: &str) -> Vec<u8> {
+    format!("Title,Date,Location,Notes\nFair,2087-06-01,Park,a\nGala,2087-06-02,Park,b\n{rows}")
+        .into_bytes()
+}
+
+#[test]
+fn a_private_row_stays_private_under_a_new_title_or_start() {
+    for (first, second, privacy) in [("a", "a", "private"), ("a", "b", "secret"), ("", "", "private")] {
+        for revised in ["Hearing of J. Doe,2087-06-14", "Hearing,2087-06-21"] {
+            let node = TestNode::start();
+            // The public twin takes over the private row's position.
+            let twin = "Hearing,2087-06-14,Hall,c";
+            let file = agenda_file(&format!("Hearing,2087-06-14,Annex,x\n{twin}"));
+            import(&node, &format!("events?source={first}"), &file);
+            hide(&node, "Hearing", "Annex", privacy);
+
+            let file = agenda_file(&format!("{twin}\n{revised},Annex,y\nTour,2087-07-01,Park,d"));
+            let route = format!("events?source={second}");
+            assert_warns(&import(&node, &route, &file), "revision of a private event");
+            let report = import(&node, &format!("{route}&whole_office=true"), &file);
+            assert_warns(&report, "stays private");
+
+            let found = [notes_of(&node, "public"), notes_of(&node, privacy)];
+            assert_eq!(found, ["a b c d", "x y"], "{first} {second} {revised}");
+        }
+    }
+}
+
+#[test]
+fn a_new_row_that_revises_no_private_one_is_public() {
+    for (day, rows) in [
+        // The private row is still there.
+        ("2087-06-14", "Board,2087-06-14,Hall,x\nTour,2087-06-14,Hall,c"),
+        // It has taken place.
+        ("2020-06-14", "Board,2087-06-14,Hall,c"),
+    ] {
+        let node = TestNode::start();
+        import(&node, "events?source=a", &agenda_file(&format!("Board,{day},Hall,x")));
+        hide(&node, "Board", "Hall", "private");
+        assert_eq!(import(&node, "events?source=a", &agenda_file(rows))["created"], 1);
+
+        // Another list has nothing to do with it.
+        let other = format!("Title,Date,Notes\nSale,{day},d");
+        import(&node, "events?source=b", other.as_bytes());
+        assert_eq!(notes_of(&node, "public"), "a b c d", "{rows}");
+    }
 }
 
 #[test]

@@ -21,6 +21,8 @@ use crate::state::AppState;
 
 /// The latest sources that a file is compared with.
 const SOURCES_MAX: usize = 500;
+/// The private rows that it is compared with: those of its own source, and then those of the latest others.
+const PRIVATE_ROWS_MAX: usize = 20_000;
 
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -95,19 +97,33 @@ pub(super) async fn page(
     for sample in app.handle.read(read).await? {
         match sample.mapping {
             Some(json) => {
-                let other = OtherSource::new(&json, sample.rows, calendar.as_deref());
+                let mut other = OtherSource::new(&json, sample.rows, calendar.as_deref());
+                other.private_rows = sample.private_rows;
                 mapping.other_sources.push(other);
             }
             // The sample without a mapping is this source's own.
-            None => mapping.sample = sample.rows,
+            None => {
+                mapping.sample = sample.rows;
+                mapping.private_rows = sample.private_rows;
+            }
         }
     }
     mapping.other_sources.sort_by_cached_key(|other| Reverse(other.to_mapping().sequence));
     mapping.other_sources.truncate(SOURCES_MAX);
+    limit_private_rows(&mut mapping);
 
     // Imports without a name have no missing rows.
     let (rows, next) = if has_name { (page.rows, page.next) } else { Default::default() };
     Ok(ImportSourcePage { mapping, rows, next })
+}
+
+fn limit_private_rows(mapping: &mut Mapping) {
+    let of_others = mapping.other_sources.iter_mut().map(|other| &mut other.private_rows);
+    let mut remaining = PRIVATE_ROWS_MAX;
+    for rows in std::iter::once(&mut mapping.private_rows).chain(of_others) {
+        rows.truncate(remaining);
+        remaining -= rows.len();
+    }
 }
 
 /// A warning if an import names no calendar, although an earlier one with this source name did.

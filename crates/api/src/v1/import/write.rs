@@ -141,6 +141,7 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, ItemImport) {
         list,
         first_source,
         namesakes,
+        may_revise,
         is_followed: _,
     } = item;
 
@@ -159,6 +160,7 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, ItemImport) {
         list: list.unwrap_or(0),
         first_source,
         namesakes,
+        may_revise,
         ..query.context()
     });
 

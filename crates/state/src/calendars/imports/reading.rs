@@ -8,9 +8,9 @@
 
 use std::collections::BTreeMap;
 
-use fasti_base::disk::{Disk, DiskError, Table, decoded};
+use fasti_base::disk::{Disk, DiskError, Table, decoded, key_text, read, scan};
 use fasti_base::person::Tag;
-use fasti_model::{ImportSample, ImportSource, ImportSourcePage};
+use fasti_model::{ImportSample, ImportSource, ImportSourcePage, PrivateRow};
 
 use super::{MATCH_FIELDS, RowKind, SourceRow, key};
 
@@ -54,15 +54,57 @@ pub fn samples(
 ) -> Result<Vec<ImportSample>, DiskError> {
     let own = named.resolve(user, &namesakes(disk, named, user)?);
 
+    let mut private = if named.has_policies { BTreeMap::new() } else { private_rows(disk)? };
+    let mut others = mappings(disk, named.group(user))?;
+    others.remove(&own);
+    let others = others.into_iter().map(|(source, mapping)| (source, Some(mapping)));
+
     let mut samples = Vec::new();
-    for (source, mapping) in mappings(disk, named.group(user))? {
-        if source != own {
-            let rows = sample_rows(disk, named, source)?;
-            samples.push(ImportSample { mapping: Some(mapping), rows });
+    for (source, mapping) in others.chain([(own, None)]) {
+        let rows = sample_rows(disk, named, source)?;
+        let private_rows = private.remove(&source).unwrap_or_default();
+        samples.push(ImportSample { mapping, rows, private_rows });
+    }
+    Ok(samples)
+}
+
+/// The rows without a UID whose events have private details at this office, by their source.
+fn private_rows(disk: &dyn Disk) -> Result<BTreeMap<Tag, Vec<PrivateRow>>, DiskError> {
+    let mut uids = Vec::new();
+    scan(disk, Table::Own, &[], &[], |uid, _| {
+        uids.push(key_text(uid));
+        Ok(true)
+    })?;
+
+    let mut by_source: BTreeMap<Tag, Vec<PrivateRow>> = BTreeMap::new();
+    for uid in uids {
+        for (source, row_key) in row_keys(disk, &uid)? {
+            let Some(row) = read::<SourceRow>(disk, Table::Meta, &row_key)? else { continue };
+            // Only the row of an event without a UID has traits.
+            if row.traits.is_empty() {
+                continue;
+            }
+            let prefix = key(RowKind::SourceRow, source, &[]);
+            let name = key_text(row_key.strip_prefix(&prefix[..]).unwrap_or_default());
+            let hashes = describe(&name, &row);
+            let row = PrivateRow { uid: row.uid, hashes, traits: row.traits };
+            by_source.entry(source).or_default().push(row);
         }
     }
-    samples.push(ImportSample { mapping: None, rows: sample_rows(disk, named, own)? });
-    Ok(samples)
+    Ok(by_source)
+}
+
+/// The key of each source's row about an event.
+fn row_keys(disk: &dyn Disk, uid: &str) -> Result<BTreeMap<Tag, Vec<u8>>, DiskError> {
+    let mut keys = BTreeMap::new();
+    let prefix = key(RowKind::ByEvent, Tag::of(uid), &[]);
+    scan(disk, Table::Meta, &prefix, &[], |source, row_key| {
+        if let Ok(source) = source.try_into() {
+            keys.insert(Tag(source), row_key.to_vec());
+        }
+        Ok(true)
+    })?;
+    Ok(keys)
 }
 
 fn sample_rows(

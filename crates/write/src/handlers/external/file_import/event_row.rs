@@ -8,7 +8,7 @@
 //! This node records a [`SourceRow`] for each event of a source, under its row key, which can differ from the stored UID. A row is
 //! *foreign* if it matched another office's or user's event.
 
-use fasti_base::error::{CommandError, Object};
+use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_calendar::merge::{self, Incoming, Note};
 use fasti_calendar::reader::Remedy;
@@ -22,11 +22,12 @@ use serde_json::json;
 use super::notes::Notes;
 use super::placement::{Destination, Placement};
 use super::source::Source;
-use super::{changed_ids, destroyed, store};
+use super::{changed_ids, destroyed, missing_row, store};
 use crate::interpret::booked_room;
 use crate::transaction::Transaction;
 
 const STAYS_PRIVATE: &str = "stays private, because the file does not say that it is public; to publish it, set Private to No or CLASS to PUBLIC";
+const REVISION_NEEDS_OWNER: &str = "it may be a revision of a private event, which needs an owner; add --owner USER or --whole-office, or set Private to No";
 const BY_POSITION: &str = "changes an earlier import's event with the same title and start; without a UID or a source, such rows match by position, so give each list a source name";
 
 pub(super) fn import(
@@ -168,7 +169,29 @@ fn find_list_row(
     if found.known_as.is_none() {
         notes.warnings.extend(placement.duplicate_warning(tx));
     }
-    Ok(found)
+
+    let Some(privacy) = privacy_before_revision(tx, placement) else { return Ok(found) };
+    if !placement.source.has_owner_for_private(tx) {
+        return Err(invalid("owner", REVISION_NEEDS_OWNER));
+    }
+    Ok(Destination { inherited_privacy: found.inherited_privacy.max(privacy), ..found })
+}
+
+/// The strictest privacy of the events that a new row may have been before its title or start changed.
+fn privacy_before_revision(tx: &Transaction<'_>, placement: &Placement<'_>) -> Option<Privacy> {
+    let row = &placement.incoming.event;
+    let privacy_of = |uid: &String| {
+        let stored = tx.working_copy(uid)?.into_object();
+        // A rolling list drops last month's closed "Board meeting" and adds next year's, which is another meeting.
+        let is_earlier_meeting = stored.get("title") == row.get("title")
+            && stored.get("start") != row.get("start")
+            && missing_row::is_over(tx, &stored);
+        if is_earlier_meeting {
+            return None;
+        }
+        Some(tx.calendars().private().get(uid)?.privacy())
+    };
+    placement.source.context.may_revise.iter().filter_map(privacy_of).max()
 }
 
 /// Whether the file's item is a scheduling message about the stored event, or an export of it.

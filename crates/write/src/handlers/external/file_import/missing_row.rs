@@ -96,6 +96,11 @@ pub(super) fn import(
     Ok(SourceOutcome::Missing { label, is_canceled: !is_pending, is_pending })
 }
 
+/// Whether all of an event's occurrences have taken place.
+pub(super) fn is_over(tx: &Transaction<'_>, event: &Object) -> bool {
+    matches!(next_occurrence(tx, event), NextOccurrence::AllOver)
+}
+
 fn next_occurrence(tx: &Transaction<'_>, event: &Object) -> NextOccurrence {
     let event = Event::new(event.clone());
     let Ok(now) = Timestamp::from_millisecond(tx.time()) else { return NextOccurrence::Unknown };
