@@ -61,7 +61,7 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
     let sequence =
         others.iter().filter_map(|other| other.sequence).max().unwrap_or(0).saturating_add(1);
 
-    let is_known = !options.earlier_rows.is_empty() || !options.remembered.last_read.is_empty();
+    let is_known = !edition_rows(&options).is_empty() || !options.remembered.last_read.is_empty();
     let continues =
         is_known.then(|| Continued { source: options.source.clone(), by_content: false });
     let mut found = Recognition {
@@ -170,8 +170,8 @@ impl Recognition {
 
     /// Compares the file with the source of its name. Returns whether it continues that one for certain.
     fn check_own(&mut self, survey: &Survey, sample: &[String]) -> Result<bool, Finding> {
-        let Options { earlier_rows, remembered, mapping, is_same_list, overwrites, .. } =
-            &self.options;
+        let Options { remembered, mapping, is_same_list, overwrites, .. } = &self.options;
+        let earlier_rows = edition_rows(&self.options);
         // The file belongs to the list of a row that it shares. Otherwise it starts the next list, unless the user says that it
         // is the same.
         let earlier = || earlier_rows.iter().map(EarlierRow::new);
@@ -318,6 +318,11 @@ impl Recognition {
             "keep both lists with --id-prefix TEXT, or replace those policies with --overwrite";
         Err(Finding::error(0, cause).advising(Remedy::IdPrefix, options))
     }
+}
+
+/// The rows of the source's earlier editions. A file without a source is no edition of the other such files.
+fn edition_rows(options: &Options) -> &[[String; 3]] {
+    if options.source.is_some() { &options.earlier_rows } else { &[] }
 }
 
 /// The sources that the file resembles, starting with the latest.

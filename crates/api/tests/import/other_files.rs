@@ -180,12 +180,17 @@ fn a_renamed_file_matches_an_event_whose_location_was_edited() {
 }
 
 #[test]
-fn a_row_without_a_uid_or_a_source_warns_when_it_changes_an_event() {
+fn rows_without_a_uid_or_a_source_match_by_location() {
     let node = TestNode::start();
-    for _ in 0..2 {
-        assert_eq!(clinics(&node, "", "Location", "North South")["warnings"], json!([]));
+    for (rows, expected) in [
+        ("North,1 South,2", "1 2"),
+        ("South,2 North,1", "1 2"),
+        ("South,3", "1 3"),
+        ("East,4", "1 3 4"),
+    ] {
+        assert_eq!(clinics(&node, "", "Location,Notes", rows)["warnings"], json!([]));
+        assert_eq!(notes_of(&node, "public"), expected, "{rows}");
     }
-    assert_warns(&clinics(&node, "", "Location", "South"), "by position");
 }
 
 #[test]

@@ -112,9 +112,12 @@ pub(super) async fn page(
     mapping.other_sources.truncate(SOURCES_MAX);
     limit_private_rows(&mut mapping);
 
-    // Imports without a name have no missing rows.
-    let (rows, next) = if has_name { (page.rows, page.next) } else { Default::default() };
-    Ok(ImportSourcePage { mapping, rows, next })
+    // Imports without a name have no missing rows, so they only need to tell apart the events without a UID.
+    let mut rows = page.rows;
+    if !has_name {
+        rows.retain(|[.., traits]| !traits.is_empty());
+    }
+    Ok(ImportSourcePage { mapping, rows, next: page.next })
 }
 
 fn limit_private_rows(mapping: &mut Mapping) {

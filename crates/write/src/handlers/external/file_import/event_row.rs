@@ -28,7 +28,6 @@ use crate::transaction::Transaction;
 
 const STAYS_PRIVATE: &str = "stays private, because the file does not say that it is public; to publish it, set Private to No or CLASS to PUBLIC";
 const REVISION_NEEDS_OWNER: &str = "it may be a revision of a private event, which needs an owner; add --owner USER or --whole-office, or set Private to No";
-const BY_POSITION: &str = "changes an earlier import's event with the same title and start; without a UID or a source, such rows match by position, so give each list a source name";
 
 pub(super) fn import(
     tx: &mut Transaction<'_>,
@@ -56,8 +55,6 @@ pub(super) fn import(
 
     let stored = store::view(tx, &uid);
     let recorded = source.row(tx, key).filter(|row| row.uid == uid);
-    let is_matched_by_position =
-        recorded.is_some() && source.context.source.name.is_empty() && placement.lacks_uid();
 
     // A new event must not disclose the private event that it may duplicate.
     let is_privacy_omitted = !incoming.event.contains_key(Privacy::FIELD);
@@ -125,9 +122,6 @@ pub(super) fn import(
     } else {
         store::write_event(tx, source, &uid, event, stored, &mut notes.warnings)?
     };
-    if is_matched_by_position && matches!(outcome, SourceOutcome::Changed(_)) {
-        notes.warnings.push(Warning::new(WarningKind::FileReading, BY_POSITION));
-    }
 
     let is_foreign = other_owner.is_some();
     if !is_foreign && let Some(owner) = &source.context.owner {
