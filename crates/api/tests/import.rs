@@ -164,6 +164,31 @@ fn each_case_has_its_occurrences_and_importing_it_again_changes_nothing() {
     }
 }
 
+/// vCalendar 1.0 has its own syntax for rules, and gives the zone of local times in the calendar's `TZ`.
+#[test]
+fn a_vcalendar_event_is_imported_with_its_true_times_or_refused() {
+    let recurring = text("old.vcs");
+    let single = recurring.replace("RRULE:W1 MO #3", "LOCATION:Hall");
+    let with_zone = single.replace("PRODID", "TZ:+01:00\r\nPRODID");
+    let local = with_zone.replace("0000Z", "0000");
+
+    for (file, route, times, refusal) in [
+        (&recurring, "events", "", Some("recurrence rules")),
+        (&single, "events", ONCE, None),
+        (&with_zone, "events", ONCE, None),
+        (&local, "events", "", Some("time zones")),
+        (&local, "events?time_zone=Europe/Berlin", BERLIN, None),
+    ] {
+        let node = TestNode::start();
+        let report = import(&node, route, file.as_bytes());
+        assert_eq!(agenda(&node), times, "{file}");
+        match refusal {
+            Some(cause) => assert!(report["problems"].to_string().contains(cause), "{report}"),
+            None => assert_eq!(messages(&report), [""; 0]),
+        }
+    }
+}
+
 #[test]
 fn text_is_decoded_or_refused_with_the_option_that_helps() {
     for (name, route, title, message) in [
@@ -173,7 +198,6 @@ fn text_is_decoded_or_refused_with_the_option_that_helps() {
         ("text-utf16.ics", "events", "Budget hearing", None),
         ("text-gbk.ics", "events?encoding=gbk", "预算会议", None),
         ("text-gbk.ics", "events", "预算会议", Some("GBK")),
-        ("old.vcs", "events", "Budget hearing", Some("vCalendar 1.0")),
     ] {
         let node = TestNode::start();
         let report = import(&node, route, &case(name));

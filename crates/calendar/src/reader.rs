@@ -67,14 +67,6 @@ pub fn read(
 ) -> Summary {
     let (components, syntax) = ical::parse(&file.bytes);
     let mut findings = Vec::from_iter(encoding_warning(file));
-    for calendar in &components {
-        if calendar.line("VERSION").is_some_and(|line| line.value.trim() == "1.0") {
-            findings.push(Finding::warning(
-                calendar.at,
-                "this is vCalendar 1.0, whose recurrence rules and time zones are not supported; export it as iCalendar (.ics)",
-            ));
-        }
-    }
 
     // The first lines of the events whose RRULE `diagnose` reports. The reader's own message about it is left out.
     let mut diagnosed = std::collections::BTreeSet::new();

@@ -131,6 +131,10 @@ fn read_family(
     check_size(&latest)?;
     check_parameters(&latest)?;
     check_zone_names(&latest, property("X-WR-TIMEZONE"))?;
+    if property("VERSION") == Some("1.0") {
+        let has_unread_zone = property("TZ").is_some() && options.zone.is_none();
+        check_vcalendar(latest[0], has_unread_zone)?;
+    }
     let modified = latest.iter().filter_map(|component| modified(component)).max();
 
     let mut components: Vec<Cow<'_, Component>> = latest.into_iter().map(Cow::Borrowed).collect();
@@ -158,6 +162,28 @@ fn read_family(
         ));
     }
     Ok(Entry { line, event, method, modified, former_uid, warnings })
+}
+
+/// Refuses an event of vCalendar 1.0 whose times depend on that format's rules, such as `W1 MO #3`, or on the calendar's `TZ`.
+fn check_vcalendar(component: &Component, has_unread_zone: bool) -> Result<(), Problem> {
+    let is_old_rule = |line: &Line| {
+        let is_rule = matches!(line.name.as_str(), "RRULE" | "EXRULE");
+        is_rule && !line.value.trim().is_empty() && !line.value.contains('=')
+    };
+    let is_local_time = |line: &Line| {
+        let is_time = matches!(line.name.as_str(), "DTSTART" | "DTEND" | "DUE");
+        let value = line.value.trim();
+        is_time && value.contains('T') && !value.ends_with('Z') && line.tzid().is_none()
+    };
+
+    let reason = if component.lines.iter().any(is_old_rule) {
+        "vCalendar 1.0 recurrence rules are not supported; export the event as iCalendar (.ics)"
+    } else if has_unread_zone && component.lines.iter().any(is_local_time) {
+        "vCalendar 1.0 time zones are not supported; choose a time zone, or export the event as iCalendar (.ics)"
+    } else {
+        return Ok(());
+    };
+    Err(Problem::new(component.at, reason.to_owned()))
 }
 
 /// Refuses an event with more than [`VALUES_MAX`] values. The main component comes first.
