@@ -100,16 +100,33 @@ fn event(
         invitations::show_responses(state, uid, current.event_for(interest), &mut event);
     }
 
-    // An event can be private through its calendar alone, which the mail code cannot see.
-    if target.is_mail()
-        && Privacy::of(&event) == Privacy::Public
+    if Privacy::of(&event) == Privacy::Public
         && let Some(overlay) = state.calendars.private().get(uid)
+        && needs_privacy_mark(current, subscription)
     {
         event.insert(Privacy::FIELD.into(), json!(overlay.privacy().as_str()));
     }
 
     text::refresh_copy(&mut event, terms);
     event
+}
+
+/// Whether a system must be told that an event is private through its calendar, which the system cannot see.
+///
+/// For example, Denver sends its private calendar to a server that Boston also syncs. Boston would publish an unmarked copy.
+fn needs_privacy_mark(current: &Current<'_>, subscription: &Subscription) -> bool {
+    if subscription.target.is_mail() {
+        return true;
+    }
+    let is_tombstone = current.is_absent(subscription.into());
+    // An original keeps the setting that its owner gave it.
+    subscription.target.is_calendar() && !is_tombstone && !came_from(current, subscription)
+}
+
+/// Whether a synced calendar has the event's original.
+fn came_from(current: &Current<'_>, subscription: &Subscription) -> bool {
+    let sources = current.state.calendars.people().of(&current.uid).sources;
+    Actor::system(&subscription.name).name().is_some_and(|name| sources.contains(&Tag::of(name)))
 }
 
 /// Whether a system is not sent a change of the description's notes alone. It gets no notes, which would become outdated.
@@ -228,16 +245,12 @@ fn gets_booked_room(current: &Current<'_>, subscription: &Subscription, event: &
 fn has_invited_room(current: &Current<'_>, subscription: &Subscription) -> bool {
     let uid = &current.uid;
     let State { log, calendars } = current.state;
-    let sources = calendars.people().of(uid).sources;
-    let came_from_here = Actor::system(&subscription.name)
-        .name()
-        .is_some_and(|name| sources.contains(&Tag::of(name)));
 
     let bookings = calendars.bookings();
     let rooms = bookings.of_event(uid).filter_map(|id| bookings.register(&id));
     let live_bookings = rooms.flat_map(|room| room.live(uid, |_| true));
     let mut bookers = live_bookings.filter_map(|key| log.person_of(key.book));
-    came_from_here && bookers.any(|booker| booker.starts_with(SYSTEM_PREFIX))
+    came_from(current, subscription) && bookers.any(|booker| booker.starts_with(SYSTEM_PREFIX))
 }
 
 /// A delivery's `approval` member. Mail also gets the policy's `stage`, which its subject names.

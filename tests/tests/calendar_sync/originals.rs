@@ -465,3 +465,32 @@ fn a_shared_calendar_gives_no_private_details_to_the_other_office() {
         assert_eq!(titles(), ["Layoffs", "Busy"]);
     }
 }
+
+#[test]
+fn a_private_calendar_stays_private_in_a_calendar_that_another_office_syncs() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
+    let api = denver.api();
+    api.send("PATCH", "/v1/calendars/hr", &json!({ "privacy": "private" })).unwrap();
+    let meeting = json!({ "title": "Layoffs", "start": "2090-05-01T09:00:00", "fasti:calendar": "hr" });
+    api.send("PUT", "/v1/events/e", &meeting).unwrap();
+    cluster.wait_until_equal().unwrap();
+
+    let shared = CalendarServer::start().unwrap();
+    connect(denver, "Shared", &shared, &["--option", "private=true"]);
+    becomes(denver, || has(&shared, "Layoffs"), true);
+    connect(boston, "Shared", &shared, &[]);
+
+    // An app that drops Fasti's marks saves a duplicate, which only the standard property protects.
+    let copy = shared.resources().concat().replace("\r\n ", "").replace("UID:e", "UID:twin");
+    let lines = copy.split_inclusive('\n').filter(|line| !line.starts_with("X-FASTI"));
+    denver.call(&["system", "pause", "Shared"]).unwrap();
+    shared.add("twin.ics", lines.collect::<String>());
+    becomes(boston, || boston.titles().len(), 2);
+    cluster.wait_until_equal().unwrap();
+
+    let public = boston.api().text("/v1/events").unwrap();
+    assert!(!public.contains("Layoffs"), "{public}");
+    assert_eq!(event(denver, "twin")["title"], "Busy");
+    assert_eq!(event(denver, "e")["title"], "Layoffs");
+}
