@@ -172,6 +172,11 @@ impl Replies {
         let Some(reply) = Reply::parse(message) else { return Ok(Outcome::Other) };
         let uid = reply.uid.as_str();
         let subscription = self.subscription.id;
+        if reply.is_forged {
+            let system = &self.subscription.name;
+            tracing::warn!(system, event = uid, "ignored a reply that failed its DMARC check");
+            return Ok(Outcome::Other);
+        }
 
         // A delivery that is still being sent or retried has not stored its receipt yet. A message that does not match the
         // receipt may therefore match it later.
@@ -209,7 +214,7 @@ impl Replies {
                 tracing::warn!(
                     system,
                     event = uid,
-                    "ignored a reply from an address that was not invited; it stays unread"
+                    "ignored a reply that is not from the invited address; it stays unread"
                 );
             }
             return Ok(unmatched(Outcome::Other));

@@ -7,13 +7,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use fasti_calendar::ical::{self, Component, Line};
+use fasti_calendar::ical::{self, Component};
 use fasti_calendar::{Object, Series, Zone};
 use fasti_events::privacy::Privacy;
 use jiff::SignedDuration;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
-use mail_parser::{MessageParser, MessagePart, PartKind};
+use mail_parser::{HeaderName, Message, MessageParser, MessagePart, PartKind};
 use serde_json::{Value, json};
 
 use super::audience::{
@@ -35,6 +35,8 @@ pub(super) struct Reply {
     pub(super) method: ReplyMethod,
     /// The lowercase address in the `From` header.
     pub(super) sender: String,
+    /// Whether a mail server found that the sender's domain did not send the message.
+    pub(super) is_forged: bool,
     /// The message's own text.
     pub(super) text: String,
     pub(super) calendar: Component,
@@ -81,7 +83,8 @@ impl Reply {
         let uid = unescape(calendar.components.iter().find_map(|part| value(part, "UID"))?);
         let sender = message.from().and_then(|from| from.first()?.address());
         let text = message.body_text(0).unwrap_or_default().into_owned();
-        Some(Self { uid, method, text, sender: key(sender.unwrap_or_default()), calendar })
+        let sender = key(sender.unwrap_or_default());
+        Some(Self { uid, method, text, sender, is_forged: fails_dmarc(&message), calendar })
     }
 
     /// Applies the responses that count, and records them in the receipt. Returns false if the
@@ -167,10 +170,8 @@ impl Reply {
             let sequence = value(part, "SEQUENCE").and_then(|text| text.parse().ok()).unwrap_or(0);
             let stamp = value(part, "DTSTAMP").and_then(unix_time).unwrap_or(0);
 
-            // Some apps repeat the other attendees, with outdated statuses.
-            let is_sender = |line: &Line| key(&line.value) == self.sender;
-            let names_sender = part.lines_of("ATTENDEE").any(is_sender);
-            let lines = part.lines_of("ATTENDEE").filter(|line| !names_sender || is_sender(line));
+            // Any guest can name another, and some apps repeat the other attendees with outdated statuses.
+            let lines = part.lines_of("ATTENDEE").filter(|line| key(&line.value) == self.sender);
             responses.extend(lines.filter_map(|line| {
                 let status = line.param("PARTSTAT")?.to_ascii_lowercase();
                 STATUSES.contains(&status.as_str()).then(|| Response {
@@ -293,6 +294,16 @@ pub fn apply_mail_reply(
     let reply = Reply::parse(message).filter(|reply| reply.method == ReplyMethod::Reply)?;
     reply.apply(&mut event, &mut receipt, &context);
     Some(event)
+}
+
+/// Whether an `Authentication-Results` header has `dmarc=fail` (RFC 8601, section 2.2). A sender can add such headers but cannot
+/// remove the receiving server's, so any failure counts.
+fn fails_dmarc(message: &Message<'_>) -> bool {
+    message.headers().all(HeaderName::AuthenticationResults).any(|header| {
+        let mut results = String::from_utf8_lossy(header.raw_value()).to_ascii_lowercase();
+        results.retain(|c| !c.is_ascii_whitespace());
+        results.split(';').any(|result| result.starts_with("dmarc=fail"))
+    })
 }
 
 /// The content of a MIME part, if it is iCalendar.

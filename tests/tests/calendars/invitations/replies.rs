@@ -127,6 +127,29 @@ fn a_reply_in_an_attached_message_does_not_count() {
     assert_eq!(statuses(&office, GUEST), ["NEEDS-ACTION"]);
 }
 
+/// RFC 8601 defines the header in which a mail server reports its checks.
+#[test]
+fn only_the_guests_own_message_answers_for_them() {
+    let (maildir, office) = Maildir::with_office(&[]);
+    office.save(&[meeting("", &[BOB, GUEST])]);
+    let invitation = office.last(GUEST);
+    let send = |attendee: &str, headers: &str| {
+        let (number, reply) = maildir.compose_reply(&invitation, attendee, "DECLINED");
+        maildir.deliver("new", number, &reply.replace(&format!("From: {attendee}"), headers));
+    };
+    let passed = "Authentication-Results: mx.denver.example; dmarc=pass";
+    let failed = "Authentication-Results: mx.denver.example; spf=pass;\n dmarc=fail (p=none)";
+
+    send(GUEST, "From: stranger@elsewhere.example");
+    send(GUEST, &format!("From: {BOB}"));
+    send(GUEST, &format!("{failed}\n{passed}\nFrom: {GUEST}"));
+    send(BOB, &format!("{passed}\nFrom: {BOB}"));
+
+    wait_for("Bob's reply", || Ok(statuses(&office, BOB) == ["DECLINED"])).unwrap();
+    maildir.wait_for_unread(3);
+    assert_eq!(statuses(&office, GUEST), ["NEEDS-ACTION"]);
+}
+
 #[test]
 fn a_reply_for_one_occurrence_changes_only_that_occurrence() {
     let (maildir, office) = Maildir::with_office(&[]);
