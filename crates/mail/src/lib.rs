@@ -266,7 +266,7 @@ impl Mail {
         reports: &mpsc::UnboundedSender<Report>,
     ) -> Result<bool, DeliveryError> {
         plan.receipts_since = fasti_outbox::receipts_since(&*self.disk, attempt.subscription.id)?;
-        self.unmailed.note_cancellation(attempt, &plan, receipt, !self.to.is_empty());
+        plan.subscribed_at = Some(attempt.subscription.created);
         if let Some(version) = replay
             && version <= attempt.delivery.version
         {

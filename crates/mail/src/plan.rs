@@ -13,7 +13,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::{Kind, Object};
-use fasti_events::origin::is_invited_elsewhere;
+use fasti_events::origin::{UNMAILED, is_invited_elsewhere};
 use fasti_events::policy_terms::Policy;
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
@@ -60,6 +60,8 @@ pub(super) struct MailPlan<'a> {
     pub(super) now: Timestamp,
     /// An event from before this Unix time in milliseconds may have had mail that left no receipt.
     pub(super) receipts_since: Option<i64>,
+    /// The Unix time in milliseconds at which the subscription was added. A restore keeps it.
+    pub(super) subscribed_at: Option<i64>,
     /// Whether the whole event is in the past, so that only the guests who have an invitation get mail.
     is_over: bool,
 }
@@ -151,7 +153,15 @@ impl<'a> MailPlan<'a> {
         if let Some(terms) = event.get(mailed::TERMS).and_then(Value::as_str) {
             content = content.with_terms(terms);
         }
-        Some(Self { delivery, audience, content, now, receipts_since: None, is_over })
+        Some(Self {
+            delivery,
+            audience,
+            content,
+            now,
+            receipts_since: None,
+            subscribed_at: None,
+            is_over,
+        })
     }
 
     /// Records that all guests know the event's present end.
@@ -169,6 +179,10 @@ impl<'a> MailPlan<'a> {
         if self.is_canceled() && !has_times && !needs_correction(self.delivery, receipt, self.now) {
             // A withheld or discarded event has no times, so only the receipt shows that it is too late to cancel.
             return Vec::new();
+        }
+
+        if self.cancels_unrecorded_invitations(receipt) {
+            self.record_guests(receipt);
         }
 
         let groups = if self.is_canceled() { Groups::new() } else { self.groups() };
@@ -240,9 +254,7 @@ impl<'a> MailPlan<'a> {
             && receipt.canceled_at.is_some()
             && self.delivery.event.contains_key("created")
         {
-            for request in self.requests(&self.groups(), receipt) {
-                request.record(receipt, |_| false);
-            }
+            self.record_guests(receipt);
         }
 
         // An empty digest matches no version, which makes the invitation due.
@@ -255,8 +267,7 @@ impl<'a> MailPlan<'a> {
     pub(super) fn preview(&self, names_organizer: bool) -> Option<(Message, SentMail)> {
         let mut receipt = SentMail::default();
         if self.is_canceled() {
-            let requests = self.requests(&self.groups(), &receipt);
-            requests.iter().for_each(|request| request.record(&mut receipt, |_| false));
+            self.record_guests(&mut receipt);
         }
         let message = self.messages(&mut receipt, names_organizer).into_iter().next()?;
         Some((message, receipt))
@@ -264,6 +275,41 @@ impl<'a> MailPlan<'a> {
 
     pub(super) fn is_canceled(&self) -> bool {
         self.delivery.state == DeliveryState::Cancelled
+    }
+
+    /// Records the current guests as invited, so that they get a cancellation.
+    fn record_guests(&self, receipt: &mut SentMail) {
+        for request in self.requests(&self.groups(), receipt) {
+            request.record(receipt, |_| false);
+        }
+    }
+
+    /// Whether the event is canceled, and its guests may have invitations of which this subscription has no record.
+    ///
+    /// For example, the subscription that invited them was replaced, or the node was restored. A guest who had no invitation
+    /// loses nothing by a cancellation, but one who misses it comes to the meeting.
+    fn cancels_unrecorded_invitations(&self, receipt: &SentMail) -> bool {
+        if !self.is_canceled() || !receipt.is_unused() {
+            return false;
+        }
+        let was_canceled_earlier = self.is_before("updated", self.subscribed_at);
+        if was_canceled_earlier {
+            return false;
+        }
+
+        if self.audience.is_list {
+            self.is_before("created", self.receipts_since)
+        } else {
+            // The core has found that no other subscription mails this cancellation.
+            self.delivery.event.contains_key(UNMAILED)
+        }
+    }
+
+    /// Whether one of the event's time stamps precedes a Unix time in milliseconds.
+    fn is_before(&self, member: &str, limit_ms: Option<i64>) -> bool {
+        let time = self.delivery.event.get(member).and_then(Value::as_str);
+        let Some(time) = time.and_then(|time| time.parse::<Timestamp>().ok()) else { return false };
+        limit_ms.is_some_and(|limit_ms| time.as_second() < limit_ms / 1000)
     }
 
     /// Groups the recipients that get the same invitation: to the series without some occurrences, or to one occurrence.
@@ -415,13 +461,12 @@ impl<'a> MailPlan<'a> {
         schedules
     }
 
-    /// Whether the event may have had mail although its receipt shows none, because it is older than all receipts.
+    /// Whether the event may have had mail although its receipt shows none.
     fn may_have_lost_receipt(&self, receipt: &SentMail) -> bool {
-        let created = self.delivery.event.get("created");
-        let created = created.and_then(|time| time.as_str()?.parse::<Timestamp>().ok());
-        let is_older =
-            |since_ms: i64| created.is_some_and(|time| time.as_second() < since_ms / 1000);
-        receipt.is_unused() && self.receipts_since.is_some_and(is_older)
+        if self.cancels_unrecorded_invitations(receipt) {
+            return true;
+        }
+        receipt.is_unused() && self.is_before("created", self.receipts_since)
     }
 
     /// The event's own `SEQUENCE`, unless RFC 5546 (section 2.1.4) requires a higher one.

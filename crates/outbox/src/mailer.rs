@@ -49,8 +49,8 @@ pub(crate) enum Turn {
     Skip,
     /// It is the private meeting of an office that cannot mail it.
     Unmailed,
-    /// Like `Send`, for a cancellation that no other subscription is expected to mail. The mail code warns if it has no
-    /// invitation to cancel.
+    /// Like `Send`, for a cancellation that no other subscription is expected to mail. All attendees get it, even if
+    /// this subscription has no record of inviting them.
     Cancel,
     /// A notice that changes the result may still be on its way.
     Wait,
@@ -157,7 +157,7 @@ impl Mailers {
         owed: &Owed,
         delivery: &Delivery,
     ) -> Turn {
-        // A subscription cancels only the invitations that it sent.
+        // An event without attendees is canceled only for the guests that this subscription invited.
         let is_canceled = delivery.state == DeliveryState::Cancelled;
         if is_canceled && !has_participants(&delivery.event) {
             return Turn::Send;
@@ -279,8 +279,8 @@ impl Creation {
 }
 
 impl Turn {
-    /// Instructs the mail code through fields of the delivered event. With `UNMAILED`, it warns if it has sent no
-    /// invitation. With `INVITE` false, it confirms the delivery without sending anything.
+    /// Instructs the mail code through fields of the delivered event. With `UNMAILED`, no other subscription mails the
+    /// attendees. With `INVITE` false, it confirms the delivery without sending anything.
     pub(crate) fn apply(self, delivery: &mut Delivery) {
         if matches!(self, Self::Cancel | Self::Unmailed) {
             delivery.event.insert(UNMAILED.into(), json!(true));

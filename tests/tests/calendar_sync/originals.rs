@@ -472,7 +472,8 @@ fn a_private_calendar_stays_private_in_a_calendar_that_another_office_syncs() {
     let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
     let api = denver.api();
     api.send("PATCH", "/v1/calendars/hr", &json!({ "privacy": "private" })).unwrap();
-    let meeting = json!({ "title": "Layoffs", "start": "2090-05-01T09:00:00", "fasti:calendar": "hr" });
+    let meeting =
+        json!({ "title": "Layoffs", "start": "2090-05-01T09:00:00", "fasti:calendar": "hr" });
     api.send("PUT", "/v1/events/e", &meeting).unwrap();
     cluster.wait_until_equal().unwrap();
 

@@ -513,18 +513,36 @@ fn an_unacknowledged_invitation_is_canceled() {
 }
 
 #[test]
-fn a_replaced_subscription_warns_of_a_cancellation_that_it_cannot_mail() {
-    let office = Office::new(&[]);
-    office.send("PUT", &event(&[GUEST]));
-    office.node().api().send("PUT", "/v1/events/review", &event(&[GUEST])).unwrap();
-    drain(office.node());
-    office.node().call(&["system", "remove", "Mail"]).unwrap();
-    let _sink = add_mail(office.node(), &[]);
-    office.node().call(&["event", "cancel", "review"]).unwrap();
-    office.send("DELETE", &Value::Null);
-    let shown = office.node().api().text("/v1/subscriptions/Mail").unwrap();
-    assert!(shown.contains("meeting was canceled without mail"), "{shown}");
-    assert!(shown.contains("(also review)"), "{shown}");
+fn a_replaced_or_restored_subscription_cancels_the_earlier_invitations() {
+    for is_restored in [false, true] {
+        let mut office = Office::new(&[]);
+        office.send("PUT", &event(&[GUEST]));
+        office.send("PATCH", &json!({ "start": "2036-03-20T16:00:00" }));
+        let invitation = office.last(GUEST);
+
+        if is_restored {
+            // A cancellation within three seconds of a meeting's creation is taken to have replaced its invitation.
+            std::thread::sleep(Duration::from_secs(3));
+            let backup = office.cluster.root().join("denver.backup");
+            let node = &mut office.cluster.nodes[0];
+            node.call(&["backup", backup.to_str().unwrap()]).unwrap();
+            node.stop().unwrap();
+            std::fs::remove_dir_all(node.dir()).unwrap();
+            node.call(&["restore", backup.to_str().unwrap()]).unwrap();
+            node.start().unwrap();
+        } else {
+            office.node().call(&["system", "remove", "Mail"]).unwrap();
+            office.sink = add_mail(office.node(), &[]);
+        }
+        office.send("DELETE", &Value::Null);
+
+        let cancellation = office.last(GUEST);
+        assert_eq!(value(&cancellation, "METHOD"), "CANCEL");
+        assert_eq!(line(&cancellation, "ORGANIZER"), line(&invitation, "ORGANIZER"));
+        // RFC 5546, section 2.1.4.
+        let sequence = |text: &str| value(text, "SEQUENCE").parse::<i64>().unwrap();
+        assert!(sequence(&cancellation) > sequence(&invitation));
+    }
 }
 
 /// Writes the meeting while Bob is deferred, and pauses the subscription once the other guest has it.

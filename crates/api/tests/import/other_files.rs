@@ -73,7 +73,8 @@ fn a_possible_copy_of_a_private_event_is_private() {
 
 /// Makes the event with this title and location private or confidential in Fasti.
 fn hide(node: &TestNode, title: &str, location: &str, privacy: &str) {
-    let is_it = |event: &Value| event["title"] == title && event["locations"]["1"]["name"] == location;
+    let is_it =
+        |event: &Value| event["title"] == title && event["locations"]["1"]["name"] == location;
     let event = events(node).into_iter().find(is_it).unwrap();
     let request = format!("PATCH /v1/events/{}", path_segment(event["uid"].as_str().unwrap()));
     let got = json(node, &request, &json!({ "privacy": privacy }).to_string());
@@ -97,7 +98,9 @@ fn agenda_file(rows: &str) -> Vec<u8> {
 
 #[test]
 fn a_private_row_stays_private_under_a_new_title_or_start() {
-    for (first, second, privacy) in [("a", "a", "private"), ("a", "b", "secret"), ("", "", "private")] {
+    for (first, second, privacy) in
+        [("a", "a", "private"), ("a", "b", "secret"), ("", "", "private")]
+    {
         for revised in ["Hearing of J. Doe,2087-06-14", "Hearing,2087-06-21"] {
             let node = TestNode::start();
             // The public twin takes over the private row's position.
