@@ -67,6 +67,8 @@ pub struct RightsView {
     pub retract: bool,
     /// Whether the caller can revoke the policy.
     pub revoke: bool,
+    /// Whether the caller can begin or end a stay.
+    pub suspend: bool,
     /// The names of the `pending_changes` that the four-eyes rule lets the caller approve.
     pub approvable_changes: Vec<String>,
     /// The names of the `pending_changes` that the caller discards as their own.

@@ -15,5 +15,6 @@ mod overview;
 pub(crate) mod publish_subscribe;
 mod quarter;
 mod reasons;
+mod rights;
 mod timeline;
 mod timeline_model;

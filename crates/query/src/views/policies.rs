@@ -138,6 +138,7 @@ pub fn rights(record: &PolicyRecord<'_>, actor: &Actor) -> Option<RightsView> {
         missing_role,
         retract: is_editor && permissions::withdraws_as_proposer(state, actor, &record.uid),
         revoke: is_approver && !record.lifecycle.is_refused(),
+        suspend: is_editor && permissions::check_stay(state, &record.uid).is_ok(),
         approvable_changes: if is_approver { approvable(record, actor) } else { Vec::new() },
         own_changes: own.iter().map(|own| own.change.name.clone()).collect(),
         _non_exhaustive: (),

@@ -20,7 +20,7 @@ use fasti_replication::statement::{ERASED_MAX, Role};
 
 pub use self::resolving::check_decision;
 pub use self::withdrawals::{check_withdrawal, withdraws_as_proposer};
-use super::{bookings, holds, policies, record};
+use super::{adoption, bookings, holds, policies, record};
 use crate::State;
 
 /// The actions that a user may take. `None` if the actor is not a user.
@@ -61,6 +61,20 @@ pub fn may_approve(log: &Replica, actor: &Actor) -> bool {
 /// The same for a user. False for the node itself, which is offered no actions.
 pub fn is_approving_user(log: &Replica, actor: &Actor) -> bool {
     !actor.is_node() && may_approve(log, actor)
+}
+
+/// Checks that this office may begin or end a stay of a policy: it created the policy, or is an approver.
+pub fn check_stay(state: State<'_>, uid: &str) -> Result<(), CommandError> {
+    if state.log.has_role(Role::Approver) {
+        return Ok(());
+    }
+    match adoption::Scope::now(state).creator(uid) {
+        Some(creator) if creator != state.log.origin() => Err(CommandError::NotAllowed(format!(
+            "only {}, which created this policy, or an approver office can begin or end a stay",
+            state.log.current_name(&creator.first_key())
+        ))),
+        _ => Ok(()),
+    }
 }
 
 /// Refuses a private event, because proposals and approvals contain the whole event.

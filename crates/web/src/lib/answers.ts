@@ -4082,6 +4082,8 @@ export interface components {
             revoke: boolean;
             /** @description The names of the `pending_changes` that the four-eyes rule lets the caller approve. */
             approvable_changes: string[];
+            /** @description Whether the caller can begin or end a stay. */
+            suspend: boolean;
             /** @description The names of the `pending_changes` that the caller discards as their own. */
             own_changes: string[];
         };

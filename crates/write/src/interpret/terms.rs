@@ -15,9 +15,8 @@ use fasti_policy::fields::{AMENDMENTS, DEADLINES, Kind, MOVES, Term};
 use fasti_policy::marks;
 use fasti_policy::parts::{DEADLINES_MAX, MOVES_MAX};
 use fasti_replication::replica::Replica;
-use fasti_replication::statement::Role;
 use fasti_state::State;
-use fasti_state::rules::{adoption, office_names};
+use fasti_state::rules::{office_names, permissions};
 use serde_json::Value;
 
 pub(super) use self::values::stay;
@@ -68,23 +67,17 @@ pub(crate) fn stored_form(state: State<'_>, path: &str, leaf: Leaf) -> Option<Va
     Some(stored.map_or(Value::Null, |leaf| leaf.to_json()))
 }
 
-/// Refuses a change to a stay, unless this office created the policy or is an approver.
+/// Refuses a change to a stay that this office may not make.
 pub(super) fn check_stay(
     state: State<'_>,
     target: &EditTarget<'_>,
     edits: &FieldEdits,
 ) -> Result<(), CommandError> {
     let is_stay = |path: &String| Term::at(path).is_some_and(|term| term.kind == Kind::Stay);
-    if !edits.keys().any(is_stay) || state.log.has_role(Role::Approver) {
+    if !edits.keys().any(is_stay) {
         return Ok(());
     }
-    match adoption::Scope::now(state).creator(target.uid()) {
-        Some(creator) if creator != state.log.origin() => Err(CommandError::NotAllowed(format!(
-            "only {}, which created this policy, or an approver office can begin or end a stay",
-            state.log.current_name(&creator.first_key())
-        ))),
-        _ => Ok(()),
-    }
+    permissions::check_stay(state, target.uid())
 }
 
 /// Whether a path's values are validated and converted. The terms of feature level 1 are stored as they are.
