@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use axum::Json;
 use fasti_events::address;
-use fasti_model::command::{AddressNames, Members, RemoteUsers};
+use fasti_model::command::{AddressNames, Members, RemoteUsers, UserAddresses};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -34,7 +34,8 @@ pub(crate) struct PeopleQuery {
 pub(crate) struct Colleague {
     /// The address by which meetings invite the user.
     address: String,
-    /// The user name. Null at other offices, which share only addresses.
+    /// The user name. Other offices share only addresses, so there it is the name in the user's internal address, such as
+    /// "Ann Lee" for `ann-lee@denver.fasti.invalid`. Null if no address has it.
     name: Option<String>,
     /// The office's name. Null if the user is at another office and has an email address.
     office: Option<String>,
@@ -91,12 +92,36 @@ async fn all_colleagues(app: &AppState) -> Result<Vec<Colleague>, Problem> {
         office: Some(own_name.clone()),
     });
 
-    let remote = app.handle.ask(RemoteUsers).await?.into_iter().map(|address| Colleague {
+    let primaries = app.handle.ask(RemoteUsers).await?;
+    let addresses = app.handle.ask(UserAddresses { addresses: primaries.clone() }).await?;
+    let remote = primaries.into_iter().zip(addresses).map(|(address, all)| Colleague {
         office: office_by_domain.get(domain(&address)).map(|name| (*name).clone()),
-        name: None,
+        name: name_in(&all),
         address,
     });
     Ok(local.chain(remote).collect())
+}
+
+/// The name in a user's first internal address, which derives from their current user name.
+fn name_in(addresses: &[String]) -> Option<String> {
+    let internal = addresses.iter().find(|own| address::is_of_network(own))?;
+    let (local_part, _) = internal.split_once('@')?;
+    let words: Vec<&str> = local_part.split('-').collect();
+
+    // An address that lacks some of the name's letters ends in a hash, as `ukasz-3f9a1c` does for Łukasz.
+    let is_hash = |word: &&str| word.len() == 6 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if words.last().is_some_and(is_hash) {
+        return None;
+    }
+    Some(words.into_iter().map(capitalized).collect::<Vec<_>>().join(" "))
+}
+
+fn capitalized(word: &str) -> String {
+    let mut word = word.to_owned();
+    if let Some(first) = word.get_mut(..1) {
+        first.make_ascii_uppercase();
+    }
+    word
 }
 
 impl Colleague {

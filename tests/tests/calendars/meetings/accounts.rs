@@ -106,6 +106,27 @@ fn a_namesake_inherits_nothing() {
 }
 
 #[test]
+fn a_colleague_with_an_email_address_has_a_name_at_other_offices() {
+    let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
+    let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
+    for (name, address) in
+        [("Ann Lee", "a1@example.org"), ("Łukasz", "b2@example.org"), ("cy", "c3@example.org")]
+    {
+        let user = json!({ "name": name, "addresses": [address] });
+        denver.api().send("POST", "/v1/users", &user).unwrap();
+    }
+    denver.api().send("PATCH", "/v1/users/cy", &json!({ "name": "Cy Young" })).unwrap();
+
+    let names = |query: &str| -> Value {
+        let list = boston.api().get(&format!("/v1/people{query}")).unwrap();
+        list["people"].as_array().unwrap().iter().map(|person| person["name"].clone()).collect()
+    };
+    // No address has all letters of the second name.
+    wait_for("Denver's users", || Ok(names("") == json!(["Ann Lee", null, "Cy Young"]))).unwrap();
+    assert_eq!(names("?words=lee"), json!(["Ann Lee"]));
+}
+
+#[test]
 fn a_user_organizes_attends_and_approves_as_one_person_at_every_address() {
     let network = Network::start();
     let (Network { ann, bob, cy, .. }, denver) = (&network, network.denver());
