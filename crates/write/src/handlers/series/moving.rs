@@ -318,7 +318,7 @@ fn weekday_of(day: Date) -> usize {
 
 fn unmovable() -> CommandError {
     invalid(
-        START,
+        "scope",
         "this series cannot repeat that way; move only this occurrence, or change how it repeats",
     )
 }
