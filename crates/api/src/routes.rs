@@ -29,9 +29,9 @@ use crate::v1::{
     attempts, backup, bookings, calendars, change_password, changes, compare, conflicts,
     credentials, deliveries, doctor, documents, drafts, duties, erasures, events, faults, feeds,
     hand_over, idempotency, level, login, me, members, merge, offices, passwords, peer_addresses,
-    people, person_erasures, plans, policies, policy_edits, policy_spans, privacy, probes, publish,
-    records, report, retention, rsvp, series, sign_off, sign_on, split, stream, subscriptions,
-    systems, tickets, timeline, tokens, undo, users,
+    people, person_erasures, plans, policies, policy_edits, policy_spans, privacy, private_events,
+    probes, publish, records, report, retention, rsvp, series, sign_off, sign_on, split, stream,
+    subscriptions, systems, tickets, timeline, tokens, undo, users,
 };
 #[cfg(feature = "add-ons")]
 use crate::{caldav, v1::export, v1::import};
@@ -208,6 +208,7 @@ routes! {
     OPERATOR delete "/v1/users/{name}"                 users::{remove, REMOVE};
     OPERATOR post   "/v1/users/{name}/password"        users::{reset_password, RESET_PASSWORD};
     OPERATOR post   "/v1/users/{name}/hand-over"       hand_over::{hand_over, HAND_OVER};
+    OPERATOR get    "/v1/users/{name}/private-events"  private_events::{list, LIST};
     OPERATOR get    "/v1/users/{name}/credentials"     credentials::{list, LIST};
     OPERATOR delete "/v1/credentials/{id}"             credentials::{revoke, REVOKE};
     OPERATOR get    "/v1/tickets"                      tickets::{list, LIST};

@@ -51,6 +51,7 @@ pub(crate) mod policies;
 pub(crate) mod policy_edits;
 pub(crate) mod policy_spans;
 pub(crate) mod privacy;
+pub(crate) mod private_events;
 pub(crate) mod probes;
 pub(crate) mod publish;
 mod reach;

@@ -333,6 +333,7 @@ fn callers(tour: &mut Tour) {
         json!({ "name": "bob", "role": "editor", "addresses": ["bob@example.org"] }),
     );
     tour.ask("POST /v1/users/ann/hand-over", json!({ "to": "bob" }));
+    tour.ask("GET /v1/users/bob/private-events", Value::Null);
     let held = tour.ask("GET /v1/users/bob/credentials", Value::Null).json();
     tour.ask(
         &format!("DELETE /v1/credentials/{}", held["credentials"][0]["id"].as_str().unwrap()),

@@ -28,6 +28,49 @@ fn deleting_a_calendar_that_is_held_by_its_title_leaves_its_events() {
 }
 
 #[test]
+fn an_operator_holds_a_confidential_event_without_reading_it() {
+    const EVENTS: &str = "/v1/users/kim/private-events";
+    let node = TestNode::start();
+    let token = User::office(&node);
+    let kim = token.add("kim", "editor");
+    let lee = token.add("lee", "editor");
+    let olga = token.add("olga", "operator");
+    kim.ok("PATCH /v1/calendars/k1", json!({ "title": "Hearings", "privacy": "secret" }));
+    for (user, uid, privacy, start) in [
+        (&kim, "a", "private", "2090-04-01T09:00:00"),
+        (&kim, "b", "secret", "2020-04-01T09:00:00"),
+        (&kim, "c", "public", "2090-04-02T09:00:00"),
+        (&lee, "d", "secret", "2090-04-03T09:00:00"),
+    ] {
+        let event = json!({ "title": "Hearing", "start": start, "timeZone": "Asia/Tokyo", "privacy": privacy });
+        user.ok(&format!("PUT /v1/events/{uid}"), event);
+    }
+
+    let listed = |uid: &str, start: &str| json!([{ "uid": uid, "start": start, "time_zone": "Asia/Tokyo", "all_day": false, "recurs": false }]);
+    let first = olga.get(&format!("{EVENTS}?limit=1"));
+    assert_eq!(first["events"], listed("b", "2020-04-01T09:00:00"));
+    let rest = olga.get(&format!("{EVENTS}?after={}", first["next"].as_str().unwrap()));
+    assert_eq!(rest, json!({ "events": listed("a", "2090-04-01T09:00:00") }));
+    assert!(node.audited().iter().any(|record| record.did == r#"listed private events ["b"]"#));
+    assert_eq!(lee.send(&format!("GET {EVENTS}"), Value::Null).status, 403);
+
+    olga.ok("PUT /v1/retention", json!({ "event": "b", "hold": "case 5" }));
+    let overwrite = kim.send(
+        "PUT /v1/events/b",
+        json!({ "title": "Lunch", "privacy": "secret", "start": "2020-04-01T09:00:00" }),
+    );
+    assert!(overwrite.text.contains("legal hold"), "{}", overwrite.text);
+
+    let release = json!({ "event": "b", "release": "case 5", "dry_run": true });
+    let plan = olga.ok("PUT /v1/retention", release);
+    assert!(!plan.to_string().contains("Hearing"), "{plan}");
+    assert_eq!(olga.send("GET /v1/events/b", Value::Null).status, 404);
+
+    token.ok("DELETE /v1/users/kim", Value::Null);
+    assert_eq!(olga.get(EVENTS)["events"].as_array().unwrap().len(), 2);
+}
+
+#[test]
 fn every_operator_places_the_same_hold() {
     for is_named in [false, true] {
         let node = TestNode::start();

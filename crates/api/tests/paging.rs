@@ -75,6 +75,9 @@ const ATTEMPTS: &str = "/v1/subscriptions/{name}/attempts";
 /// It needs uploads, so documents.rs checks this list's pages and privacy.
 const DOCUMENTS: &str = "/v1/policies/{id}/documents";
 
+/// An operator asks it for confidential UIDs, so holds.rs checks this list's pages and privacy.
+const PRIVATE_EVENTS: &str = "/v1/users/{name}/private-events";
+
 /// A user who has signed on, as app passwords require.
 const KIM: [(&str, &str); 4] = [
     ("remote-user", "kim"),
@@ -207,7 +210,11 @@ fn every_described_list_takes_limit_and_after_and_is_tested_here() {
     }
     assert_eq!(
         lists,
-        LISTS.iter().map(|(route, ..)| *route).chain([MEMBERS, ATTEMPTS, DOCUMENTS]).collect()
+        LISTS
+            .iter()
+            .map(|(route, ..)| *route)
+            .chain([MEMBERS, ATTEMPTS, DOCUMENTS, PRIVATE_EVENTS])
+            .collect()
     );
     for path in lists {
         let parameters = description["paths"][path]["get"]["parameters"].as_array().unwrap();

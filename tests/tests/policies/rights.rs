@@ -16,13 +16,17 @@ fn only_a_policys_creator_and_approver_offices_are_offered_a_stay() {
     cluster.wait_until_equal().unwrap();
 
     // Only Core is an approver.
-    for (node, id, expected) in
-        [(denver, "OURS", false), (denver, "THEIRS", true), (core, "OURS", true), (core, "THEIRS", true)]
-    {
+    for (node, id, expected) in [
+        (denver, "OURS", false),
+        (denver, "THEIRS", true),
+        (core, "OURS", true),
+        (core, "THEIRS", true),
+    ] {
         let policy = node.api().get(&format!("/v1/policies/{id}")).unwrap();
         assert_eq!(policy["rights"]["suspend"], expected, "{id}");
 
-        let payload = json!({ "policy_id": id, "fasti:from": "2090-06-01", "fasti:suspended": true });
+        let payload =
+            json!({ "policy_id": id, "fasti:from": "2090-06-01", "fasti:suspended": true });
         let stay = json!({ "type": "policy_update", "payload": payload }).to_string();
         let headers = [("content-type", "application/json")];
         let answer = node.api().ask("POST", "/v1/publish?dry_run=true", &headers, &stay).unwrap();

@@ -56,6 +56,7 @@ const REQUESTS: &[(&str, &str)] = &[
     ("/v1/subscriptions/{name}", "/v1/subscriptions/CRM"),
     ("/v1/subscriptions/{name}/attempts", "/v1/subscriptions/CRM/attempts"),
     ("/v1/users/{name}/credentials", "/v1/users/colleague/credentials"),
+    ("/v1/users/{name}/private-events", "/v1/users/ann/private-events"),
 ];
 
 /// The routes that the walk leaves out.

@@ -109,7 +109,8 @@ fn name_in(addresses: &[String]) -> Option<String> {
     let words: Vec<&str> = local_part.split('-').collect();
 
     // An address that lacks some of the name's letters ends in a hash, as `ukasz-3f9a1c` does for Łukasz.
-    let is_hash = |word: &&str| word.len() == 6 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let is_hash =
+        |word: &&str| word.len() == 6 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
     if words.last().is_some_and(is_hash) {
         return None;
     }

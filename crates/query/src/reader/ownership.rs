@@ -165,6 +165,21 @@ impl<'a> Reader<'a> {
         Ok(found)
     }
 
+    /// The UIDs of the private and confidential events that belong to a user, including past ones.
+    ///
+    /// # Errors
+    /// [`DiskError`]
+    pub fn private_events_of(&self, account: &Account) -> Result<Vec<String>, DiskError> {
+        let user = address::user(account, &self.office_name()?);
+        let mut found = Vec::new();
+        for uid in self.private_uids()? {
+            if !uid.starts_with(CALENDAR_UIDS) && self.belongs_to(&uid, &user)? {
+                found.push(uid);
+            }
+        }
+        Ok(found)
+    }
+
     /// The names and addresses that created or own a private event, each as the ID of a new [`Account`] with that name.
     ///
     /// # Errors
