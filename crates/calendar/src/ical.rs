@@ -322,13 +322,35 @@ pub fn is_always_free(event: &Object) -> bool {
 /// Returns one iCalendar file with these events, tasks and journal entries.
 pub fn write(events: &[Object]) -> String {
     let mut text = String::new();
-    let calendar_lines =
-        if let [event] = events { kept::calendar_lines(event) } else { Vec::new() };
-    let earliest = events.iter().filter_map(first_time).min().unwrap_or(ANY_EVENT);
-    let mut writer = Writer::with(calendar_lines, earliest, &mut text);
+    let mut survey = Survey::default();
+    events.iter().for_each(|event| survey.add(event));
+    let mut writer = survey.begin(&mut text);
     events.iter().for_each(|event| writer.add(event, &mut text));
     writer.end(&mut text);
     text
+}
+
+/// The facts about all of a file's events that its start depends on. With them, a [`Writer`] gives the same text as [`write()`].
+#[derive(Debug, Default)]
+pub struct Survey {
+    has_events: bool,
+    /// The lines that stood in the calendar around the file's only event. Empty if it has several.
+    calendar_lines: Vec<Line>,
+    earliest: Option<DateTime>,
+}
+
+impl Survey {
+    /// Notes one of the file's events.
+    pub fn add(&mut self, event: &Object) {
+        self.calendar_lines = if self.has_events { Vec::new() } else { kept::calendar_lines(event) };
+        self.has_events = true;
+        self.earliest = self.earliest.into_iter().chain(first_time(event)).min();
+    }
+
+    /// Writes the start of the file to `out`.
+    pub fn begin(self, out: &mut String) -> Writer {
+        Writer::with(self.calendar_lines, self.earliest.unwrap_or(ANY_EVENT), out)
+    }
 }
 
 /// The time from which zones are defined if a file's earliest event is unknown. Definitions begin a year before it.

@@ -29,6 +29,7 @@ mod office;
 pub(crate) mod office_zone;
 mod plan;
 pub(crate) mod policy;
+mod policy_lines;
 pub(crate) mod repair;
 pub(crate) mod report;
 pub(crate) mod resource;

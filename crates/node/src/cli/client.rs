@@ -180,6 +180,12 @@ struct Cursor {
     next: Option<String>,
 }
 
+/// The path of the page that follows one of the list at `path`.
+fn path_after(path: &str, page: &Value) -> anyhow::Result<Option<String>> {
+    let Cursor { next } = read(page)?;
+    Ok(next.map(|next| format!("{path}&after={}", path_segment(&next))))
+}
+
 /// The items of a page, which each route has under a field of its own.
 fn items<T: DeserializeOwned>(page: &Value, field: &str) -> anyhow::Result<Vec<T>> {
     read(page.get(field).unwrap_or(&Value::Null))
@@ -224,6 +230,8 @@ pub(crate) struct Client {
     dir: PathBuf,
     /// Whether the user has confirmed every write in advance, as with `--yes`.
     is_confirmed: bool,
+    /// Whether lists may leave out long texts.
+    omits_texts: bool,
 }
 
 impl Client {
@@ -256,12 +264,17 @@ impl Client {
             Some(socket) => local::agent(socket, config.build()),
             None => node.agent(config.build())?,
         };
-        Ok(Some(Self { agent, node, dir: dir.into(), is_confirmed: false }))
+        Ok(Some(Self { agent, node, dir: dir.into(), is_confirmed: false, omits_texts: false }))
     }
 
     /// A client that confirms its writes without asking.
     pub(crate) fn confirmed(&self) -> Self {
         Self { is_confirmed: true, ..self.clone() }
+    }
+
+    /// A client for lists of which a command shows one line for each item.
+    pub(crate) fn without_texts(&self) -> Self {
+        Self { omits_texts: true, ..self.clone() }
     }
 
     /// Whether commands must skip their own questions too.
@@ -318,14 +331,27 @@ impl Client {
         field: &str,
     ) -> anyhow::Result<Vec<T>> {
         let mut all = Vec::new();
-        let mut page = self.get(path)?;
-        loop {
-            all.append(&mut items(&page, field)?);
-            match self.next_page(path, &page)? {
-                Some(next) => page = next,
-                None => return Ok(all),
-            }
+        self.each(path, field, |item| {
+            all.push(item);
+            Ok(())
+        })?;
+        Ok(all)
+    }
+
+    /// Like [`Self::all`], but holds only one page at a time.
+    pub(crate) fn each<T: DeserializeOwned>(
+        &self,
+        path: &str,
+        field: &str,
+        mut visit: impl FnMut(T) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        let mut next_path = Some(path.to_owned());
+        while let Some(page_path) = next_path {
+            let page = self.get(&page_path)?;
+            next_path = path_after(path, &page)?;
+            items(&page, field)?.into_iter().try_for_each(&mut visit)?;
         }
+        Ok(())
     }
 
     /// A list's last page, with the items of all pages. In a `backward` list, each page precedes the previous one.
@@ -335,16 +361,11 @@ impl Client {
         loop {
             let at = if backward { 0 } else { all.len() };
             all.splice(at..at, items::<Value>(&page, field)?);
-            let Some(next) = self.next_page(path, &page)? else { break };
-            page = next;
+            let Some(next) = path_after(path, &page)? else { break };
+            page = self.get(&next)?;
         }
         page[field] = Value::Array(all);
         Ok(page)
-    }
-
-    fn next_page(&self, path: &str, page: &Value) -> anyhow::Result<Option<Value>> {
-        let Cursor { next } = read(page)?;
-        next.map(|next| self.get(&format!("{path}&after={}", path_segment(&next)))).transpose()
     }
 
     /// Sends a request that makes the node scan all events.
@@ -433,7 +454,7 @@ impl Client {
     }
 
     fn request(&self, method: &str, path: &str) -> ureq::http::request::Builder {
-        Request::builder()
+        let request = Request::builder()
             .method(method)
             .uri(match &self.node.socket {
                 Some(_) => format!("http://127.0.0.1{path}"),
@@ -441,7 +462,8 @@ impl Client {
             })
             .header("authorization", format!("Bearer {}", self.node.token))
             // A program may use the same token. This tells the node that a user means each value, even a repeated one.
-            .header("x-requested-with", "fasti")
+            .header("x-requested-with", "fasti");
+        if self.omits_texts { request.header("prefer", "omit-texts") } else { request }
     }
 
     fn failure(&self, response: Response<Body>) -> anyhow::Error {

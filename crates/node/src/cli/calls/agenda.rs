@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 
 use anstyle::Style;
-use fasti_model::command::{ConflictKind, DatedPolicy, StageView, Version};
+use fasti_model::command::{ConflictKind, StageView, Version};
 use jiff::civil::{Date, DateTime, Time};
 use jiff::{Timestamp, ToSpan as _};
 use serde::Deserialize;
@@ -13,6 +13,7 @@ use unicode_width::UnicodeWidthStr as _;
 
 use super::occurrences::{self, Collision, Occurrences};
 use super::office_zone;
+use super::policy_lines::each_line;
 use super::{calendar, conflicts};
 use crate::args::AgendaArgs;
 use crate::cli::client::Client;
@@ -56,6 +57,7 @@ pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::
     let from = from.as_str();
     let to = to.as_str();
 
+    let client = if json { client } else { &client.without_texts() };
     let Occurrences::<Occurrence> { mut items, more } =
         occurrences::fetch(client, from, to, zone.as_str(), Version::Effective)?;
     let is_selected = calendar::selector(client, args.calendar.as_deref())?;
@@ -91,18 +93,16 @@ struct NoteFacts {
 
 impl NoteFacts {
     fn fetch(client: &Client) -> anyhow::Result<Self> {
-        #[derive(Deserialize)]
-        struct Policies {
-            policies: Vec<DatedPolicy>,
-        }
-        let Policies { policies } = client.fetch("/v1/policies")?;
-        let stages = policies.iter().map(|dated| (dated.policy.uid.clone(), dated.stage_view()));
+        let mut stages = BTreeMap::new();
+        each_line(client, "", |dated| {
+            stages.insert(dated.policy.uid.clone(), dated.stage_view());
+        })?;
 
         let mut conflicts = conflicts::all(client)?;
         // The stage already says that a policy has a change pending.
         conflicts.retain(|conflict| !conflict.kind.is(ConflictKind::Approval));
         let conflicts = conflicts.into_iter().map(|conflict| conflict.uid);
-        Ok(Self { conflicts: conflicts.collect(), stages: stages.collect() })
+        Ok(Self { conflicts: conflicts.collect(), stages })
     }
 }
 

@@ -132,6 +132,11 @@ pub(crate) fn all(client: &Client) -> anyhow::Result<Vec<Conflict>> {
     client.all("/v1/conflicts?", "conflicts")
 }
 
+/// The open conflicts about one event.
+pub(super) fn about(client: &Client, uid: &str) -> anyhow::Result<Vec<Conflict>> {
+    client.all(&format!("/v1/conflicts?uid={}", path_segment(uid)), "conflicts")
+}
+
 #[derive(Deserialize)]
 struct Page {
     conflicts: Vec<Conflict>,
@@ -178,8 +183,7 @@ pub(crate) fn list(client: &Client, others: bool, json: bool) -> anyhow::Result<
 
 /// A policy's conflicts, as the list shows them.
 pub(super) fn of_policy(client: &Client, uid: &str) -> anyhow::Result<String> {
-    let path = format!("/v1/conflicts?uid={}", path_segment(uid));
-    let conflicts: Vec<Conflict> = client.all(&path, "conflicts")?;
+    let conflicts = about(client, uid)?;
     if conflicts.is_empty() {
         return Ok(String::new());
     }

@@ -9,6 +9,7 @@ mod erase_person;
 mod files;
 mod history;
 mod list;
+mod spool;
 mod unadopted;
 
 use std::io::Read as _;
@@ -171,15 +172,17 @@ fn version(working_copies: bool) -> Version {
     if working_copies { Version::Working } else { Version::Effective }
 }
 
-/// All events in a period, from all pages.
-fn all<T: DeserializeOwned>(
+/// Visits all events in a period, with one page in memory at a time.
+fn each<T: DeserializeOwned>(
     client: &Client,
     from: Option<&Local>,
     to: Option<&Local>,
     version: Version,
-) -> anyhow::Result<Vec<T>> {
+    visit: impl FnMut(T) -> anyhow::Result<()>,
+) -> anyhow::Result<()> {
     let range = parameters(&[("from", from.map(Local::as_str)), ("to", to.map(Local::as_str))]);
-    client.all(&format!("/v1/events?limit={PAGE}&version={}{range}", word(version)), "events")
+    let path = format!("/v1/events?limit={PAGE}&version={}{range}", word(version));
+    client.each(&path, "events", visit)
 }
 
 /// An event's card. `caveat` says why the event, as a policy, does not apply.

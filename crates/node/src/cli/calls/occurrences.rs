@@ -3,8 +3,9 @@
 //! An occurrence is one date of an event. The node lists events, occurrences and collisions separately, so that a series is sent
 //! only once. This module joins them, so that each occurrence stands alone.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
+use fasti_calendar::ical::{KEPT, occurrence_of_lines};
 use fasti_model::command::Version;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -75,7 +76,12 @@ pub(super) fn fetch<T: DeserializeOwned>(
 ) -> anyhow::Result<Occurrences<T>> {
     let period = parameters(&[("from", Some(from)), ("to", Some(to)), ("zone", Some(zone))]);
     let path = format!("/v1/events?expand=true&limit={LIMIT}&version={}{period}", word(version));
-    let expansion: Expansion = client.fetch(&path)?;
+    let mut expansion: Expansion = client.fetch(&path)?;
+    let recurring = expansion.occurrences.iter().filter(|item| item.fields.recurrence_id.is_some());
+    let recurring: BTreeSet<&String> = recurring.map(|item| &item.fields.uid).collect();
+    for series in expansion.events.iter_mut().filter(|series| recurring.contains(&series.uid)) {
+        remove_recurrence(&mut series.event);
+    }
 
     let by_uid = BTreeMap::from_iter(expansion.events.iter().map(|series| (&series.uid, series)));
     let mut collisions: BTreeMap<OccurrenceId, Vec<Collision>> = BTreeMap::new();
@@ -103,13 +109,21 @@ pub(super) fn fetch<T: DeserializeOwned>(
     Ok(Occurrences { items, more: expansion.more })
 }
 
-/// The event of an occurrence that has no override (RFC 8984, 4.3.5).
+/// Leaves only the members that a series' regular occurrences share.
+fn remove_recurrence(series: &mut Value) {
+    let Value::Object(event) = series else { return };
+    for rules in ["recurrenceRules", "excludedRecurrenceRules", "recurrenceOverrides"] {
+        event.shift_remove(rules);
+    }
+    if let Some(Value::Object(lines)) = event.get_mut(KEPT) {
+        lines.retain(|key, _| key.contains('#') && occurrence_of_lines(key).is_none());
+    }
+}
+
+/// The event of an occurrence that has no override (RFC 8984, 4.3.5). `series` has passed [`remove_recurrence`].
 fn instance(series: &Value, id: &OccurrenceId) -> Value {
     let mut event = series.clone();
     if let (Value::Object(event), Some(start)) = (&mut event, &id.recurrence_id) {
-        for rules in ["recurrenceRules", "excludedRecurrenceRules", "recurrenceOverrides"] {
-            event.shift_remove(rules);
-        }
         event.insert("start".into(), json!(start));
         event.insert("recurrenceId".into(), json!(start));
     }

@@ -5,14 +5,14 @@ mod meeting;
 mod publish;
 
 use fasti_api::path_segment;
-use fasti_model::command::{ConflictKind, DatedPolicy, PolicySettingsView, PolicyView, TermsView};
+use fasti_model::command::{ConflictKind, DatedPolicy, PolicySettingsView, TermsView};
 use fasti_policy::Standing;
-use serde::Deserialize;
 use serde_json::{Value, json};
 
 pub(super) use self::facts::title;
 use self::facts::{shown, signatures, stage, term_facts};
 use super::office_zone;
+use super::policy_lines::each_line;
 use crate::args::{ApprovalArgs, PolicyCall, PolicyListArgs, ReasonArgs, Switch, TermsQueryArgs};
 use crate::cli::client::{Client, explained_path, parameters, read};
 use crate::cli::print::{
@@ -159,7 +159,7 @@ fn approve(
     json: bool,
 ) -> anyhow::Result<String> {
     let before: DatedPolicy = client.fetch(&policy_path(&args.policy))?;
-    let conflicts = super::conflicts::all(client)?;
+    let conflicts = super::conflicts::about(client, &before.policy.uid)?;
     let response = if args.if_match.is_some() || args.dry_run {
         send_decision(client, "approve", args, None, body)?
     } else {
@@ -171,8 +171,7 @@ fn approve(
         return shown(&response, json);
     }
 
-    let approved: PolicyView = read(&response)?;
-    for conflict in conflicts.iter().filter(|conflict| conflict.uid == approved.uid) {
+    for conflict in &conflicts {
         if matches!(
             conflict.kind.known(),
             Some(ConflictKind::Field | ConflictKind::Time | ConflictKind::Cancelled)
@@ -228,18 +227,13 @@ fn settings(client: &Client, patch: Option<Value>, json: bool) -> anyhow::Result
     Ok(card("Policy settings", facts))
 }
 
-#[derive(Deserialize)]
-struct Policies {
-    policies: Vec<DatedPolicy>,
-}
-
 fn list(client: &Client, args: PolicyListArgs, json: bool) -> anyhow::Result<String> {
     let query = query([("on", args.on.map(|day| day.to_string())), ("office", args.office)]);
-    let response = client.get(&format!("/v1/policies?{query}"))?;
     if json {
-        return Ok(pretty(&response));
+        return Ok(pretty(&client.get(&format!("/v1/policies?{query}"))?));
     }
-    let Policies { mut policies } = read(&response)?;
+    let mut policies = Vec::new();
+    each_line(client, &query, |dated| policies.push(dated))?;
     policies.sort_by_cached_key(|dated| fasti_policy::sort_key(&dated.policy.policy));
     if policies.is_empty() {
         return Ok(

@@ -36,21 +36,24 @@ struct Checked {
 }
 
 pub(super) fn check(client: &Client, args: &CheckArgs, json: bool) -> anyhow::Result<String> {
-    let mut stored = Vec::new();
+    let mut named = Vec::new();
     for uid in &args.uids {
-        stored.push(client.ask("GET", &super::path(uid), None, None)?);
-    }
-    if args.uids.is_empty() {
-        let all = super::all::<ListedEvent>(client, None, None, Version::Working)?.into_iter();
-        stored.extend(all.map(|listed| (listed.event, listed.etag)));
+        named.push(client.ask("GET", &super::path(uid), None, None)?);
     }
 
     let mut found = Vec::new();
-    for (event, etag) in &stored {
+    let mut visit = |event: Value, etag: String| -> anyhow::Result<()> {
         let event = event.as_object().filter(|event| Status::of(event) != Status::Canceled);
         if let Some(event) = event {
-            found.extend(check_one(client, event, etag, args)?);
+            found.extend(check_one(client, event, &etag, args)?);
         }
+        Ok(())
+    };
+    if named.is_empty() {
+        let visit = |listed: ListedEvent| visit(listed.event, listed.etag);
+        super::each(client, None, None, Version::Working, visit)?;
+    } else {
+        named.into_iter().try_for_each(|(event, etag)| visit(event, etag))?;
     }
 
     let text = if json { print::pretty(&json!({ "events": found })) } else { describe(&found) };

@@ -1,15 +1,17 @@
 //! `fasti event export`: writes events as iCalendar or as an Automerge document.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::IsTerminal as _;
+use std::fs::File;
+use std::io::{self, IsTerminal as _, Write as _};
+use std::path::Path;
 
 use anyhow::Context as _;
 use fasti_base::error::Object;
-use fasti_calendar::ical;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
 use super::automerge;
+use super::spool::{Pieces, Spool};
 use crate::args::{ExportArgs, ExportFormat};
 use crate::cli::calls::member::counted;
 use crate::cli::calls::{calendar, conflicts};
@@ -26,16 +28,18 @@ pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::
         file_format::check(file, extension, advice)?;
     }
     let Selected { events, private, omitted, reviewed } = select(client, args)?;
+    let count = events.count;
 
-    let bytes = match args.format {
-        ExportFormat::Ics => ical::write(&events).into_bytes(),
+    let pieces: Pieces = match args.format {
+        ExportFormat::Ics => events.into_icalendar()?,
         ExportFormat::Automerge => {
             let mut conflicts = conflicts::all(client)?;
             if !args.working_copies {
                 // A conflict's values are those of the working copy.
                 conflicts.retain(|conflict| !reviewed.contains(&conflict.uid));
             }
-            automerge::document(&events, &conflicts)?
+            let document = automerge::document(&events.into_objects()?, &conflicts)?;
+            Box::new(std::iter::once(Ok(document)))
         }
     };
 
@@ -44,21 +48,32 @@ pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::
         if omitted > 0 && std::io::stderr().is_terminal() {
             eprint!("{}", omission(omitted));
         }
-        if args.format == ExportFormat::Ics && std::io::stdout().is_terminal() {
-            return Ok(lines::composed(&String::from_utf8_lossy(&bytes)));
+        let is_shown = args.format == ExportFormat::Ics && std::io::stdout().is_terminal();
+        for piece in pieces {
+            if is_shown {
+                print::out(&lines::composed(&String::from_utf8_lossy(&piece?)))?;
+            } else {
+                streams::write_binary("an Automerge document", piece?.as_slice())?;
+            }
         }
-        streams::write_binary("an Automerge document", bytes.as_slice())?;
         return Ok(String::new());
     };
-    std::fs::write(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?;
-    let count = events.len();
+    save(file, pieces).with_context(|| format!("cannot write {}", file.display()))?;
     let file = file.display().to_string();
     if json {
         let facts = json!({ "exported": count, "private": private, "omitted_private": omitted, "file": file });
         return Ok(print::pretty(&facts));
     }
-    let exported = counted(count as u64, "event", "events");
+    let exported = counted(count, "event", "events");
     Ok(format!("{exported} exported to {file}\n{}", omission(omitted)))
+}
+
+fn save(path: &Path, pieces: Pieces) -> io::Result<()> {
+    let mut file = File::create(path)?;
+    for piece in pieces {
+        file.write_all(&piece?)?;
+    }
+    Ok(())
 }
 
 /// The line about the private events that an export leaves out. Empty if there are none.
@@ -73,7 +88,7 @@ fn omission(count: u64) -> String {
 /// The events for an export.
 #[derive(Default)]
 struct Selected {
-    events: Vec<Object>,
+    events: Spool,
     /// The number of private and confidential ones.
     private: u64,
     /// The number of private and confidential events that are left out.
@@ -123,7 +138,8 @@ fn select(client: &Client, args: &ExportArgs) -> anyhow::Result<Selected> {
             if is_reviewed {
                 selected.reviewed.insert(listed.uid);
             }
-            selected.events.push(without_room_mark(event));
+            let event = without_room_mark(event);
+            selected.events.push(&event).context("cannot write a temporary file")?;
         }
         next = page.next;
     }

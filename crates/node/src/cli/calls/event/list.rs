@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::io;
 use std::sync::Arc;
 
 use fasti_base::error::Object;
@@ -13,29 +14,46 @@ use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
 use serde_json::{Value, json};
 
-use super::{all, start_text, status, unadopted};
+use super::{each, start_text, status, unadopted};
 use crate::args::{Local, Zone};
 use crate::cli::calls::occurrences;
 use crate::cli::calls::office_zone;
 use crate::cli::client::Client;
-use crate::cli::print::{DIM, cell, pretty, table};
+use crate::cli::print::{self, DIM, cell, pretty, table};
 use crate::cli::response::{EventFields, ListedEvent, Whole};
 
 /// The members of an event that decide the moment of its start.
 const START_MEMBERS: [&str; 3] = ["start", "timeZone", "timeZones"];
 
-/// An event, with its start in the list's zone.
+/// The little that is kept of each event until all are sorted.
 struct Row {
-    listed: Whole<ListedEvent>,
-    /// `None` if the start is the same in every zone.
-    local_start: Option<DateTime>,
+    /// In the list's zone.
+    start: Option<String>,
+    /// Whether the start depends on that zone.
+    is_zoned: bool,
+    uid: String,
+    title: String,
+    is_all_day: bool,
+    status: Option<String>,
+    is_reviewed: bool,
+    /// Only for `--json`: the whole item, indented for its place in the output.
+    json: String,
 }
 
 impl Row {
-    fn start(&self) -> Option<String> {
-        match self.local_start {
-            Some(local) => Some(local.to_string()),
-            None => EventFields::of(&self.listed.fields.event).start.map(str::to_owned),
+    fn new(listed: Whole<ListedEvent>, zone: &TimeZone, json: bool) -> Self {
+        let local_start = local_start(&listed.fields.event, zone);
+        let event = EventFields::of(&listed.fields.event);
+        let written_start = event.start.map(str::to_owned);
+        Self {
+            start: local_start.map(|local| local.to_string()).or(written_start),
+            is_zoned: local_start.is_some(),
+            title: event.title.unwrap_or_default().to_owned(),
+            is_all_day: event.is_all_day,
+            status: event.status.map(str::to_owned),
+            is_reviewed: listed.fields.is_reviewed(),
+            json: if json { format!("{:#}", listed.json).replace('\n', "\n    ") } else { String::new() },
+            uid: listed.fields.uid,
         }
     }
 }
@@ -56,47 +74,55 @@ pub(super) fn list(
     let rules = zone.rules();
     let from = from.map(|time| time.in_zone(&rules));
     let to = to.map(|time| time.in_zone(&rules));
-    let events: Vec<Whole<ListedEvent>> = match (&from, &to) {
-        (Some(from), Some(to)) => {
-            let found =
-                occurrences::fetch(client, from.as_str(), to.as_str(), zone.as_str(), version)?;
-            anyhow::ensure!(!found.more, "too many results; request fewer days");
-            found.items
-        }
-        _ => all(client, from.as_ref(), to.as_ref(), version)?,
-    };
 
-    let mut rows = Vec::from_iter(events.into_iter().map(|listed| {
-        let local_start = local_start(&listed.fields.event, &rules);
-        Row { listed, local_start }
-    }));
-    rows.sort_by_cached_key(Row::start);
-    if json {
-        let events = Vec::from_iter(rows.into_iter().map(|row| row.listed));
-        return Ok(pretty(&json!({ "events": events })));
+    let mut rows = Vec::new();
+    if let (Some(from), Some(to)) = (&from, &to) {
+        let client = if json { client } else { &client.without_texts() };
+        let found = occurrences::fetch(client, from.as_str(), to.as_str(), zone.as_str(), version)?;
+        anyhow::ensure!(!found.more, "too many results; request fewer days");
+        rows.extend(found.items.into_iter().map(|listed| Row::new(listed, &rules, json)));
+    } else {
+        each(client, from.as_ref(), to.as_ref(), version, |listed| {
+            rows.push(Row::new(listed, &rules, json));
+            Ok(())
+        })?;
     }
+    rows.sort_by(|one, other| one.start.cmp(&other.start));
+
     if rows.is_empty() {
-        return Ok("no events\n".into());
+        return Ok(if json { pretty(&json!({ "events": [] })) } else { "no events\n".into() });
+    }
+    if json {
+        print_json(&rows)?;
+        return Ok(String::new());
     }
 
-    let has_reviewed = rows.iter().any(|row| row.listed.fields.is_reviewed());
+    let has_reviewed = rows.iter().any(|row| row.is_reviewed);
     let needs_caveats = version == Version::Working && has_reviewed;
     let caveats = if needs_caveats { unadopted::all(client)? } else { BTreeMap::new() };
     let cells = rows.iter().map(|row| {
-        let ListedEvent { uid, event, .. } = &row.listed.fields;
-        let event = EventFields::of(event);
         [
-            cell(start_text(row.start().as_deref(), event.is_all_day)),
-            cell(event.title.unwrap_or_default()),
-            status(event.status, caveats.get(uid)),
-            cell(uid),
+            cell(start_text(row.start.as_deref(), row.is_all_day)),
+            cell(&row.title),
+            status(row.status.as_deref(), caveats.get(&row.uid)),
+            cell(&row.uid),
         ]
     });
     let mut text = table(["DATE", "TITLE", "STATUS", "UID"], cells.collect());
-    if rows.iter().any(|row| row.local_start.is_some()) {
+    if rows.iter().any(|row| row.is_zoned) {
         let _ = writeln!(text, "{DIM}times in {}{DIM:#}", zone.as_str());
     }
     Ok(text)
+}
+
+/// Prints `{"events": [...]}` as [`pretty`] would, without a copy of the whole text.
+fn print_json(rows: &[Row]) -> io::Result<()> {
+    let mut before = "{\n  \"events\": [";
+    for row in rows {
+        print::out(&format!("{before}\n    {}", row.json))?;
+        before = ",";
+    }
+    print::out("\n  ]\n}\n")
 }
 
 /// An event's start on the clocks of a zone. `None` if it is the same everywhere, as for a whole day.

@@ -8,10 +8,8 @@ use fasti_api::path_segment;
 use fasti_model::command::{DatedPolicy, PolicyStage};
 use fasti_policy::Standing;
 
+use crate::cli::calls::policy_lines::each_line;
 use crate::cli::client::{Client, Refused, read};
-
-/// The number of policies in one request.
-const PAGE: usize = 200;
 
 /// Why a policy's working copy does not apply.
 pub(super) struct Caveat {
@@ -21,10 +19,11 @@ pub(super) struct Caveat {
 
 /// The caveats of all policies, by UID. Only an event with an `approval` member can have one.
 pub(super) fn all(client: &Client) -> anyhow::Result<BTreeMap<String, Caveat>> {
-    let policies: Vec<DatedPolicy> =
-        client.all(&format!("/v1/policies?limit={PAGE}"), "policies")?;
-    let with_uid = |dated: &DatedPolicy| Some((dated.policy.uid.clone(), caveat(dated)?));
-    Ok(policies.iter().filter_map(with_uid).collect())
+    let mut caveats = BTreeMap::new();
+    each_line(client, "", |dated| {
+        caveats.extend(caveat(&dated).map(|caveat| (dated.policy.uid, caveat)));
+    })?;
+    Ok(caveats)
 }
 
 /// The caveat of one event.
