@@ -23,7 +23,7 @@ use tokio::task::JoinSet;
 
 #[cfg(feature = "add-ons")]
 pub(crate) use self::stream::{PIECE_BYTES, PIECE_TIME};
-pub(crate) use self::stream::{Rest, json_page};
+pub(crate) use self::stream::{Rest, json_page, unwritable};
 use crate::handle::Handle;
 use crate::handle::queue::PendingReply;
 use crate::readers::Pool;

@@ -16,5 +16,6 @@ pub(crate) mod paging;
 pub(crate) mod prefer;
 pub(crate) mod problem;
 pub(crate) mod response;
+pub(crate) mod texts;
 mod unknown;
 pub(crate) mod unread_body;

@@ -5,10 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fasti_base::error::CommandError;
-use fasti_model::command::{
-    AsOf, PolicyRange, PolicySettings, ReadScope, ReportDetail, StatusView,
-};
-use fasti_policy::DutyState;
+use fasti_model::command::{PolicyRange, PolicySettings, ReadScope, StatusView};
 use fasti_reports::planned;
 use tokio::sync::Mutex;
 
@@ -83,29 +80,19 @@ impl OverdueCounts {
     }
 }
 
-/// Adds each office's overdue policies to `counts`, from the batches of a compliance report.
+/// Adds each office's overdue policies to `counts`.
 async fn count(
     client: &Client,
     mut counts: BTreeMap<String, u32>,
 ) -> Result<BTreeMap<String, u32>, CommandError> {
     let mut next = Some(String::new());
-    // Each batch passes the log's heads to the next, so that all describe the same state.
-    let mut heads: Option<Vec<_>> = None;
     while let Some(after) = next {
         let range = PolicyRange { after, limit: usize::MAX, ..PolicyRange::default() };
-        let reading = client.read_planned(ReadScope::Range(range), move |plan, disk| {
-            planned::dated_report(plan, disk, AsOf::Now, heads.as_deref(), ReportDetail::Overview)
-        });
-        let batch = reading.await?;
-
-        for office in batch.compliance.into_iter().flatten().flat_map(|policy| policy.offices) {
-            if office.duties.iter().any(|duty| duty.state == DutyState::Overdue) {
-                *counts.entry(office.name).or_default() += 1;
-            }
+        let batch = client.read_planned(ReadScope::Range(range), planned::overdue_offices).await?;
+        for office in batch.items {
+            *counts.entry(office).or_default() += 1;
         }
-
-        next = batch.report.next;
-        heads = Some(batch.report.heads);
+        next = batch.next;
     }
     Ok(counts)
 }

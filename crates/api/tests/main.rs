@@ -23,6 +23,7 @@ mod duties;
 mod earlier_versions;
 mod effects;
 mod floor;
+mod growth;
 mod guard;
 mod holds;
 mod import;

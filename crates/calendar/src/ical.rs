@@ -342,7 +342,8 @@ pub struct Survey {
 impl Survey {
     /// Notes one of the file's events.
     pub fn add(&mut self, event: &Object) {
-        self.calendar_lines = if self.has_events { Vec::new() } else { kept::calendar_lines(event) };
+        self.calendar_lines =
+            if self.has_events { Vec::new() } else { kept::calendar_lines(event) };
         self.has_events = true;
         self.earliest = self.earliest.into_iter().chain(first_time(event)).min();
     }

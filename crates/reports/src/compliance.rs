@@ -22,9 +22,11 @@ use std::collections::BTreeMap;
 use fasti_base::error::Object;
 use fasti_events::policy_terms::Policy;
 use fasti_model::{ChangedTerm, Compliance, Course, ReportDetail};
+use fasti_policy::duties::{DutyState, Request};
 use fasti_policy::fields::{AMENDMENTS, DEADLINES, END, MEETING, START, TITLE, Term};
 use fasti_policy::{amendments, text};
 use fasti_query::views::{reasons, terms};
+use fasti_replication::log::graph::Index;
 use fasti_state::rules::history::signature;
 use fasti_state::rules::lifecycle::released;
 use fasti_state::rules::record::PolicyRecord;
@@ -45,15 +47,11 @@ pub(crate) fn of(
     let content = terms::stated(record);
     let edits = scope.edits(&record.uid);
 
-    // A policy that was entered after an office closed never bound it.
-    let was_open = |office: &&Office| match (office.removal, edits.first()) {
-        (Some(removal), Some(first_edit)) => !scope.precedes(removal, *first_edit),
-        _ => true,
-    };
-    let open_offices = || offices.counted().filter(was_open);
-    let members = Vec::from_iter(open_offices().map(|office| office.origin));
+    let open_offices = open_offices(record, offices, &edits);
+    let members = Vec::from_iter(open_offices.iter().map(|office| office.origin));
 
-    let table = duties::Builder::new(record, offices, &members, day, detail).table(open_offices());
+    let builder = duties::Builder::new(record, offices, &members, day, detail);
+    let table = builder.table(open_offices.into_iter());
     let stage = scope.rules.has_stages.then(|| record.stage_view());
     let mut compliance = Compliance {
         day: day.to_string(),
@@ -113,6 +111,37 @@ pub(crate) fn of(
         add_history(&mut compliance, record, day);
     }
     compliance
+}
+
+/// The names of the offices that [`of`] would list with an overdue duty.
+pub(crate) fn overdue_offices(
+    record: &PolicyRecord<'_>,
+    offices: &Offices<'_>,
+    day: Date,
+) -> Vec<String> {
+    // An office's own due day is never earlier than the request's.
+    if Request::all(terms::stated(record)).iter().all(|request| day <= request.due) {
+        return Vec::new();
+    }
+
+    let open_offices = open_offices(record, offices, &record.scope.edits(&record.uid));
+    let builder = duties::Builder::new(record, offices, &[], day, ReportDetail::Overview);
+    let mut rows = builder.table(open_offices.into_iter()).current;
+    rows.retain(|row| row.duties.iter().any(|duty| duty.state == DutyState::Overdue));
+    rows.into_iter().map(|row| row.name).collect()
+}
+
+/// A policy that was entered after an office closed never bound it.
+fn open_offices<'o>(
+    record: &PolicyRecord<'_>,
+    offices: &'o Offices<'_>,
+    edits: &[Index],
+) -> Vec<&'o Office> {
+    let was_open = |office: &&Office| match (office.removal, edits.first()) {
+        (Some(removal), Some(first_edit)) => !record.scope.precedes(removal, *first_edit),
+        _ => true,
+    };
+    offices.counted().filter(was_open).collect()
 }
 
 /// Adds the facts that bundles of release 0.5 and earlier lack.
@@ -190,14 +219,17 @@ fn brief_content(content: &Object, day: Date) -> Object {
         brief.insert(Policy::FIELD.into(), Value::Object(original));
     }
 
+    brief.insert(text::FIELD.into(), text_on(content, day).into());
+    brief
+}
+
+/// A version's text with the amendments that have begun by a day.
+pub(crate) fn text_on(content: &Object, day: Date) -> Option<&str> {
     let begun = amendments::begun(content, day);
-    let amended_text = begun.into_values().rev().find_map(|fields| fields.get(text::FIELD));
-    let text_on_day = match amended_text {
+    match begun.into_values().rev().find_map(|fields| fields.get(text::FIELD)) {
         Some(amended) => amended.as_str(),
         None => text::of(content),
-    };
-    brief.insert(text::FIELD.into(), text_on_day.into());
-    brief
+    }
 }
 
 fn copy_members(object: &Object, is_wanted: impl Fn(&str) -> bool) -> Object {

@@ -21,6 +21,7 @@ use fasti_model::{
     WrittenView,
 };
 use fasti_policy::{self as policy, Standing};
+use fasti_query::views::terms::stated;
 use fasti_replication::log::graph::Index;
 use fasti_state::State;
 use fasti_state::rules::adoption::Scope;
@@ -46,12 +47,28 @@ pub(crate) struct Selection<'a> {
     pub(crate) on: Option<Date>,
     /// The only office to report on. The default is all.
     pub(crate) office: Option<OfficeIdentity>,
+    /// Policies that fail it are skipped, before any work on their sections.
+    pub(crate) search: Option<Search<'a>>,
+}
+
+/// Whether a policy is among a search's results.
+pub type Search<'a> = &'a dyn Fn(Wording<'_>) -> bool;
+
+/// The words of a policy on a report's day.
+#[derive(Clone, Copy)]
+pub struct Wording<'a> {
+    /// Its ID.
+    pub policy: &'a str,
+    /// Its title.
+    pub title: &'a str,
+    /// Its text.
+    pub text: &'a str,
 }
 
 impl<'a> Selection<'a> {
     /// All of these policies, for all offices and the report's own day.
     pub(crate) fn of(uids: &'a [String], detail: ReportDetail) -> Self {
-        Self { uids, limit: usize::MAX, detail, on: None, office: None }
+        Self { uids, limit: usize::MAX, detail, on: None, office: None, search: None }
     }
 }
 
@@ -92,6 +109,9 @@ pub(crate) fn describe(
             drafts.extend(builder.draft_summary(record));
             continue;
         }
+        if selection.search.is_some_and(|search| !search(builder.wording(&record))) {
+            continue;
+        }
 
         let section = builder.section(record, &edits)?;
         policies.push(section.report);
@@ -114,6 +134,26 @@ pub(crate) fn describe(
         next: None,
     };
     Ok(Described { dated: DatedReport { report, compliance, drafts }, sources })
+}
+
+/// An office's name for each of these policies whose sign-off is overdue there. `cut` must be the whole log.
+pub(crate) fn overdue_offices(
+    state: State<'_>,
+    cut: &Cut,
+    question: &Question,
+    uids: &[String],
+) -> Vec<String> {
+    let selection = Selection::of(uids, ReportDetail::Overview);
+    let builder = Builder::new(Scope::now(state), cut, question, &selection, None);
+
+    let mut names = Vec::new();
+    for uid in uids {
+        let Some(record) = builder.record(uid, &history::edits(state, uid)) else { continue };
+        if !record.lifecycle.is_hidden() {
+            names.extend(compliance::overdue_offices(&record, &builder.offices, builder.day));
+        }
+    }
+    names
 }
 
 /// The facts that all sections of one report share.
@@ -237,6 +277,15 @@ impl<'a> Builder<'a> {
             && edits.iter().all(|at| includes(*at))
             && !calendars.private().contains(uid)
             && !calendars.awaits_merge(log, uid)
+    }
+
+    fn wording<'r>(&self, record: &'r PolicyRecord<'_>) -> Wording<'r> {
+        let content = stated(record);
+        Wording {
+            policy: &record.view().policy,
+            title: record.title_in(content, self.day).unwrap_or_default(),
+            text: compliance::text_on(content, self.day).unwrap_or_default(),
+        }
     }
 
     /// Only an overview lists drafts. It omits private ones, and those that their authors discarded by canceling them.

@@ -11,7 +11,7 @@
 mod batch;
 pub(crate) mod stored;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use fasti_base::disk::Disk;
@@ -26,19 +26,23 @@ use fasti_model::{
     AsOf, DatedPolicy, DatedReport, PolicyView, ReportDetail, ReportView, TermsView, Viewpoint,
     WrittenView,
 };
+use fasti_policy::documents::Document;
 use fasti_query::viewer::Context;
 use fasti_query::views;
+use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 use fasti_state::State;
+use fasti_state::calendars::document_index::named_by;
 use fasti_state::calendars::working_copy::WorkingCopy;
 use fasti_state::rules::adoption::Scope;
 use fasti_state::rules::record::PolicyRecord;
-use fasti_state::rules::{office_names, policies};
+use fasti_state::rules::{history, office_names, policies};
 use jiff::civil::Date;
 
 pub(crate) use self::batch::{Batch, select_batch};
 use self::stored::StoredPolicies;
-use crate::describe::{Selection, describe};
+use crate::describe::{self, Selection, describe};
+pub use crate::describe::{Search, Wording};
 use crate::opened::{Opened, ReplayedStatements, open, open_with};
 use crate::past::cut_off_policies;
 use crate::{Cut, look, stands_alone, uid_candidates, uids};
@@ -125,6 +129,48 @@ pub fn terms(
     })
 }
 
+/// The documents that the accepted entries about the policy in scope name, each with its entry's position, oldest first.
+///
+/// # Errors
+/// If the disk cannot be read, or the policy does not exist.
+pub fn documents(
+    plan: &ReadPlan,
+    disk: &Arc<dyn Disk>,
+) -> Result<Vec<(Index, Document)>, CommandError> {
+    let ReadScope::One(id) = &plan.scope else {
+        return Err(CommandError::UnknownPolicy(String::new()));
+    };
+    open(plan, disk)?.finish(|state| {
+        let record = views::policies::find(state, &plan.actor, id)?;
+        let entries = history::entries(state.calendars, &record.uid);
+
+        let mut found = BTreeMap::new();
+        for at in entries.into_iter().filter(|at| state.log.is_accepted(*at)) {
+            let Some(statement) = state.log.statement(at) else { continue };
+            for document in named_by(&statement) {
+                found.insert((at, document.sha256), document);
+            }
+        }
+        Ok(found.into_iter().map(|((at, _), document)| (at, document)).collect())
+    })
+}
+
+/// An office's name for each policy in one batch whose sign-off is overdue there today.
+///
+/// # Errors
+/// If the disk cannot be read.
+pub fn overdue_offices(
+    plan: &ReadPlan,
+    disk: &Arc<dyn Disk>,
+) -> Result<Page<String>, CommandError> {
+    let mut opened = open(plan, disk)?;
+    let (cut, question) = resolve_report_request(plan, &mut opened, AsOf::Now)?;
+    let Batch { uids, next } = report_batch(plan, &opened, &cut, &BTreeSet::new());
+    opened.finish(|state| {
+        Ok(Page { items: describe::overdue_offices(state, &cut, &question, &uids), next })
+    })
+}
+
 /// The report on the policies in scope. Its `next` works as for [`policies()`].
 ///
 /// To continue a report, pass the `heads` of its first part. Only the first part lists erasures.
@@ -166,6 +212,22 @@ pub fn dated_report_for(
     detail: ReportDetail,
     viewpoint: &Viewpoint,
 ) -> Result<DatedReport, CommandError> {
+    searched_report(plan, disk, as_of, heads, detail, viewpoint, None)
+}
+
+/// Like [`dated_report_for`]. With a `search`, it describes only the policies whose wording passes that test.
+///
+/// # Errors
+/// As for [`dated_report_for`].
+pub fn searched_report(
+    plan: &ReadPlan,
+    disk: &Arc<dyn Disk>,
+    as_of: AsOf,
+    heads: Option<&[EntryHash]>,
+    detail: ReportDetail,
+    viewpoint: &Viewpoint,
+    search: Option<Search<'_>>,
+) -> Result<DatedReport, CommandError> {
     let is_first_part = heads.is_none();
     let replay = if is_first_part {
         ReplayedStatements::WithErasures
@@ -189,7 +251,8 @@ pub fn dated_report_for(
     };
 
     opened.finish(|state| {
-        let selection = Selection { on: viewpoint.on, office, ..Selection::of(&uids, detail) };
+        let selection =
+            Selection { on: viewpoint.on, office, search, ..Selection::of(&uids, detail) };
         let mut dated = describe(state, &cut, &question, &selection, None)?.dated;
         if !is_first_part {
             dated.report.erased.clear();

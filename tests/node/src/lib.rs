@@ -80,19 +80,23 @@ struct Engine {
 
 /// A disk that counts the rows that are read from it.
 struct CountingDisk {
-    disk: Arc<Memory>,
+    disk: Arc<dyn Disk>,
     rows: AtomicU64,
+    /// See [`TestNode::take_rows_read`]. The core's disk and all snapshots share it.
+    total: Arc<AtomicU64>,
 }
 
 impl Disk for CountingDisk {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
         self.rows.fetch_add(1, Ordering::Relaxed);
+        self.total.fetch_add(1, Ordering::Relaxed);
         self.disk.get(table, key)
     }
 
     fn range(&self, table: Table, from: &[u8], each: &mut Each<'_>) -> Result<(), DiskError> {
         self.disk.range(table, from, &mut |key, value| {
             self.rows.fetch_add(1, Ordering::Relaxed);
+            self.total.fetch_add(u64::from(table != Table::Times), Ordering::Relaxed);
             each(key, value)
         })
     }
@@ -257,6 +261,12 @@ impl TestNode {
         std::mem::take(&mut locked(&self.state.engine).most_rows_read)
     }
 
+    /// The rows that the core and the readers of snapshots have read since the last call. It omits the keys of the time index,
+    /// which all calendars share.
+    pub fn take_rows_read(&self) -> u64 {
+        self.state.counted.total.swap(0, Ordering::Relaxed)
+    }
+
     /// Pauses the next request that reads an entry with this text from a snapshot.
     pub fn pause_read_of(&self, text: &str) -> PausedRead {
         self.state.pause.set(text)
@@ -354,7 +364,11 @@ impl State {
             fasti_write::found_at_level(&signer(DENVER), "Denver", [DENVER; 16], now.wall, level)
                 .unwrap();
         disk.commit(&rows);
-        let counted = Arc::new(CountingDisk { disk: Arc::clone(&disk), rows: AtomicU64::new(0) });
+        let counted = Arc::new(CountingDisk {
+            disk: disk.clone(),
+            rows: AtomicU64::new(0),
+            total: Arc::default(),
+        });
         let core = open(network, DENVER, zone, counted.clone(), now);
         let state = Self {
             network,
@@ -484,7 +498,9 @@ impl Storage for State {
     fn snapshot(&self) -> io::Result<Arc<dyn Disk>> {
         let mut snapshot = locked(&self.snapshot);
         let snapshot = snapshot.get_or_insert_with(|| Arc::new(Memory::clone(&self.disk))).clone();
-        Ok(Arc::new(PausingDisk { snapshot, pause: self.pause.clone() }))
+        let disk = Arc::new(PausingDisk { snapshot, pause: self.pause.clone() });
+        let total = Arc::clone(&self.counted.total);
+        Ok(Arc::new(CountingDisk { disk, rows: AtomicU64::new(0), total }))
     }
 
     fn last_change(&self) -> u64 {

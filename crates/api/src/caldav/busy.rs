@@ -41,7 +41,10 @@ pub(crate) async fn query(
     let range = time_range(range)?;
     context
         .read(move |view| {
-            let uids = view.reader.near(&range)?;
+            let mut uids = view.reader.near(&range)?;
+            if let DavPath::Calendar(id) | DavPath::Object(id, _) = &target {
+                view.reader.narrow_to(id, &mut uids)?;
+            }
             let busy = periods(view, &target, uids, &range, &view.context.zone, |_| true)?;
             let content_type = [(header::CONTENT_TYPE, "text/calendar; charset=utf-8")];
             Ok((content_type, to_icalendar(&range, busy, None)).into_response())

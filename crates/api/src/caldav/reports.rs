@@ -108,11 +108,13 @@ impl Candidates {
         if let [only] = filter.comps.as_slice()
             && let Some(range) = &only.time
         {
-            if only.name != "VTODO" {
-                return Ok(Self::Uids(reader.near(range)?.into()));
+            let mut uids = match only.name.as_str() {
+                "VTODO" => [reader.near(&with_edges(range))?, reader.undated()?].concat(),
+                _ => reader.near(range)?,
+            };
+            if let DavPath::Calendar(id) = target {
+                reader.narrow_to(id, &mut uids)?;
             }
-            let mut uids = reader.near(&with_edges(range))?;
-            uids.extend(reader.undated()?);
             return Ok(Self::Uids(uids.into()));
         }
 

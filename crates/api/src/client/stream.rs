@@ -131,7 +131,7 @@ pub(crate) fn json_page(
     Ok(Page { items: texts.map_err(unwritable)?, next })
 }
 
-fn unwritable(error: serde_json::Error) -> CommandError {
+pub(crate) fn unwritable(error: serde_json::Error) -> CommandError {
     CommandError::Unavailable(format!("it cannot write JSON: {error}"))
 }
 

@@ -241,28 +241,23 @@ pub(crate) async fn list(
     Id(policy): Id,
     paging: Paging,
 ) -> Result<Json<DocumentList>, Problem> {
-    let (mut found, _) = app.handle.read_planned(ReadScope::One(policy), planned::policies).await?;
-    let uid = found.pop().ok_or_else(Problem::unexpected)?.uid;
+    let mut named = app.handle.read_planned(ReadScope::One(policy), planned::documents).await?;
     let inventory = app.handle.inventory()?;
 
-    let listing = app.handle.read(move |reader| {
-        let mut references = reader.document_references(None)?;
-        references.retain(|found| found.uid == uid && found.is_shared());
-        // Several versions can name the same document.
-        let mut seen = BTreeSet::new();
-        references
-            .retain(|found| seen.insert((found.document.sha256, found.document.name.clone())));
+    // Several versions can name the same document.
+    let mut seen = BTreeSet::new();
+    named.retain(|(_, document)| seen.insert((document.sha256, document.name.clone())));
+    let (page, next) =
+        paging.page(named, |(at, document)| format!("{at:08x}{}", document.sha256))?;
 
-        let (page, next) = paging.page(references, |found| {
-            format!("{:08x}{}", found.entry.unwrap_or_default(), found.document.sha256)
-        })?;
-        let documents = page.into_iter().map(|found| ListedDocument {
-            available: inventory.files().size(found.document.sha256).is_some(),
-            document: found.document,
-        });
-        Ok(Json(DocumentList { documents: documents.collect(), next }))
+    let listing = app.handle.aside(move || {
+        let listed = |(_, document): (_, Document)| ListedDocument {
+            available: inventory.files().size(document.sha256).is_some(),
+            document,
+        };
+        page.into_iter().map(listed).collect()
     });
-    listing.await
+    Ok(Json(DocumentList { documents: listing.await?, next }))
 }
 
 fn storage(error: io::Error) -> Problem {

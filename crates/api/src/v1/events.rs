@@ -41,7 +41,7 @@ use crate::http::response::{
     Accepted, Created, ETag, EffectList, Location, NotModified, Pending, Rendered, WarningHeader,
     header_text, responses,
 };
-use crate::http::{attachments, body};
+use crate::http::{attachments, body, texts};
 use crate::state::AppState;
 use crate::v1::batch::{self, BatchResponse};
 use crate::v1::effects::{self, Explained, Mode, Write, WriteResult};
@@ -123,7 +123,7 @@ responses! {
 }
 
 pub(crate) const LIST: Doc = Doc::new("listEvents", "List events or their occurrences")
-    .details("With `expand`, the header `Prefer: omit-attachments` leaves out the content of policies' documents. `Prefer: omit-labels` leaves labels and notes out of the text, and adds `labels`. It also applies to a search, and to one event's text.")
+    .details("With `expand`, the header `Prefer: omit-attachments` leaves out the content of policies' documents, and `Prefer: omit-texts` each event's `description`, `links`, `fasti:icalendar` and `fasti:policy`. `Prefer: omit-labels` leaves labels and notes out of the text, and adds `labels`. It also applies to a search, and to one event's text.")
     .outcomes(&[(200, "A page of events, or with `expand` an agenda.")])
     .errors(&[422]);
 
@@ -232,6 +232,7 @@ async fn expanded(
     let is_audited = app.has_node_token();
     let is_staff = app.handle.viewer.role() == PersonRole::Staff;
     let omits_documents = attachments::is_omission_requested(headers);
+    let omits_texts = texts::is_omission_requested(headers);
     let omits_labels = prefer::has(headers, OMIT_LABELS);
     // Long ranges have their own threads, so that they do not delay the usual short ones.
     let pool = if exceeds_a_week(&query) { &app.node.long_reads } else { &app.node.short_reads };
@@ -242,9 +243,11 @@ async fn expanded(
         let (mut agenda, collision_queries) =
             selected.agenda_with_collisions(&query, Timestamp::now())?;
         let editable = is_staff.then(|| reader.own_events(&agenda.events)).transpose()?;
-        if omits_documents {
-            let events = agenda.events.iter_mut().map(|view| &mut view.event);
-            let overridden = agenda.occurrences.iter_mut().filter_map(|item| item.event.as_mut());
+        let events = agenda.events.iter_mut().map(|view| &mut view.event);
+        let overridden = agenda.occurrences.iter_mut().filter_map(|item| item.event.as_mut());
+        if omits_texts {
+            events.chain(overridden).for_each(texts::omit_from_event);
+        } else if omits_documents {
             events.chain(overridden).for_each(attachments::omit_documents);
         }
 

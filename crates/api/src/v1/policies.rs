@@ -13,6 +13,7 @@
 
 mod in_range;
 
+use axum::http::HeaderMap;
 use axum::{Extension, Json};
 use fasti_base::error::Condition;
 use fasti_base::warning::{Warning, WarningListsIfAny};
@@ -30,6 +31,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::client::unwritable;
 use crate::guard::audit::{self, Did};
 use crate::http::conditions::Precondition;
 use crate::http::extract::{Id, Query};
@@ -38,6 +40,7 @@ use crate::http::operation::Doc;
 use crate::http::paging::{LIMIT_MAX, Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{NoContent, Rendered};
+use crate::http::texts;
 use crate::state::AppState;
 use crate::text_cache;
 use crate::v1::effects::{self, Explained, Mode};
@@ -84,11 +87,12 @@ pub(crate) struct PolicyList {
 }
 
 pub(crate) const LIST: Doc = Doc::new("listPolicies", "List policies and their approvals")
-    .details("The header `Prefer: omit-attachments` leaves out the content of documents.")
+    .details("The header `Prefer: omit-attachments` leaves out the content of documents. Without a range, `Prefer: omit-texts` leaves out each version's text, links and `fasti:policy`, and the terms that are worded for display.")
     .errors(&[422]);
 
 pub(crate) async fn list(
     app: AppState,
+    headers: HeaderMap,
     Query(query): Query<ListQuery>,
 ) -> Result<Rendered<Json<PolicyList>>, Problem> {
     let ListQuery { on, office, from, to, zone, proposed, approved, limit, after } = query;
@@ -112,10 +116,16 @@ pub(crate) async fn list(
     // The list is streamed in batches. Each policy's JSON is cached as text, which all users share.
     let range = PolicyRange { after, limit: limit.unwrap_or(usize::MAX), proposed, approved };
     let scope = ReadScope::Range(range);
+    let omits_texts = texts::is_omission_requested(&headers);
     let body = app.handle.stream_policies(&app.node.long_reads, scope, move |plan, disk| {
         let render = |policy: &DatedPolicy| serde_json::to_string(policy).unwrap_or_default();
         let rendering = Rendering { render, new_cache: text_cache::for_list };
-        let Page { items, next } = cached::listed_policies(plan, disk, &viewpoint, rendering)?;
+        let Page { mut items, next } = cached::listed_policies(plan, disk, &viewpoint, rendering)?;
+        if omits_texts {
+            for item in &mut items {
+                item.text = texts::omit_from_policy(&item.text).map_err(unwritable)?;
+            }
+        }
         let items = items.into_iter().map(with_actions).collect();
         Ok((Page { items, next }, json!({ "policies": [] })))
     });

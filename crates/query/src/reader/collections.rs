@@ -5,7 +5,7 @@
 
 mod news;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::disk::{DiskError, Table, decoded, key_text, scan};
 use fasti_base::error::Object;
@@ -124,6 +124,18 @@ impl Reader<'_> {
             }
         }
         Ok(Page::cut(found, limit, |last| last.name.clone()))
+    }
+
+    /// Narrows a list of UIDs down to a calendar, at a cost that grows with neither the other calendars nor this one's past.
+    ///
+    /// It changes nothing if the calendar has more events than the list, so the caller must still check each event's place.
+    pub fn narrow_to(&self, calendar: &str, uids: &mut Vec<String>) -> Result<(), DiskError> {
+        let own = self.unfiltered_items(calendar, "", uids.len() + 1)?;
+        if own.len() <= uids.len() {
+            let own: BTreeSet<String> = own.into_iter().map(|head| head.uid).collect();
+            uids.retain(|uid| own.contains(uid));
+        }
+        Ok(())
     }
 
     /// An event by its calendar and name.

@@ -62,18 +62,20 @@ pub fn list(cx: Context<'_>, mut list: ListConflicts) -> Batch<ListConflicts, Co
 
 /// Merges one slice into the list's selection, which keeps the lowest IDs, and moves the list on to the next slice.
 fn select_from_slice(cx: Context<'_>, list: &mut ListConflicts, from: Position) {
+    let (found, next) = match &list.uid {
+        Some(uid) => (conflicts::about(cx.state, uid, cx.now), None),
+        None => conflicts::slice(cx.state, from, SLICE_BUDGET, cx.now),
+    };
+
     let selected = &mut list.selected.items;
     // One conflict beyond the page is kept, to show that another page follows.
     let before = selected.get(list.limit).map(|last| last.id.as_str());
-    let mut slice = scan(cx, &list.query, before, from);
-    if let Some(uid) = &list.uid {
-        slice.items.retain(|found| is_about(cx.state, &found.conflict, uid));
-    }
+    let found = matching(cx, &list.query, before, found);
 
-    selected.extend(slice.items.into_iter().map(Arc::new));
+    selected.extend(found.into_iter().map(Arc::new));
     selected.sort_by(|a, b| a.id.cmp(&b.id));
     selected.truncate(list.limit.saturating_add(1));
-    list.from = slice.next;
+    list.from = next;
 }
 
 /// Counts the conflicts in one slice.
@@ -85,37 +87,25 @@ pub fn count(cx: Context<'_>, from: ConflictCursor) -> ConflictCounts {
     ConflictCounts { open: open.len() as u64, to_decide, next: next.map(ConflictCursor) }
 }
 
-/// The matching conflicts in one slice whose IDs sort before `before`, in no particular order.
-pub(crate) fn scan(
+/// The conflicts that match a query and whose IDs sort before `before`, in no particular order.
+fn matching(
     cx: Context<'_>,
     query: &ConflictsQuery,
     before: Option<&str>,
-    from: Position,
-) -> Page<SelectedConflict, Position> {
-    let (found, next) = conflicts::slice(cx.state, from, SLICE_BUDGET, cx.now);
-    let items = (found.into_iter())
+    found: Vec<Conflict>,
+) -> Vec<SelectedConflict> {
+    (found.into_iter())
         .map(|conflict| SelectedConflict { id: indexed_id(cx.state, &conflict), conflict })
         .filter(|found| found.id > query.after && before.is_none_or(|id| *found.id < *id))
         .filter(|found| query.to_decide.is_none_or(|may| may == can_decide(cx, &found.conflict)))
-        .filter(|found| is_visible(cx, &found.conflict));
-    Page { items: items.collect(), next }
+        .filter(|found| is_visible(cx, &found.conflict))
+        .collect()
 }
 
 /// `None` if the conflict was resolved or hidden since it was selected.
 pub(crate) fn describe(cx: Context<'_>, conflict: &Conflict) -> Option<ConflictView> {
     let is_open = conflicts::is_open(cx.state, conflict, cx.now);
     if is_open && is_visible(cx, conflict) { view(cx, conflict) } else { None }
-}
-
-fn is_about(state: State<'_>, conflict: &Conflict, uid: &str) -> bool {
-    let Conflict::Booking { resource, key } = conflict else {
-        return conflict.event() == Some(uid);
-    };
-    state
-        .calendars
-        .bookings()
-        .register(resource)
-        .is_some_and(|register| register.book(key.book).uid == uid)
 }
 
 /// Conflicts within other users' private events are hidden.

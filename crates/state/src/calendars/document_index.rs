@@ -78,8 +78,8 @@ impl DocumentIndex {
     }
 }
 
-/// An approval counts too, because it outlasts an edit that a removal cuts off.
-fn named_by(statement: &Statement) -> Vec<Document> {
+/// The documents that a statement names. An approval counts too, because it outlasts an edit that a removal cuts off.
+pub fn named_by(statement: &Statement) -> Vec<Document> {
     match statement {
         Statement::Edit(edit) => {
             let written =

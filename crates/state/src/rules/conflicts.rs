@@ -36,7 +36,9 @@ use fasti_policy as policy;
 use fasti_replication::log::graph::Index;
 
 pub(crate) use self::detection::detect;
-pub use self::listing::{displaced_claims, is_open, of_event, open, slice, unsettled, within};
+pub use self::listing::{
+    about, displaced_claims, is_open, of_event, open, slice, unsettled, within,
+};
 use crate::calendars::conflicts::ConflictHint;
 use crate::{CalendarState, State};
 

@@ -21,7 +21,7 @@ use fasti_model::command::{
 };
 use fasti_policy::{DutyState, Standing};
 use fasti_query::reader::plain;
-use fasti_reports::planned;
+use fasti_reports::planned::{self, Wording};
 use jiff::Timestamp;
 use jiff::civil::Date;
 use schemars::JsonSchema;
@@ -31,7 +31,7 @@ use serde_json::Value;
 use super::compliance::has_duty;
 use super::live::{Live, is_past};
 use super::progress::{Progress, has_signed_off, owes, signers_of_other_versions};
-use super::wording::{Section, content, reported, sections};
+use super::wording::{Section, reported, sections};
 use super::{ENTRIES_MAX, hindsight, office_notes, policies_as_of, report_day, viewpoint};
 use crate::http::extract::Query;
 use crate::http::operation::Doc;
@@ -253,16 +253,19 @@ async fn read_page(
 
         // The page moves into the reading thread, and comes back with the batch added.
         let reading = app.handle.read_planned(ReadScope::Range(range), move |plan, disk| {
-            let batch = planned::dated_report_for(
+            let search =
+                |found: Wording<'_>| has_words(&words, [found.policy, found.title, found.text]);
+            let batch = planned::searched_report(
                 plan,
                 disk,
                 as_of,
                 heads.as_deref(),
                 ReportDetail::Overview,
                 &viewpoint,
+                if words.is_empty() { None } else { Some(&search) },
             )?;
             for section in sections(&batch.report, &batch.compliance) {
-                page.push(section, &words, viewpoint.on);
+                page.push(section, viewpoint.on);
             }
             for draft in batch.drafts {
                 if has_words(&words, [&draft.policy, &draft.title, &draft.text]) {
@@ -286,13 +289,9 @@ impl Overview {
         self.policies.len() + self.drafts.len()
     }
 
-    /// Adds a policy's row if it has the search words. `on` is the day that the request named.
-    fn push(&mut self, section: Section<'_>, words: &str, on: Option<Date>) {
+    /// Adds a policy's row. `on` is the day that the request named.
+    fn push(&mut self, section: Section<'_>, on: Option<Date>) {
         let Section { policy: report, compliance: Some(compliance) } = section else { return };
-        let description = content(section, "description");
-        if !has_words(words, [&report.policy.policy, &compliance.title, description]) {
-            return;
-        }
 
         // The row's offices, each with its index in the page's `offices`.
         // An office that has left the audience stays listed only for an unanswered request.

@@ -13,8 +13,12 @@ pub(super) fn each_line(
     query: &str,
     mut visit: impl FnMut(DatedPolicy),
 ) -> anyhow::Result<()> {
-    client.without_texts().each(&format!("/v1/policies?limit={PAGE}&{query}"), "policies", |dated| {
-        visit(dated);
-        Ok(())
-    })
+    client.without_texts().each(
+        &format!("/v1/policies?limit={PAGE}&{query}"),
+        "policies",
+        |dated| {
+            visit(dated);
+            Ok(())
+        },
+    )
 }

@@ -45,6 +45,22 @@ pub fn slice(
     (found, None)
 }
 
+/// The [`open`] conflicts about one event: within it, about its approval, and of its bookings.
+pub fn about(state: State<'_>, uid: &str, now: i64) -> Vec<Conflict> {
+    let mut found: Vec<Conflict> = of_event(state, uid).collect();
+    if state.calendars.conflicts().policies().contains_key(uid) {
+        found.push(Conflict::Policy { uid: uid.to_owned() });
+    }
+
+    let registers = state.calendars.bookings().registers();
+    for register in registers.filter(|register| register.books(uid).next().is_some()) {
+        let own =
+            displaced_in(state, register, now).filter(|key| register.book(key.book).uid == uid);
+        found.extend(own.map(|key| Conflict::Booking { resource: register.id, key }));
+    }
+    found
+}
+
 /// The conflicts within one event, as of the last step.
 pub fn of_event<'a>(state: State<'a>, uid: &'a str) -> impl Iterator<Item = Conflict> + 'a {
     state.calendars.conflicts().hints_of(uid).filter_map(move |hint| from_hint(state, uid, hint))
@@ -177,13 +193,22 @@ fn displaced_bookings<'a>(
     let registers = registers.filter(move |register| Position::Resource(register.id) >= from);
 
     registers.flat_map(move |register| {
-        // The bookings of a removed office need no decision. Each office is looked up once.
-        let mut is_member = BTreeMap::new();
-        let displaced = listed_claims(register, now).into_iter().filter(move |key| {
-            let author = register.author(*key);
-            *is_member.entry(author).or_insert_with(|| state.log.roster().has_member(&author))
-        });
-        displaced.map(move |key| Conflict::Booking { resource: register.id, key })
+        displaced_in(state, register, now)
+            .map(move |key| Conflict::Booking { resource: register.id, key })
+    })
+}
+
+/// The claims on one resource that are conflicts.
+fn displaced_in<'a>(
+    state: State<'a>,
+    register: ResourceBookings<'a>,
+    now: i64,
+) -> impl Iterator<Item = Key> + 'a {
+    // The bookings of a removed office need no decision. Each office is looked up once.
+    let mut is_member = BTreeMap::new();
+    listed_claims(register, now).into_iter().filter(move |key| {
+        let author = register.author(*key);
+        *is_member.entry(author).or_insert_with(|| state.log.roster().has_member(&author))
     })
 }
 

@@ -52,7 +52,11 @@ impl Row {
             is_all_day: event.is_all_day,
             status: event.status.map(str::to_owned),
             is_reviewed: listed.fields.is_reviewed(),
-            json: if json { format!("{:#}", listed.json).replace('\n', "\n    ") } else { String::new() },
+            json: if json {
+                format!("{:#}", listed.json).replace('\n', "\n    ")
+            } else {
+                String::new()
+            },
             uid: listed.fields.uid,
         }
     }

@@ -1,0 +1,195 @@
+//! A request's work follows its own subject, and not the size of the network. The tests count rows and bytes.
+
+use std::ops::Range;
+
+use fasti_test_node::TestNode;
+use jiff::ToSpan as _;
+use jiff::civil::date;
+use serde_json::{Value, json};
+
+use crate::common::user::User;
+use crate::documents::upload;
+
+const FEW: usize = 6;
+const MANY: usize = 10 * FEW;
+
+const RANGE: &str = r#"<c:time-range start="20360401T000000Z" end="20360408T000000Z"/>"#;
+const NAMESPACES: &str = r#"xmlns:d="DAV:" xmlns:c="urn:ietf:params:xml:ns:caldav""#;
+
+/// Adds an event with a conflict, a booked room, and a policy with a document and a pending change. All are called `name`.
+fn add_subjects(node: &TestNode, calendar: &str, names: &[String]) {
+    let office = User::office(node);
+    for name in names {
+        let event = json!({
+            "uid": name, "title": "Draft", "start": "2036-04-01T09:00:00", "duration": "PT1H",
+            "timeZone": "Etc/UTC", "fasti:calendar": calendar,
+        });
+        office.ok("POST /v1/resources", json!({ "name": name }));
+        office.ok("POST /v1/bookings", json!({ "resource": name, "uid": name, "event": event }));
+
+        let document = upload(node, "rules.txt", name).json();
+        office.publish(name, json!({ "start_date": "2036-04-01", "fasti:documents": [document] }));
+        office.ok(&format!("POST /v1/policies/{name}/approve"), Value::Null);
+        office.publish(name, json!({ "title": "Revised" }));
+    }
+
+    let mut boston = node.boston();
+    for name in names {
+        office.ok(&format!("PATCH /v1/events/{name}"), json!({ "color": "red" }));
+        boston.patch(name, &json!({ "color": "blue" }));
+    }
+}
+
+fn add_others(node: &TestNode, numbers: Range<usize>) {
+    let names: Vec<String> = numbers.map(|number| format!("other-{number}")).collect();
+    add_subjects(node, "default", &names);
+}
+
+/// The requests about the subjects that are called `own`, each with its body.
+fn requests_for_one() -> Vec<(String, String)> {
+    let paths = [
+        "/v1/events/own",
+        "/v1/events/own/history",
+        "/v1/conflicts?uid=own",
+        "/v1/conflicts?uid=policy-own",
+        "/v1/bookings?uid=own",
+        "/v1/bookings?resource=own",
+        "/v1/resources/own/free?from=2036-04-01T00:00:00Z&to=2036-04-02T00:00:00Z",
+        "/v1/policies/own",
+        "/v1/policies/own/terms",
+        "/v1/policies/own/versions/1",
+        "/v1/policies/own/review",
+        "/v1/policies/own/compare?from=adopted&to=working",
+        "/v1/policies/own/documents",
+        "/v1/report?policy=own",
+        "/v1/status?policy=own",
+        "/v1/deliveries?uid=policy-own",
+        "/v1/users/ann/credentials",
+        "/dav/calendars/team/",
+        "/dav/calendars/team/own.ics",
+    ];
+    let etag = "<d:prop><d:getetag/></d:prop>";
+    let filter = format!(
+        r#"<c:filter><c:comp-filter name="VCALENDAR"><c:comp-filter name="VEVENT">{RANGE}</c:comp-filter></c:comp-filter></c:filter>"#
+    );
+    let href = "<d:href>/dav/calendars/team/own.ics</d:href>";
+    let reports = [
+        ("PROPFIND", "d:propfind", etag.to_owned()),
+        ("REPORT", "c:calendar-query", format!("{etag}{filter}")),
+        ("REPORT", "c:calendar-multiget", format!("{etag}{href}")),
+        ("REPORT", "c:free-busy-query", RANGE.to_owned()),
+        ("REPORT", "d:sync-collection", format!("<d:sync-token/>{etag}")),
+    ];
+
+    let gets = paths.map(|path| (format!("GET {path}"), String::new()));
+    let reports = reports.map(|(method, root, content)| {
+        (
+            format!("{method} /dav/calendars/team/"),
+            format!("<{root} {NAMESPACES}>{content}</{root}>"),
+        )
+    });
+    gets.into_iter().chain(reports).collect()
+}
+
+/// The rows that a request reads when it is repeated. The first time also finishes the work of earlier writes.
+fn rows_read(node: &TestNode, (request, body): &(String, String)) -> u64 {
+    let [_, rows] = [(); 2].map(|()| {
+        node.take_rows_read();
+        let headers = [("depth", "1"), ("content-type", "application/xml")];
+        let got = User::office(node).request(request, &headers, body);
+        assert!(got.status < 300, "{request}: {}", got.text);
+        node.take_rows_read()
+    });
+    rows
+}
+
+#[test]
+fn a_request_for_one_item_or_calendar_does_not_read_the_others() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    office.ok("PUT /v1/four-eyes", json!({ "on": false }));
+    office.add("ann", "editor");
+    assert_eq!(office.request("MKCALENDAR /dav/calendars/team/", &[], "").status, 201);
+    add_subjects(&node, "team", &["own".into()]);
+    let requests = requests_for_one();
+
+    add_others(&node, 0..FEW);
+    let among_few: Vec<u64> = requests.iter().map(|request| rows_read(&node, request)).collect();
+    add_others(&node, FEW..MANY);
+
+    let mut growing = Vec::new();
+    for (request, few) in requests.iter().zip(among_few) {
+        let many = rows_read(&node, request);
+        // A scan would read at least one row for each new item.
+        if many >= few + (MANY - FEW) as u64 / 2 {
+            growing.push(format!("{request:?}: {few} rows, and then {many}"));
+        }
+    }
+    assert!(growing.is_empty(), "{growing:#?}");
+
+    for uid in ["own", "policy-own"] {
+        let conflicts = office.get(&format!("/v1/conflicts?uid={uid}"))["conflicts"].take();
+        assert_eq!(conflicts.as_array().unwrap().len(), 1, "{conflicts}");
+        assert_eq!(conflicts[0]["uid"], uid);
+    }
+}
+
+#[test]
+fn a_month_of_a_series_with_500_changed_dates_is_complete_and_small() {
+    let component = |day: &str, lines: &str| {
+        format!(
+            "BEGIN:VEVENT\r\nUID:daily\r\nDTSTART:{day}T090000Z\r\nDURATION:PT1H\r\n{lines}END:VEVENT\r\n"
+        )
+    };
+    let mut file = "BEGIN:VCALENDAR\r\nVERSION:2.0\r\n".to_owned();
+    file += &component("20360101", "RRULE:FREQ=DAILY\r\n");
+    for day in date(2036, 1, 1).series(1.day()).take(500) {
+        let day = day.strftime("%Y%m%d").to_string();
+        let lines = format!(
+            "RECURRENCE-ID:{day}T090000Z\r\nSUMMARY:Topic {day}\r\nX-NOTE:{}\r\n",
+            "x".repeat(500)
+        );
+        file += &component(&day, &lines);
+    }
+    file += "END:VCALENDAR\r\n";
+
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let headers = [("content-type", "text/calendar")];
+    assert_eq!(office.request("PUT /dav/calendars/default/daily.ics", &headers, &file).status, 201);
+
+    let month =
+        office.send("GET /v1/events?expand=true&from=2036-03-01&to=2036-03-31", Value::Null);
+    assert!(month.text.len() < 2 * file.len(), "{} bytes", month.text.len());
+    let month = month.json();
+    assert_eq!(month["occurrences"].as_array().unwrap().len(), 31);
+    assert_eq!(month["occurrences"][30]["event"]["title"], "Topic 20360331");
+    assert_eq!(month["more"], false);
+}
+
+#[test]
+fn lists_leave_out_every_text_on_request() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    office.ok("PUT /v1/four-eyes", json!({ "on": false }));
+    let text = |version: &str| format!("The {version} wording.");
+    office.publish(
+        "A",
+        json!({ "start_date": "2036-04-01", "title": "Travel", "description": text("first") }),
+    );
+    office.publish("A", json!({ "fasti:from": "2036-05-01", "description": text("amended") }));
+    office.ok("POST /v1/policies/A/approve?confirm=true", Value::Null);
+    office.publish("A", json!({ "fasti:from": "2036-06-01", "description": text("pending") }));
+
+    for path in [
+        "/v1/policies",
+        "/v1/policies?on=2036-05-02",
+        "/v1/events?expand=true&from=2036-04-01&to=2036-06-30",
+    ] {
+        let request = format!("GET {path}");
+        assert!(office.request(&request, &[], "").text.contains("wording"), "{path}");
+        let short = office.request(&request, &[("prefer", "omit-texts")], "").text;
+        assert!(short.contains("Travel"), "{short}");
+        assert!(!short.contains("wording"), "{short}");
+    }
+}
