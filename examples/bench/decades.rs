@@ -9,14 +9,11 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
-use fasti_base::error::Condition;
 use fasti_base::ids::{EntryHash, Incarnation, LogId, NetworkId, OfficeId, TicketId};
 use fasti_base::time::Now;
 use fasti_core::{Config, Core, Effect, Input};
 use fasti_events::event::{self, Leaf};
-use fasti_model::command::{Approve, Call};
-use fasti_policy::PolicyEvent;
-use fasti_replication::bodies::receipts::Receipt;
+use fasti_model::command::Call;
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{About, Body, Link, RULES, Run, Signature, Signer, Verifier};
 use fasti_replication::statement::{Admit, EventEdit, Invite, Role, Statement};
@@ -24,11 +21,10 @@ use fasti_store::{CACHE_BYTES, Store};
 use fasti_tests::{Cluster, Fasti, Node};
 use serde_json::{Value, json};
 
-use crate::large::memory;
-use crate::network::{percentiles, round, wait_for_entries};
+use crate::network::{memory, percentiles, round, wait_for_entries};
 
 const EVENTS: u64 = 50_000;
-pub(crate) const OFFICES: u8 = 10;
+const OFFICES: u8 = 10;
 /// Entries that are taken together.
 const BATCH: usize = 500;
 const YEARS: i64 = 10;
@@ -166,7 +162,7 @@ struct Author {
 }
 
 /// A calendar while it is written.
-pub(crate) struct Past {
+struct Past {
     network: NetworkId,
     core: Core,
     store: Arc<Store>,
@@ -182,7 +178,7 @@ pub(crate) struct Past {
 
 impl Past {
     /// Of a folder in which an office was founded: it admits ten others.
-    pub(crate) fn of(folder: &Path) -> anyhow::Result<Self> {
+    fn of(folder: &Path) -> anyhow::Result<Self> {
         let seed = std::fs::read_to_string(folder.join("office.key"))?;
         let seed: Vec<u8> = (0..64)
             .step_by(2)
@@ -231,35 +227,11 @@ impl Past {
     }
 
     /// Creates all events, and edits them.
-    pub(crate) fn grow(&mut self, edits: u64) -> anyhow::Result<()> {
+    fn grow(&mut self, edits: u64) -> anyhow::Result<()> {
         (0..EVENTS).try_for_each(|at| self.create(at, edits))?;
         (0..edits).try_for_each(|_| self.edit(edits))?;
         self.pass()?;
         self.merge()
-    }
-
-    /// The founder publishes and approves a policy, and every other office writes a receipt.
-    pub(crate) fn approve(&mut self, policy: &str) -> anyhow::Result<()> {
-        let payload = json!({ "policy_id": policy, "start_date": "2030-01-01" });
-        let publish =
-            PolicyEvent::from_json(json!({ "type": "policy_start", "payload": payload }))?;
-        let approve =
-            Approve { policy: policy.into(), supersedes: Vec::new(), condition: Condition::Always };
-        self.core.handle(self.now, Input::Call(0, Call::new(publish)));
-        self.core.handle(self.now, Input::Call(0, Call::new(approve)));
-        self.step()?;
-        let approval =
-            fasti_replication::log::row(&*self.store, self.core.entries() as u32 - 1)?.hash;
-        self.heads = vec![approval];
-        let receipt = Statement::Receipt(Receipt { stored: vec![approval], confirmed: Vec::new() });
-        for who in 0..self.authors.len() {
-            self.append(who, &receipt, About::NOTHING, 0)?;
-        }
-        self.pass()
-    }
-
-    pub(crate) fn first_office(&self) -> OfficeId {
-        self.authors[0].log.author
     }
 
     fn step(&mut self) -> anyhow::Result<()> {

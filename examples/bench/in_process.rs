@@ -1,12 +1,11 @@
-//! What one core costs, without disk and network: applying remote changes at several sizes of the
-//! calendar, and opening a large one.
+//! The time that a receiver's core takes for a burst, without disk and network.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fasti_base::disk::{DiskError, Memory, Write};
-use fasti_base::ids::{NetworkId, OfficeId, TicketId};
+use fasti_base::ids::{NetworkId, TicketId};
 use fasti_base::time::Now;
 use fasti_core::{Config, Core, Input};
 use fasti_model::command::Call;
@@ -16,40 +15,9 @@ use fasti_replication::gossip::message::Message;
 use fasti_replication::log::entry::{Bundle, Signer};
 use fasti_replication::log::{self, Wanted};
 use fasti_replication::statement::{Admit, Invite, Role};
-use serde::Serialize;
 use serde_json::json;
 
 use crate::network::BATCH;
-
-/// All figures of this part.
-#[derive(Debug, Serialize)]
-pub(crate) struct Figures {
-    /// One remote change, by itself, with so many events in the calendar.
-    apply_one: Vec<AtSize>,
-    /// Remote changes in chunks as a newcomer gets them, per second, from 0 events to so many.
-    apply_batched: Vec<PerSecond>,
-    /// Opening.
-    open: Vec<Open>,
-}
-
-#[derive(Debug, Serialize)]
-struct AtSize {
-    events: u64,
-    micros_p50: f64,
-    micros_p99: f64,
-}
-
-#[derive(Debug, Serialize)]
-struct PerSecond {
-    events: u64,
-    changes_per_second: f64,
-}
-
-#[derive(Debug, Serialize)]
-struct Open {
-    events: u64,
-    seconds: f64,
-}
 
 struct Office {
     core: Core,
@@ -81,7 +49,7 @@ impl Office {
 }
 
 /// An author, and a receiver with this key that is connected to it.
-fn offices(reader: &Signer) -> anyhow::Result<(NetworkId, Office, Office)> {
+fn offices(reader: &Signer) -> anyhow::Result<(Office, Office)> {
     let signer = Signer::from_seed(&[1; 32]);
     let now = Now { wall: 1_700_000_000_000, ..Now::default() };
     let (network, writes) = fasti_write::found(&signer, "Core", [3; 16], now.wall)?;
@@ -98,12 +66,12 @@ fn offices(reader: &Signer) -> anyhow::Result<(NetworkId, Office, Office)> {
     let mut receiver = Office { core, disk, now };
     receiver.handle(Input::Connected(signer.office()));
     receiver.step();
-    Ok((network, author, receiver))
+    Ok((author, receiver))
 }
 
 /// The time that a receiver's core takes for so many publications, up to each commit, and the rows of its commits.
 pub(crate) fn receive_burst(count: u64) -> anyhow::Result<(Duration, Vec<Vec<Write>>)> {
-    let (_, mut author, mut receiver) = offices(&Signer::from_seed(&[2; 32]))?;
+    let (mut author, mut receiver) = offices(&Signer::from_seed(&[2; 32]))?;
     let (mut took, mut commits, mut sent) = (Duration::ZERO, Vec::new(), 0);
     for first in (0..count).step_by(BATCH as usize) {
         (first..count.min(first + BATCH)).for_each(|number| publish(&mut author, number));
@@ -125,58 +93,6 @@ pub(crate) fn receive_burst(count: u64) -> anyhow::Result<(Duration, Vec<Vec<Wri
         "{last} is not merged"
     );
     Ok((took, commits))
-}
-
-/// Runs it for these sizes, ascending.
-pub(crate) fn run(sizes: &[u64]) -> anyhow::Result<Figures> {
-    let reader = Signer::from_seed(&[2; 32]);
-    let (network, mut author, mut receiver) = offices(&reader)?;
-    let sender = author.core.office();
-    let mut figures =
-        Figures { apply_one: Vec::new(), apply_batched: Vec::new(), open: Vec::new() };
-    let mut published = 0;
-    let mut sent = 0;
-    for size in sizes {
-        while published < *size {
-            publish(&mut author, published);
-            published += 1;
-            if published % 100 == 0 || published == *size {
-                author.step();
-            }
-        }
-        let mut took = Duration::ZERO;
-        let count = author.core.entries() - sent;
-        for bundle in chunks(&author, sent)? {
-            took += receive(&mut receiver, sender, bundle);
-        }
-        sent = author.core.entries();
-        let changes_per_second = count as f64 / took.as_secs_f64();
-        figures.apply_batched.push(PerSecond { events: *size, changes_per_second });
-
-        let mut single = Vec::new();
-        for _ in 0..50 {
-            publish(&mut author, published);
-            published += 1;
-            author.step();
-            for change in chunks(&author, sent)? {
-                single.push(receive(&mut receiver, sender, change));
-            }
-            sent = author.core.entries();
-        }
-        single.sort();
-        figures.apply_one.push(AtSize {
-            events: *size,
-            micros_p50: single[single.len() / 2].as_secs_f64() * 1e6,
-            micros_p99: single[single.len() * 99 / 100].as_secs_f64() * 1e6,
-        });
-        assert_eq!(
-            receiver.core.frontier(),
-            author.core.frontier(),
-            "the receiver missed something"
-        );
-        figures.open.push(open(&receiver, network, &reader, published)?);
-    }
-    Ok(figures)
 }
 
 fn admit(author: &mut Office, network: NetworkId, newcomer: &Signer) {
@@ -213,27 +129,4 @@ fn chunks(office: &Office, from: u64) -> anyhow::Result<Vec<Bundle>> {
         true
     })?;
     Ok(bundles)
-}
-
-/// From the frame to the step that would be stored.
-fn receive(receiver: &mut Office, from: OfficeId, bundle: Bundle) -> Duration {
-    let frame = Message::Push(bundle).encode();
-    let start = Instant::now();
-    receiver.handle(Input::Received(from, frame));
-    receiver.step();
-    start.elapsed()
-}
-
-fn open(
-    receiver: &Office,
-    network: NetworkId,
-    reader: &Signer,
-    events: u64,
-) -> anyhow::Result<Open> {
-    let config = Config::new(network, reader.clone(), [6; 32]);
-    let start = Instant::now();
-    let core = Core::open(config, receiver.disk.clone(), receiver.now)?;
-    let seconds = start.elapsed().as_secs_f64();
-    drop(core);
-    Ok(Open { events, seconds })
 }

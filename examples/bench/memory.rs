@@ -7,8 +7,7 @@ use anyhow::{Context as _, anyhow, ensure};
 use fasti_tests::{Cluster, Fasti, Node};
 use serde_json::{Value, json};
 
-use crate::large::memory;
-use crate::network::round;
+use crate::network::{memory, round};
 
 const READERS: usize = 20;
 const WRITERS: usize = 16;

@@ -6,10 +6,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
 use fasti_sim::{Scenario, measure_settling};
-use fasti_tests::{Cluster, Fasti, System, wait_for};
+use fasti_tests::{Cluster, Fasti, Node, System, wait_for};
 use serde_json::{Value, json};
 
-use crate::deliver::subscribe;
 use crate::network::{metric, policy, round};
 
 const OFFICES: usize = 40;
@@ -124,4 +123,18 @@ fn wait_until_quiet(cluster: &Cluster) -> anyhow::Result<f64> {
 
 fn sent(cluster: &Cluster) -> anyhow::Result<f64> {
     cluster.nodes.iter().map(|node| metric(node.api(), "fasti_bytes_out_total")).sum()
+}
+
+fn subscribe(fasti: &Fasti, node: &Node, system: &System) -> anyhow::Result<()> {
+    let args = [
+        "system",
+        "add",
+        "Schedule",
+        &system.url,
+        "--kind",
+        "webhook",
+        "--secret",
+        system.secret(),
+    ];
+    fasti.call(node.dir(), &args).map(drop)
 }
