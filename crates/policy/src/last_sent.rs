@@ -48,15 +48,26 @@ pub enum Comparison {
     Same,
     /// The sender has changed it.
     Different,
+    /// It differs from the value in a backup, but the sender may have published it between that backup and the restore.
+    Uncertain,
     /// The field has no record.
     Unknown,
 }
 
-/// The digest of each value, by the joined digests of its path's keys. A member's key thus starts with its parent's.
-///
-/// `None` marks a value that the sender has since replaced with members, as `limits/meals` replaces `"limits": null`.
+/// Each value, by the joined digests of its path's keys. A member's key thus starts with its parent's.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
-struct Fields(BTreeMap<Vec<u8>, Option<Digest>>);
+struct Fields(BTreeMap<Vec<u8>, Recorded>);
+
+/// The record of one field. Stored by position.
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+enum Recorded {
+    /// The sender has since replaced the value with members, as `limits/meals` replaces `"limits": null`.
+    Replaced,
+    /// Its last value.
+    Last(Digest),
+    /// Its last value before a backup, if it has sent none since the restore.
+    BackedUp(Digest),
+}
 
 impl LastSent {
     /// The values of the sender with this credential. Empty if it has no record.
@@ -84,6 +95,20 @@ impl LastSent {
         self.0.push_front((sender, fields));
         true
     }
+
+    /// The form for a backup. A node that is restored from it cannot know what the senders published afterward.
+    #[must_use]
+    pub fn backed_up(mut self) -> Self {
+        for (_, Fields(fields)) in &mut self.0 {
+            fields.retain(|_, recorded| *recorded != Recorded::Replaced);
+            for recorded in fields.values_mut() {
+                if let Recorded::Last(digest) = *recorded {
+                    *recorded = Recorded::BackedUp(digest);
+                }
+            }
+        }
+        self
+    }
 }
 
 impl SenderValues {
@@ -91,13 +116,20 @@ impl SenderValues {
     pub fn compare(&self, path: &str, value: Option<&Value>) -> Comparison {
         let key = self.key(path);
         let stored = &self.fields.0;
-        if stored.get(&key) == Some(&Some(self.digest(path, value))) {
+        if let Some(Recorded::Last(digest) | Recorded::BackedUp(digest)) = stored.get(&key)
+            && *digest == self.digest(path, value)
+        {
             return Comparison::Same;
         }
 
-        let has_parent = parents(&key).any(|parent| stored.contains_key(parent));
-        let has_own_or_member = self.fields.at_or_under(&key).next().is_some();
-        if has_parent || has_own_or_member { Comparison::Different } else { Comparison::Unknown }
+        // The field's own record, or else that of a member or a parent.
+        let own_or_member = self.fields.at_or_under(&key).next().map(Vec::as_slice);
+        let mut related = own_or_member.into_iter().chain(parents(&key));
+        match related.find_map(|other| stored.get(other)) {
+            Some(Recorded::Last(_) | Recorded::Replaced) => Comparison::Different,
+            Some(Recorded::BackedUp(_)) => Comparison::Uncertain,
+            None => Comparison::Unknown,
+        }
     }
 
     /// Records a field's value, in place of those of its parents and members.
@@ -111,10 +143,10 @@ impl SenderValues {
         }
         for parent in parents(&key) {
             if let Some(value) = self.fields.0.get_mut(parent) {
-                *value = None;
+                *value = Recorded::Replaced;
             }
         }
-        self.fields.0.insert(key, Some(digest));
+        self.fields.0.insert(key, Recorded::Last(digest));
     }
 
     fn key(&self, path: &str) -> Vec<u8> {

@@ -10,6 +10,7 @@ use fasti_replication::replica::EARLIER_KEYS;
 
 use crate::calendars::documents::footprints;
 use crate::calendars::rows::NUMBERING;
+use crate::calendars::sent;
 
 /// The rows in [`Table::Meta`] that a backup or a copy must not keep: the log that the node writes, and the identity of its
 /// change numbers. The original node may have extended that log since, so another entry in it would fork it.
@@ -34,6 +35,7 @@ pub fn row(table: Table, key: &[u8], value: &[u8]) -> Result<Option<Vec<u8>>, Di
         Table::Meta if key == CATCHING_UP => None,
         // A cache, whose rows can exceed the size that a backup allows.
         Table::Meta if key.starts_with(footprints::ROWS) => None,
+        Table::Meta if sent::is_values_key(key) => Some(sent::backed_up_values(value)?),
         // The record of deliveries.
         Table::Meta if key.starts_with(PROGRESS_ROWS) => None,
         Table::Owed | Table::Confirmed | Table::Agreed | Table::Watched | Table::Held => None,

@@ -397,6 +397,7 @@ impl Run {
                 self.world.restart(*office, storage);
             }
             Step::BackUpNode(office) => {
+                self.last_sent.back_up(*office);
                 self.node_backups
                     .insert(*office, self.world.network.nodes[office].storage.backup());
             }
@@ -644,7 +645,7 @@ impl Run {
     fn restore_node(&mut self, office: Office) {
         let Some(backup) = self.node_backups.remove(&office) else { return };
         self.sent_times.forget(office);
-        self.last_sent.forget(office);
+        self.last_sent.restore(office);
         self.reconnect();
         self.world.restart(office, Arc::new(backup));
         self.resubscribe_after_restore(office);

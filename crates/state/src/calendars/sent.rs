@@ -8,10 +8,13 @@
 //!               "sent/" policy (12) "/values" -> LastSent
 //! ```
 
-use fasti_base::disk::{Pages, Table};
+use fasti_base::disk::{DiskError, Pages, Table};
 use fasti_base::person::Tag;
 use fasti_policy::last_sent::LastSent;
 use fasti_policy::sender_time::SentTimes;
+
+const ROWS: &[u8] = b"sent/";
+const VALUES: &[u8] = b"/values";
 
 /// The limit on the field timestamps that are kept for one policy, over all sources. The oldest are dropped.
 const FIELDS_MAX: usize = 4096;
@@ -59,10 +62,23 @@ impl SentIndex {
     }
 }
 
+/// Whether a key in [`Table::Meta`] is that of a policy's [`LastSent`].
+pub(crate) fn is_values_key(key: &[u8]) -> bool {
+    let after_policy = key.strip_prefix(ROWS).and_then(|rest| rest.get(size_of::<Tag>()..));
+    after_policy == Some(VALUES)
+}
+
+/// Such a row, as a backup has it.
+pub(crate) fn backed_up_values(row: &[u8]) -> Result<Vec<u8>, DiskError> {
+    let damaged = |_| DiskError::damaged(Table::Meta);
+    let values: LastSent = postcard::from_bytes(row).map_err(damaged)?;
+    postcard::to_vec(&values.backed_up()).map_err(damaged)
+}
+
 fn key(uid: &str) -> Vec<u8> {
-    [b"sent/", &Tag::of(uid).0[..]].concat()
+    [ROWS, &Tag::of(uid).0[..]].concat()
 }
 
 fn values_key(uid: &str) -> Vec<u8> {
-    [&key(uid)[..], b"/values"].concat()
+    [&key(uid)[..], VALUES].concat()
 }

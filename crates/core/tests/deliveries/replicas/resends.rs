@@ -57,6 +57,15 @@ impl Network {
         published_fields(&event).unwrap()["budget"].clone()
     }
 
+    /// Restores the branch from a backup that lacks these acts.
+    fn restore_after(&mut self, acts: impl FnOnce(&mut Self)) {
+        let backup = self.world.offices[&self.branch].disk.restored();
+        acts(self);
+        self.world.settle();
+        self.world.restore(self.branch, backup);
+        self.world.settle_for(30);
+    }
+
     fn stored_values(&self) -> Option<Vec<u8>> {
         self.world.offices[&self.branch].disk.0.get(Table::Meta, &values_key()).unwrap()
     }
@@ -114,6 +123,61 @@ fn a_senders_values_survive_a_restart_and_a_restore() {
     network.world.restore(network.branch, backup);
     network.world.settle_for(30);
     network.assert_lone_budget_is_refused(1);
+}
+
+#[test]
+fn a_value_that_was_sent_after_the_backup_is_a_repeat_after_the_restore() {
+    // If the core has set the budget first, the platform's record writes no entry.
+    for is_set_by_core in [false, true] {
+        for is_whole_record in [false, true] {
+            let mut network = Network::new();
+            network.send_record(json!({"budget": 1}));
+            network.restore_after(|network| {
+                if is_set_by_core {
+                    network.run([update(json!({"budget": 3}))]);
+                }
+                network.send_record(json!({"budget": 3}));
+                network.run([update(json!({"budget": 4}))]);
+            });
+
+            if is_whole_record {
+                assert_eq!(network.send_record(json!({"budget": 3})), ["budget"]);
+            } else {
+                network.assert_lone_budget_is_refused(3);
+            }
+            assert_eq!(network.budget_elsewhere(), 4);
+        }
+    }
+}
+
+#[test]
+fn a_resend_of_a_policy_that_the_backup_lacks_reverts_nothing() {
+    let mut network = Network::new();
+    network.restore_after(|network| {
+        network.send_record(json!({"budget": 1}));
+        network.run([update(json!({"budget": 2}))]);
+    });
+
+    assert_eq!(network.send_record(json!({"budget": 1})), ["budget"]);
+    assert_eq!(network.budget_elsewhere(), 2);
+}
+
+#[test]
+fn a_restored_node_applies_the_values_that_cannot_be_repeats() {
+    // A new budget, and the one that the platform had replaced before the backup.
+    for budget in [5, 1] {
+        let mut network = Network::new();
+        network.send_record(json!({"budget": 1}));
+        network.send_record(json!({"budget": 2}));
+        network.restore_after(|network| drop(network.run([update(json!({"budget": 3}))])));
+
+        assert_eq!(network.send_record(json!({ "budget": budget })), [""; 0]);
+        assert_eq!(network.budget_elsewhere(), budget);
+
+        // The sender's last value is known again, so its return to an earlier one is an edit.
+        assert_eq!(network.send_record(json!({"budget": 3})), [""; 0]);
+        assert_eq!(network.budget_elsewhere(), 3);
+    }
 }
 
 #[test]

@@ -47,8 +47,19 @@ pub(crate) struct LastSent(BTreeMap<(Actor, String), BTreeMap<String, History>>)
 #[derive(Default)]
 struct History {
     values: Vec<Value>,
-    /// Whether the node must know the last of them as the sender's last word on this field.
-    is_certain: bool,
+    knowledge: Knowledge,
+    /// Whether the node's latest backup has one of them, and the node has lost none since.
+    is_backed_up: bool,
+}
+
+/// What the node must know of a sender's last word on a field.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Knowledge {
+    #[default]
+    Nothing,
+    /// It was restored since, so it must recognize a repeat, but may take an earlier value of the policy for one too.
+    Restored,
+    Certain,
 }
 
 impl Publication<'_> {
@@ -107,36 +118,67 @@ impl LastSent {
 
         // An erased policy starts over, and an update says nothing about a status.
         for (name, history) in fields.iter_mut() {
-            history.is_certain &= !before.is_null() && name != STATUS;
+            if before.is_null() || name == STATUS {
+                history.doubt();
+            }
         }
         for (name, value) in publication.values() {
             let history = fields.entry(name).or_default();
             history.values.push(value);
-            history.is_certain = publication.is_plain();
+            if publication.is_plain() {
+                history.knowledge = Knowledge::Certain;
+            } else {
+                history.doubt();
+            }
         }
     }
 
     /// These senders have written in another way, or an erasure may have destroyed their records.
     pub(crate) fn doubt(&mut self, is_affected: impl Fn(Actor) -> bool) {
-        let affected = self.0.iter_mut().filter(|((sender, _), _)| is_affected(*sender));
-        for history in affected.flat_map(|(_, fields)| fields.values_mut()) {
-            history.is_certain = false;
+        for (_, history) in self.histories(is_affected) {
+            history.doubt();
         }
     }
 
-    /// A restored node has only the records in its backup.
-    pub(crate) fn forget(&mut self, office: Office) {
-        self.doubt(|sender| sender.0 == office);
+    pub(crate) fn back_up(&mut self, office: Office) {
+        for (_, history) in self.histories(|sender| sender.0 == office) {
+            history.is_backed_up = history.knowledge != Knowledge::Nothing;
+        }
+    }
+
+    /// A restored node has the records in its backup, and finds the later values in the policy's history.
+    pub(crate) fn restore(&mut self, office: Office) {
+        for (name, history) in self.histories(|sender| sender.0 == office) {
+            if history.is_backed_up && TRACEABLE.contains(&name.as_str()) {
+                history.knowledge = Knowledge::Restored;
+            } else {
+                history.doubt();
+            }
+        }
+    }
+
+    /// The selected senders' histories, each with the name of its field.
+    fn histories(
+        &mut self,
+        is_selected: impl Fn(Actor) -> bool,
+    ) -> impl Iterator<Item = (&String, &mut History)> {
+        let selected = self.0.iter_mut().filter(move |((sender, _), _)| is_selected(*sender));
+        selected.flat_map(|(_, fields)| fields.iter_mut())
     }
 }
 
 impl History {
+    fn doubt(&mut self) {
+        self.knowledge = Knowledge::Nothing;
+        self.is_backed_up = false;
+    }
+
     fn novelty(&self, value: &Value, is_new_to_policy: bool) -> Novelty {
         // A list has several spellings, and each member of an object has a record of its own.
         let is_single = !value.is_array() && !value.is_object();
         match self.values.last() {
-            Some(last) if self.is_certain && last == value => Novelty::Repeat,
-            Some(_) if self.is_certain && is_single => Novelty::Edit,
+            Some(last) if self.knowledge != Knowledge::Nothing && last == value => Novelty::Repeat,
+            Some(_) if self.knowledge == Knowledge::Certain && is_single => Novelty::Edit,
             _ if is_new_to_policy && !self.values.contains(value) => Novelty::Edit,
             _ => Novelty::Unknown,
         }

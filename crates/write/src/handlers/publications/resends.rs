@@ -9,7 +9,7 @@
 //! | Outdated fields and others | Only the others are written |
 //! | Only outdated fields | It needs a confirmation, because a deliberate revert looks the same |
 //!
-//! A sender is a credential, and [`record`] has its last values. For a field without one, the policy's [`past`] decides.
+//! A sender is a credential, and [`record`] has its last values. If they may be incomplete, the policy's [`past`] decides.
 
 mod past;
 pub(super) mod record;
@@ -64,17 +64,19 @@ impl<'a> Resend<'a> {
 
         // Compare the values with the sender's last ones. For most edits, that is all.
         let mut repeats = Vec::new();
+        let mut uncertain = Vec::new();
         let mut unknown = Vec::new();
         for field in &sent {
             let value = record::recorded_value(field, &fields);
             match last_values.compare(&field.target, value.as_ref()) {
                 Comparison::Same => repeats.push(field),
+                Comparison::Uncertain => uncertain.push(field),
                 // Only a whole record is compared with the past, and that has a first day.
                 Comparison::Unknown if request.start.is_some() => unknown.push(field),
                 Comparison::Unknown | Comparison::Different => {}
             }
         }
-        if repeats.is_empty() && unknown.is_empty() {
+        if repeats.is_empty() && uncertain.is_empty() && unknown.is_empty() {
             return None;
         }
 
@@ -82,6 +84,7 @@ impl<'a> Resend<'a> {
         meetings::check_visible(tx.state(), tx.actor(), &uid).ok()?;
         let working = Version::new(tx, request, &fields, tx.working_copy(&uid)?.into_object());
         let adopted = Version::to_adopt(tx, request, &fields);
+        repeats.extend(past::repeats_since_backup(tx, &uid, &last_values, &working, &uncertain));
         let mut outdated = working.changed_by(&repeats);
         outdated.extend(working.changed_by(&past::repeats(tx, request, &sent, &working, &unknown)));
         if let Some(adopted) = &adopted {

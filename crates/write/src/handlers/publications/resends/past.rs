@@ -2,14 +2,17 @@
 //!
 //! That happens after an upgrade, with a token of a new name, and when a platform turns to another office. A value in a whole record
 //! then counts as a repeat if the field had it earlier. Any other publication is an edit, such as Boston's return to an earlier day.
+//!
+//! After a restore, the record ends at the backup. A value then counts as a repeat if the field got it after the recorded one.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use fasti_base::error::Object;
 use fasti_calendar::three_way::normalized;
 use fasti_events::event::{Flat, Leaf, unflatten};
 use fasti_events::status::Status;
 use fasti_policy::fields::{ID, START};
+use fasti_policy::last_sent::{Comparison, SenderValues};
 use fasti_policy::{self as policy, PolicyEvent, PolicyKind, STATUS, amendments, marks, paths};
 use fasti_state::calendars::documents::edit_of;
 use fasti_state::rules::adoption::Scope;
@@ -22,6 +25,9 @@ use crate::transaction::Transaction;
 
 /// The limit on the latest edits of the fields that are searched.
 const EDITS_MAX: usize = 1024;
+
+/// The values that edits have written, oldest first, by the path of a publication's field. `None` is a removal.
+type WrittenValues = BTreeMap<String, Vec<Option<Value>>>;
 
 /// Selects the `unknown` fields whose values the policy had earlier, if the publication is a whole record. `sent` has all its fields.
 pub(super) fn repeats<'f>(
@@ -47,9 +53,43 @@ pub(super) fn repeats<'f>(
     let was_first = |field: &SentField| {
         is_same(&field.target, first_terms.get(&field.target), field.value.clone())
     };
-    let written = written_earlier(tx, &uid, &changes);
-    changes.retain(|field| was_first(field) || written.contains(&field.path));
+    let written = written_earlier(tx, &uid, working, &changes);
+    let was_written =
+        |field: &SentField| written.get(&field.path).is_some_and(|values| is_among(field, values));
+    changes.retain(|field| was_first(field) || was_written(field));
     changes
+}
+
+/// Selects the `uncertain` fields whose values the sender may have published between a backup and its restore.
+///
+/// The backup has a platform's limit of 50. The policy then got 55, and later 60. A publication of 55 is a resend, whoever wrote
+/// that value first. One of 40, which the policy had before 50, is an edit.
+pub(super) fn repeats_since_backup<'f>(
+    tx: &Transaction<'_>,
+    uid: &str,
+    backed_up: &SenderValues,
+    working: &Version<'_, '_>,
+    uncertain: &[&'f SentField],
+) -> Vec<&'f SentField> {
+    let mut repeats = uncertain.to_vec();
+    if repeats.is_empty() {
+        return repeats;
+    }
+
+    let written = written_earlier(tx, uid, working, uncertain);
+    repeats.retain(|field| {
+        let Some(values) = written.get(&field.path) else { return false };
+        let is_backed_up = |value: &Option<Value>| {
+            backed_up.compare(&field.target, value.as_ref()) == Comparison::Same
+        };
+        let since = values.iter().position(is_backed_up).unwrap_or(0);
+        is_among(field, &values[since..])
+    });
+    repeats
+}
+
+fn is_among(field: &SentField, values: &[Option<Value>]) -> bool {
+    values.iter().any(|value| is_same(&field.target, value.clone(), field.value.clone()))
 }
 
 /// Whether a publication with a first day looks like its sender's whole record, and not like a list of changes.
@@ -75,28 +115,31 @@ fn is_whole_record(
     has_unchanged_field || has_all_first_fields
 }
 
-/// The paths of the fields whose values an edit has written.
-fn written_earlier(tx: &Transaction<'_>, uid: &str, sent: &[&SentField]) -> BTreeSet<String> {
-    let today = tx.calendars().today();
+/// The values that the latest edits have given these fields.
+fn written_earlier(
+    tx: &Transaction<'_>,
+    uid: &str,
+    working: &Version<'_, '_>,
+    sent: &[&SentField],
+) -> WrittenValues {
+    let shown_day = working.shown_day();
     let by_target: BTreeMap<&str, &SentField> =
         sent.iter().map(|field| (field.target.as_str(), *field)).collect();
     let sent_for = |stored_path: &str| -> Vec<&SentField> {
-        let targets = targets_of(stored_path, today);
+        let targets = targets_of(stored_path, shown_day);
         targets.iter().filter_map(|target| by_target.get(target.as_str()).copied()).collect()
     };
 
     let footprints = Scope::now(tx.state()).footprints(uid);
     let writers = footprints.matching(|entry| entry.paths().any(|path| !sent_for(path).is_empty()));
-    let latest = writers.into_iter().rev().take(EDITS_MAX);
+    let latest = writers.into_iter().rev().take(EDITS_MAX).rev();
     let edits = latest.filter_map(|at| edit_of(tx.log().graph(), at));
 
-    let mut found = BTreeSet::new();
+    let mut found = WrittenValues::new();
     for (stored_path, leaf) in edits.flat_map(|edit| edit.fields) {
         for field in sent_for(&stored_path) {
             let written = value_of(&field.target, leaf.as_ref());
-            if is_same(&field.target, written, field.value.clone()) {
-                found.insert(field.path.clone());
-            }
+            found.entry(field.path.clone()).or_default().push(written);
         }
     }
     found
@@ -114,11 +157,11 @@ fn first_version(tx: &Transaction<'_>, uid: &str) -> Object {
 }
 
 /// The payload paths that have shown a stored field. Once an amendment has begun, its values are also those of the undated paths.
-fn targets_of(stored_path: &str, today: Date) -> Vec<String> {
+fn targets_of(stored_path: &str, shown_day: Date) -> Vec<String> {
     let mut targets = Vec::from_iter(paths::of_stored(stored_path));
     if let Some((day, name)) = amendments::locate(stored_path)
         && day != amendments::ORIGINAL
-        && day <= today
+        && day <= shown_day
     {
         targets.push(name.to_owned());
     }

@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use fasti_base::error::Object;
 use fasti_events::event::Flat;
 use fasti_policy::fields::{FROM, SUSPENDED};
+use fasti_policy::timeline::Timeline;
 use fasti_policy::{PolicyEvent, PolicyKind, STATUS, paths};
+use jiff::civil::Date;
 use serde_json::Value;
 
 use crate::handlers::adoption::publisher;
@@ -54,6 +56,11 @@ impl<'a, 't> Version<'a, 't> {
 
     pub(super) fn into_event(self) -> Object {
         self.event
+    }
+
+    /// The day whose terms a record has: today, or the first day if that is later.
+    pub(super) fn shown_day(&self) -> Date {
+        self.tx.calendars().today().max(Timeline::of(&self.event).first)
     }
 
     /// Whether it has the field's value.
