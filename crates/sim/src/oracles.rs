@@ -127,6 +127,8 @@ pub(crate) struct Oracles {
     answered: BTreeSet<u32>,
     pub(crate) promises: Promises,
     pub(crate) deliveries: Deliveries,
+    /// The names of the subscriptions that were changed after a backup that was then restored. A name is unique in a run.
+    pub(crate) outdated_subscriptions: BTreeSet<String>,
     pub(crate) publications: published::Publications,
     pub(crate) receipts: receipts::Receipts,
     /// Each office's calendar at the end of the run.

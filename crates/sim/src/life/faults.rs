@@ -129,6 +129,8 @@ impl Life {
             // The change feed reuses its numbers for other changes, so its follower must start again.
             _ => drop(self.oracles.followers.remove(&at)),
         }
+        let lost_changes = self.world.offices[at].disk.outbox.changed_since(&backup.outbox);
+        self.oracles.outdated_subscriptions.extend(lost_changes);
         self.oracles.forget_claims(&self.world, at, &backup);
         self.oracles.forget_deliveries(&mut self.world, at, &backup);
         if backup.rows.len() < self.world.offices[at].disk.rows.len() {

@@ -54,11 +54,18 @@ impl Oracles {
     /// Checks that the scenario explains an alarm.
     pub(crate) fn alarmed(&self, world: &mut World, at: usize, text: String) -> Result<(), Broken> {
         world.note(at, "alarm", text.as_bytes(), || text.clone());
-        if !world.is_honest(at) || is_expected_alarm(world, &text) {
+        if !world.is_honest(at) || is_expected_alarm(world, &text) || self.is_expected_pause(&text)
+        {
             return Ok(());
         }
         let detail = format!("office {at}: {text}");
         Err(Broken::new(Invariant::HonestRunsAreQuiet, detail))
+    }
+
+    /// Whether an alarm says that a restored office paused a subscription that really was changed after the backup.
+    fn is_expected_pause(&self, text: &str) -> bool {
+        let is_named = |name: &String| text.starts_with(&format!("paused subscription {name:?},"));
+        self.outdated_subscriptions.iter().any(is_named)
     }
 
     /// Checks that an office had a legitimate reason to refuse a request.
@@ -155,11 +162,8 @@ fn is_expected_alarm(world: &World, text: &str) -> bool {
     let about_clock = text.contains("this machine's clock") && clocks_are_off(world);
     // Calendars edit events that have conflicts, and may be unable to show a note.
     let about_conflict = text.contains("an edit in a calendar ended a conflict");
-    // An operator redirects a subscription, and then restores a backup that has its former URL.
-    let can_miss_revocation = faults.restore > 0.0 && world.scenario.systems.operate_every_ms > 0;
-    let is_expected_pause = text.starts_with("paused subscription") && can_miss_revocation;
 
-    is_expected_refusal || is_expected_fork || is_expected_pause || about_clock || about_conflict
+    is_expected_refusal || is_expected_fork || about_clock || about_conflict
 }
 
 /// Whether an office's clock can be wrong, or liars can claim that it is.

@@ -175,6 +175,36 @@ pub(crate) type Key = (SubscriptionId, String);
 pub(crate) struct Outbox {
     pub(crate) subscriptions: BTreeMap<SubscriptionId, Subscription>,
     pub(crate) owed: BTreeMap<Key, Owed>,
+    /// How often each subscription was removed, paused or resumed, or got another target, filter or secret.
+    changes: BTreeMap<SubscriptionId, u64>,
+}
+
+impl Outbox {
+    /// The names of a backup's subscriptions that have been changed since, even if they were changed back.
+    pub(crate) fn changed_since(&self, backup: &Self) -> Vec<String> {
+        let is_changed =
+            |old: &&Subscription| self.changes.get(&old.id) != backup.changes.get(&old.id);
+        backup.subscriptions.values().filter(is_changed).map(|old| old.name.clone()).collect()
+    }
+
+    fn set_subscriptions(&mut self, all: Vec<Subscription>) {
+        let all: BTreeMap<SubscriptionId, Subscription> =
+            all.into_iter().map(|subscription| (subscription.id, subscription)).collect();
+        for (id, old) in &self.subscriptions {
+            let is_unchanged = all.get(id).is_some_and(|new| has_same_settings(old, new));
+            if !is_unchanged {
+                *self.changes.entry(*id).or_default() += 1;
+            }
+        }
+        self.subscriptions = all;
+    }
+}
+
+fn has_same_settings(old: &Subscription, new: &Subscription) -> bool {
+    old.target == new.target
+        && old.filter == new.filter
+        && old.secrets == new.secrets
+        && old.pause == new.pause
 }
 
 /// Decodes the key of a row of [`Table::Owed`] or [`Table::Confirmed`].
@@ -248,10 +278,7 @@ impl Disk {
                 Table::Subscriptions => {
                     let all = fasti_outbox::subscriptions(&*self.store)
                         .map_err(|error| error.to_string())?;
-                    self.outbox.subscriptions = all
-                        .into_iter()
-                        .map(|subscription| (subscription.id, subscription))
-                        .collect();
+                    self.outbox.set_subscriptions(all);
                 }
                 Table::Owed => {
                     let (id, uid) = subscription_and_event(&write.key);
@@ -376,6 +403,7 @@ impl Disk {
         let subscriptions = fasti_outbox::subscriptions(&*copy.store).unwrap_or_default();
         let subscriptions =
             subscriptions.into_iter().map(|subscription| (subscription.id, subscription)).collect();
-        Self { outbox: Outbox { subscriptions, owed: BTreeMap::new() }, ..copy }
+        let changes = self.outbox.changes.clone();
+        Self { outbox: Outbox { subscriptions, owed: BTreeMap::new(), changes }, ..copy }
     }
 }
