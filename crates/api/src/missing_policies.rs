@@ -82,10 +82,12 @@ async fn find_lacks(client: &Client, ids: &[String]) -> Result<Lacks, CommandErr
         let states = client.ask(CheckReadiness { uids }).await?;
 
         for (id, readiness) in batch.iter().zip(states) {
-            // A system needs no ended policy, unless it has a copy that may lack the end.
-            let matters =
-                |missing: &&MissingSystem| !readiness.has_ended || missing.outdated.is_some();
-            for missing in readiness.missing.iter().filter(matters) {
+            for missing in &readiness.missing {
+                // A system needs no ended policy, unless it has a copy that may lack the end.
+                let has_copy = missing.outdated.is_some();
+                if readiness.has_ended && !has_copy {
+                    continue;
+                }
                 lacks.entry((missing.office, missing.system.clone())).or_default().add(id, missing);
             }
         }

@@ -81,7 +81,11 @@ impl UndoableEdits {
     /// One of an author's edits, unless it has expired.
     pub fn get(&self, id: &str, author: &str, now: i64) -> Option<Arc<UndoableEdit>> {
         let edit = self.edits.iter().rfind(|edit| edit.id == id)?;
-        (edit.author == author && edit.is_fresh(now)).then(|| Arc::clone(edit))
+        let is_own = edit.author == author;
+        if !is_own || !edit.is_fresh(now) {
+            return None;
+        }
+        Some(Arc::clone(edit))
     }
 }
 

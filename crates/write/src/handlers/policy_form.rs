@@ -81,6 +81,14 @@ fn propose_correction(tx: &mut Transaction<'_>, uid: &str) -> Result<(), Command
     Err(CommandError::NotAllowed(problem.into()))
 }
 
+/// Makes a patch await approval.
+fn mark_for_review(patch: &mut Object, review: &str) {
+    let terms = patch.entry(Policy::FIELD).or_insert_with(|| json!({}));
+    if let Value::Object(terms) = terms {
+        terms.insert(REVIEW.name.to_owned(), review.into());
+    }
+}
+
 impl Target {
     fn find(tx: &Transaction<'_>, request: &SavePolicy) -> Result<Self, CommandError> {
         let sends_back = matches!(request.next, AfterSave::SendBack { .. });
@@ -155,17 +163,22 @@ impl Target {
         tx: &mut Transaction<'_>,
         mut patch: Object,
     ) -> Result<Vec<Warning>, CommandError> {
-        // A new draft is already held back, and an ordinary event has no place for the mark.
-        let takes_mark = !self.is_new && self.id.is_some();
-        if takes_mark
-            && let Some(review) = self.review
-            && let Value::Object(terms) = patch.entry(Policy::FIELD).or_insert_with(|| json!({}))
-        {
-            terms.insert(REVIEW.name.to_owned(), review.into());
+        if let Some(review) = self.review_of_patch() {
+            mark_for_review(&mut patch, review);
         }
 
         let condition = self.condition(tx)?;
         Ok(meeting_edits::write(tx, &self.uid, Change::Patch(patch), &condition)?.warnings)
+    }
+
+    /// The value of `fasti:review` that the patch needs, if any.
+    fn review_of_patch(&self) -> Option<&'static str> {
+        // Its terms have made a new policy a draft already.
+        if self.is_new {
+            return None;
+        }
+        // An ordinary event has no place for the mark.
+        if self.id.is_none() { None } else { self.review }
     }
 
     /// The precondition of the next edit. An ETag tells the rules for edits that its author has seen the current values.

@@ -137,6 +137,16 @@ impl Detector<'_> {
         replace(old, removed.into_iter().map(|guest| ConflictHint::Guest(guest.path)).collect())
     }
 
+    /// Whether the change can turn a clear, or another replaced value, into a conflict. Only a concurrent edit or a change of privacy
+    /// can, so other edits read no history.
+    fn may_reveal_clear(&self) -> bool {
+        if !self.changed.is_concurrent && !self.changed.has_privacy() {
+            return false;
+        }
+        let State { log, calendars } = self.state;
+        calendars.documents().may_have_replaced_values(log.graph(), self.uid)
+    }
+
     /// Values that an edit replaced without deciding against them.
     fn overwritten_values(&self) -> Vec<Update> {
         let Self { uid, changed, .. } = *self;
@@ -151,10 +161,7 @@ impl Detector<'_> {
         };
         let documents = calendars.documents();
         let writes_concurrently = changed.is_concurrent && self.may_have_changed(is_relevant);
-        let can_reveal_clear = changed.is_concurrent || changed.has_privacy();
-        let may_have_clears =
-            || can_reveal_clear && documents.may_have_replaced_values(log.graph(), uid);
-        let may_collide = writes_concurrently || may_have_clears();
+        let may_collide = writes_concurrently || self.may_reveal_clear();
         if old.is_empty() && !changed.overwrites && !may_collide {
             return Vec::new();
         }
