@@ -79,7 +79,8 @@ impl Document {
 
     /// Like [`Self::in_publication`], for a payload's fields.
     pub fn in_payload(payload: &Object) -> Vec<Self> {
-        Self::named(payload.get(AMENDMENTS.name), payload.get(DOCUMENTS.name))
+        let list = payload.get(DOCUMENTS.name).map(|list| list.get(ADD).unwrap_or(list));
+        Self::named(payload.get(AMENDMENTS.name), list)
     }
 
     fn named(amendments: Option<&Value>, list: Option<&Value>) -> Vec<Self> {
