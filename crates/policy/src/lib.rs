@@ -25,7 +25,7 @@
 //! | [`fields`], [`schemas`], [`paths`] | The table of terms, their JSON Schemas, and a payload as flat paths |
 //! | [`mistakes`] | The values that would not do what their sender means |
 //! | [`days`], [`text`], [`documents`], [`meeting`], `skips` | The rules for single terms |
-//! | [`dating`], [`amendments`] | Assign changes to periods, and compute the terms on a day |
+//! | [`dating`], [`amendments`], [`delay`] | Assign changes to periods, and compute the terms on a day |
 //! | [`carry`], [`marks`] | Carry a change into later amendments, and mark removals and reviews |
 //! | [`timeline`], `succession` | The standing at an office on a day, and the span that calendars show |
 //! | [`duties`] | Sign-off requests and their states |
@@ -78,6 +78,7 @@ pub mod carry;
 pub mod cells;
 pub mod dating;
 pub mod days;
+pub mod delay;
 pub mod display;
 pub mod documents;
 pub mod duties;

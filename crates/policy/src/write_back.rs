@@ -40,7 +40,8 @@ pub use self::base::{Age, Base, Delivered, Schedule, record_of, value};
 pub use self::copies::{Copies, ENVELOPE};
 pub use self::fingerprint::Salt;
 use self::merger::Merger;
-use self::periods::Periods;
+use self::periods::AmendedField;
+pub use self::periods::Periods;
 pub use self::values::History;
 use super::fields::{END, ID, REQUEST, START, TITLE};
 use super::outcomes::FieldOutcome;
@@ -132,7 +133,7 @@ pub fn merge(
     plan.outcomes.extend(malformed);
 
     // Drop those that must not be written.
-    let periods = Periods::of(salt, held, &plan.changes);
+    let mut periods = Periods::of(salt, held, &plan.changes);
     let merger = Merger {
         salt,
         delivered,
@@ -167,6 +168,7 @@ pub fn merge(
     merger.merge_into_new_amendment(&mut plan);
     merger.drop_outdated(&mut plan, sender);
     plan.drop_lone_unedited_day();
+    merger.follow_delay(&mut plan, sender, &mut after);
     merger.report(&mut plan, sender);
 
     if plan.is_empty() {
@@ -174,6 +176,7 @@ pub fn merge(
     }
     let collisions = plan.collisions.into_iter().map(|(path, leaf)| (merger.target(&path), leaf));
     let collisions: Flat = collisions.collect();
+    periods.passed = plan.passed;
     let write = WriteBack {
         publication: request.with_fields(plan.kind, &plan.changes)?,
         collisions: request.with_fields(PolicyKind::Update, &collisions)?,
@@ -207,6 +210,8 @@ struct PlannedWrite {
     replacing_earlier: Vec<String>,
     /// The first or last day that is among the changes only because the other, edited one crosses Fasti's.
     unedited_day: Option<&'static str>,
+    /// The changed fields that a later amendment supplies on the system's new first day.
+    passed: Vec<AmendedField>,
     merges: Vec<MergedValue>,
     outcomes: Vec<FieldOutcome>,
 }
@@ -242,6 +247,7 @@ impl PlannedWrite {
             partly_outdated: Vec::new(),
             replacing_earlier: Vec::new(),
             unedited_day: None,
+            passed: Vec::new(),
             merges: Vec::new(),
             outcomes: Vec::new(),
         }

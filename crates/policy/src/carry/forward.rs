@@ -159,25 +159,32 @@ impl Edit<'_> {
             return kept(false);
         }
 
-        // An amendment that removes the field inherits nothing. Neither does a text if the earlier one is added or removed whole.
-        let Some(shape) = shape(name) else { return kept(true) };
-        let has_passages = match shape {
-            Shape::Documents => !own.is_null(),
-            _ => [before, after, own]
-                .iter()
-                .all(|text| text.as_str().is_some_and(|text| !text.is_empty())),
-        };
-        if !has_passages {
-            return kept(true);
-        }
-
-        match variants(self.level, shape, before, after, own) {
+        match variants_of(self.level, name, before, after, own) {
             Some([own_wins, earlier_wins]) => {
                 Merged { clashes: own_wins != earlier_wins, value: own_wins }
             }
             None => kept(true),
         }
     }
+}
+
+/// The [`variants`] of an amendment's `own` value of a field.
+pub(crate) fn variants_of(
+    level: Level,
+    name: &str,
+    before: &Value,
+    after: &Value,
+    own: &Value,
+) -> Option<[Value; 2]> {
+    // An amendment that removes the field inherits nothing. Neither does a text if the earlier one is added or removed whole.
+    let shape = shape(name)?;
+    let has_passages = match shape {
+        Shape::Documents => !own.is_null(),
+        _ => [before, after, own]
+            .iter()
+            .all(|text| text.as_str().is_some_and(|text| !text.is_empty())),
+    };
+    if has_passages { variants(level, shape, before, after, own) } else { None }
 }
 
 /// The first day of the period before an amendment.

@@ -50,6 +50,9 @@ pub struct Base {
     /// Whether the items that an edit adds at the end of a list go to the end of the current list.
     #[serde(skip)]
     pub appends: bool,
+    /// Whether the fields are the original terms, and not those of a day. An edit of one then names its period.
+    #[serde(skip)]
+    pub(super) has_original_terms: bool,
     /// Whether the system has had a newer delivery.
     #[serde(skip)]
     pub age: Age,
@@ -119,7 +122,8 @@ impl Base {
 
     /// A record with the original terms and the amendments apart.
     pub fn of_periods(salt: Salt, values: &Flat, is_ended: bool) -> Self {
-        Self { is_ended, ..Self::of_values(salt, values, &Object::new(), amendments::ORIGINAL) }
+        let values = Self::of_values(salt, values, &Object::new(), amendments::ORIGINAL);
+        Self { is_ended, has_original_terms: true, ..values }
     }
 
     /// Whether the record says that the policy does not apply, because it is canceled, suspended or the like.
@@ -191,6 +195,15 @@ impl Base {
         }
         set_in_amendment(&mut self.listed, salt, path, leaf);
         set_in_amendment(&mut self.schedule, salt, target, leaf);
+    }
+
+    /// Records that a change went to the amendment from a later day than the delivered one, which supplies the field from now on.
+    pub(super) fn set_supplier(&mut self, salt: Salt, day: Date, path: &str, leaf: &Leaf) {
+        let days = self.periods.entry(salt.digest(paths::name(path))).or_default();
+        days.push(day.to_string());
+        days.sort();
+        days.dedup();
+        set_in_amendment(&mut self.schedule, salt, &paths::in_amendment(day, path), leaf);
     }
 
     /// The amendments that the system has not removed.

@@ -21,13 +21,13 @@ use serde_json::Value;
 
 use super::base::{Base, value};
 use super::fingerprint::Salt;
-use super::periods::Periods;
+use super::periods::{AmendedField, Periods};
 use super::values::{self, AmendedValue, History, Variants};
 use super::{MergedValue, PlannedWrite, record_in, undos};
-use crate::fields::{END, START};
+use crate::fields::{END, START, SUSPENDED};
 use crate::outcomes::OutcomeKind::{Applied, Conflict, NotApplied};
 use crate::sender_time::{self, Sender};
-use crate::{NO_END, PolicyKind, STATUS, amendments, parse_day, paths};
+use crate::{NO_END, PolicyKind, STATUS, amendments, delay, parse_day, paths};
 
 const SUCCESSOR: &str = "this day was set by a successor, which still applies. The new value changes the policy's own last day, for all offices";
 const PARTLY_OUTDATED: &str = "the passages that clash with a newer change in Fasti were not applied; the other edits of this value were merged";
@@ -292,6 +292,85 @@ impl Merger<'_> {
             .extend(late.iter().map(|path| NotApplied.of(path, Some(sender_time::OUTDATED))));
         plan.outdated.extend(late);
         plan.collisions.retain(|path, _| plan.changes.contains_key(path));
+    }
+
+    /// Selects the changes that go to an amendment past which the system has [delayed](delay) the policy, and compares them with
+    /// that amendment's values. `after` is the system's record with this write-back.
+    pub(super) fn follow_delay(
+        &self,
+        plan: &mut PlannedWrite,
+        sender: &mut Sender,
+        after: &mut Base,
+    ) {
+        let Some(first) = self.new_first_day(plan) else { return };
+        for (path, leaf) in plan.changes.clone() {
+            let Some(day) = self.later_supplier(&path, first, after) else { continue };
+            let target = paths::in_amendment(day, &path);
+            if plan.changes.contains_key(&target) {
+                continue;
+            }
+            let current = self.current(&target);
+            let is_seen = self.held.knows(self.salt, &target, current)
+                || self.held.has_seen(&target, current)
+                || self.is_stored_as(&path, &leaf, &target, current);
+
+            // A text is corrected in its own period too, so the amendment can keep the passages that the system has not seen.
+            if delay::is_carried(&path, &leaf.to_json()) {
+                if is_seen {
+                    plan.passed.push(AmendedField::latest(day, &path));
+                }
+                continue;
+            }
+
+            // The delivered period stays as it is, so only the amendment's value can collide.
+            plan.collisions.remove(&path);
+            let aliases = [target];
+            if !is_seen && sender.is_outdated(&aliases) {
+                plan.changes.remove(&path);
+                plan.outcomes.push(NotApplied.of(&path, Some(sender_time::OUTDATED)));
+                plan.outdated.push(path);
+                continue;
+            }
+
+            sender.record(&aliases);
+            after.set_supplier(self.salt, day, &path, &leaf);
+            plan.passed.push(AmendedField::latest(day, &path));
+            if !is_seen {
+                plan.collisions.insert(path, leaf);
+            }
+        }
+    }
+
+    /// The first day that this write-back sets, or that an earlier one of the same delivery has set. `None` if its changes name
+    /// their period.
+    fn new_first_day(&self, plan: &PlannedWrite) -> Option<Date> {
+        if self.from.is_some() || self.held.has_original_terms {
+            return None;
+        }
+        if let Some(day) = plan.changes.get(START.name) {
+            return parse_day(day.as_str()?);
+        }
+
+        let stored = self.current(START.name)?;
+        let is_in = |record: &Base| record.knows(self.salt, START.name, Some(stored));
+        let was_moved = is_in(self.held) && !is_in(self.delivered);
+        if was_moved { parse_day(stored.as_str()?) } else { None }
+    }
+
+    /// The day of the amendment that supplies a field on the `first` day, if it is later than the one that did in the delivery.
+    fn later_supplier(&self, path: &str, first: Date, after: &Base) -> Option<Date> {
+        // An undated stay is no correction. It begins today.
+        if path == SUSPENDED.name {
+            return None;
+        }
+
+        let version = self.history.version_to_restore().unwrap_or(self.working_copy);
+        let (supplier, _) = amendments::all(version).into_iter().rfind(|(day, fields)| {
+            *day <= first && amendments::sets(fields, path) && !after.has_removed(&day.to_string())
+        })?;
+        let delivered = self.held.periods_of(self.salt, &paths::name(path)).last();
+        let is_later = delivered.and_then(|day| parse_day(day)) < Some(supplier);
+        is_later.then_some(supplier)
     }
 
     /// Records the sender's time and an outcome for each field that is written.

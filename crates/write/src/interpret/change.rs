@@ -45,7 +45,7 @@ pub enum Change<'a> {
     PolicyRow {
         /// The row's cells, as a publication.
         publication: &'a PolicyEvent,
-        /// The policy with only the amendments that the row may correct. The default is those begun by today.
+        /// The policy without its amendments, if the row has the original terms. Otherwise the row corrects today's.
         periods: Option<Object>,
         /// The paths of the fields that an amendment no longer sets.
         cleared: Vec<String>,
@@ -205,7 +205,7 @@ pub(super) fn resolve(
 
         Change::Publish(publication) => {
             check_condition(on_working_copy, target.current())?;
-            publication::edits(state, target, publication, None)?
+            publication::edits(state, target, publication)?
         }
         Change::Adopt { publication, adopted } => {
             check_condition(on_working_copy, target.current())?;
@@ -218,7 +218,12 @@ pub(super) fn resolve(
             edits
         }
         Change::PolicyRow { publication, periods, cleared, .. } => {
-            let mut edits = publication::edits(state, target, publication, periods.as_ref())?;
+            let mut edits = match periods {
+                Some(original) => {
+                    publication::original_edits(state, target, publication, original)?
+                }
+                None => publication::edits(state, target, publication)?,
+            };
             let paths =
                 fields.keys().filter(|path| cleared.iter().any(|field| is_within(path, field)));
             edits.extend(paths.map(|path| (path.clone(), None)));

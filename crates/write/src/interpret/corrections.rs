@@ -1,37 +1,40 @@
-//! Directs the edits of a correction to the periods that supply their fields.
+//! Finds the version of a policy that a write corrects, and the amendments that its new first day passes there.
 
 use fasti_base::error::Object;
-use fasti_events::event::{FieldEdits, Leaf};
-use fasti_policy::amendments;
-use fasti_policy::carry::forward;
-use fasti_policy::fields::TITLE;
+use fasti_events::policy_terms::Policy;
+use fasti_policy::delay::Delay;
+use fasti_state::State;
+use fasti_state::rules::record::PolicyRecord;
 use jiff::civil::Date;
-use serde_json::Value;
 
-/// Each edit goes to the period that supplies its field on `day`, or on a later `first` day that the same write sets.
-///
-/// A policy starts in March, and an amendment sets its title from April. A write that delays it until May and corrects the title changes
-/// the amendment, because the original title never applies. A text stays in its period, and its changed sentences are carried forward.
-pub(super) fn direct(
-    event: &Object,
-    edits: FieldEdits,
-    day: Date,
-    first: Option<Date>,
-) -> FieldEdits {
-    let Some(first) = first.filter(|first| *first > day) else {
-        return amendments::correct(event, edits, day);
-    };
-
-    let (carried, plain): (FieldEdits, FieldEdits) =
-        edits.into_iter().partition(|(path, leaf)| is_carried(path, leaf.as_ref()));
-    let mut directed = amendments::correct(event, carried, day);
-    directed.extend(amendments::correct(event, plain, first));
-    directed
+/// The adopted version if the write applies at once, because it must not put another user's pending value in force. Otherwise the
+/// `working` copy.
+pub(super) fn version_to_change(
+    state: State<'_>,
+    uid: &str,
+    working: &Object,
+    is_proposal: bool,
+) -> Object {
+    let record = PolicyRecord::now(state, uid);
+    match record.version_to_restore() {
+        Some(adopted) if !is_proposal && record.applies_edits_at_once() => adopted.clone(),
+        _ => working.clone(),
+    }
 }
 
-/// A title has no sentences that an amendment's own title could take over.
-fn is_carried(path: &str, leaf: Option<&Leaf>) -> bool {
-    let Some((_, name)) = amendments::locate(path) else { return false };
-    let value = leaf.map_or(Value::Null, Leaf::to_json);
-    name != TITLE.name && forward::is_carried(name, &value)
+/// `None` unless a write that gives the `working` copy this `first` day delays it past an amendment.
+pub(super) fn delay(
+    state: State<'_>,
+    uid: &str,
+    working: &Object,
+    first: Date,
+    is_proposal: bool,
+) -> Option<Delay> {
+    let today = state.calendars.today();
+    // These quick tests spare most publications from reading the policy's history.
+    let is_unchanged = Policy::of(working)?.start() == Some(first);
+    if is_unchanged || first <= today {
+        return None;
+    }
+    Delay::of(&version_to_change(state, uid, working, is_proposal), first, today)
 }

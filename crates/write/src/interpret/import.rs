@@ -169,7 +169,7 @@ impl Comparison<'_> {
         let may_have_labels = effective.is_some() || state.calendars.approvals().knows(uid);
         if may_have_labels && let Some(after) = &import.event {
             let before = import.before.as_ref().map_or(shown.object(), |(before, _)| before);
-            wanted = seen::rebase(target, before, after, wanted)?;
+            wanted = seen::rebase(state, target, before, after, wanted)?;
         }
 
         if import.before.is_none()

@@ -16,12 +16,11 @@ use fasti_policy::{
 };
 use fasti_replication::replica::Replica;
 use fasti_state::State;
-use fasti_state::rules::record::PolicyRecord;
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
 use super::target::EditTarget;
-use super::terms;
+use super::{corrections, terms};
 
 /// The terms that a publication can give in part.
 pub(super) const TERMS: [&Term; 3] = [&MEETING, &SUSPENDED, &DOCUMENTS];
@@ -98,17 +97,13 @@ fn version_to_change(
 ) -> Object {
     let Some(working) = target.current() else { return Object::new() };
 
-    // A change that applies at once must not put another user's pending room, stay or document in force.
-    let record = PolicyRecord::now(state, target.uid());
     let is_proposal = dating::asks_for_review(publication);
-    let version = match record.version_to_restore() {
-        Some(adopted) if !is_proposal && record.applies_edits_at_once() => adopted,
-        _ => working.event.object(),
-    };
+    let version =
+        corrections::version_to_change(state, target.uid(), working.event.object(), is_proposal);
 
     let listed = publication.terms.get(AMENDMENTS.member).and_then(Value::as_object);
     let removed = listed.into_iter().flatten().filter(|(_, fields)| fields.is_null());
-    amendments::without(version, removed.filter_map(|(day, _)| parse_day(day)))
+    amendments::without(&version, removed.filter_map(|(day, _)| parse_day(day)))
 }
 
 /// Gives a publication's `terms` the stored meeting with the `given` members. Null removes one.

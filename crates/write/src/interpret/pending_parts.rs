@@ -73,7 +73,7 @@ impl AsProposal {
 
     /// `None` if the proposal would be refused.
     fn edits(&self, state: State<'_>, target: &EditTarget<'_>) -> Option<FieldEdits> {
-        let mut edits = publication::edits(state, target, &self.0, None).ok()?;
+        let mut edits = publication::edits(state, target, &self.0).ok()?;
         Carrier::of(&Change::Publish(&self.0))?.carry(state, target, &mut edits).ok()?;
         Some(edits)
     }

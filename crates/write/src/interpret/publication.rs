@@ -15,9 +15,11 @@ use fasti_base::error::{CommandError, Object, invalid};
 use fasti_events::event::{self, FieldEdits, Flat, Leaf, LeafExt as _};
 use fasti_events::policy_terms::Policy;
 use fasti_policy::amendments::{self, is_substantive, path_in};
-use fasti_policy::dating::Dated;
+use fasti_policy::dating::{self, Dated};
+use fasti_policy::delay::Delay;
 use fasti_policy::fields::{AMENDMENTS, REPLACES, REVIEW, SUSPENDED};
 use fasti_policy::marks::{DRAFT, REVIEW_PATH, under};
+use fasti_policy::write_back::Periods;
 use fasti_policy::{PolicyEvent, text};
 use fasti_state::State;
 use fasti_state::rules::record::PolicyRecord;
@@ -36,17 +38,53 @@ enum Extent {
     Unknown,
 }
 
-/// Returns the edits for a publication.
-///
-/// `periods` is the policy with only the amendments that the publication may correct. `None` means those begun by today.
+/// The periods that a publication corrects, and how much of the policy it has.
+struct Reach {
+    /// The policy with only the amendments that supply the corrected terms. `None` means those begun by today.
+    periods: Option<Object>,
+    /// The later amendments that supply terms on the publication's first day.
+    delay: Option<Delay>,
+    extent: Extent,
+}
+
+/// Returns the edits for a publication that corrects today's terms.
 pub(super) fn edits(
     state: State<'_>,
     target: &EditTarget<'_>,
     publication: &PolicyEvent,
-    periods: Option<&Object>,
 ) -> Result<FieldEdits, CommandError> {
-    let extent = if periods.is_some() { Extent::WholeRecord } else { Extent::Unknown };
-    edits_in(state, target, publication, periods, extent)
+    let is_proposal = dating::asks_for_review(publication);
+    let delay = target.current().zip(publication.start).and_then(|(working, first)| {
+        corrections::delay(state, target.uid(), working.event.object(), first, is_proposal)
+    });
+    edits_in(state, target, publication, Reach { periods: None, delay, extent: Extent::Unknown })
+}
+
+/// Returns the edits for a record of the original terms. `original` is the policy without its amendments.
+pub(super) fn original_edits(
+    state: State<'_>,
+    target: &EditTarget<'_>,
+    publication: &PolicyEvent,
+    original: Object,
+) -> Result<FieldEdits, CommandError> {
+    let reach = Reach { periods: Some(original), delay: None, extent: Extent::WholeRecord };
+    edits_in(state, target, publication, reach)
+}
+
+/// Returns the edits for the fields that a write-back changes.
+pub(super) fn write_back_edits(
+    state: State<'_>,
+    target: &EditTarget<'_>,
+    publication: &PolicyEvent,
+    periods: &Periods,
+) -> Result<FieldEdits, CommandError> {
+    let Some(working) = target.current() else { return edits(state, target, publication) };
+    let reach = Reach {
+        periods: Some(periods.select(working.event.object())),
+        delay: periods.delay(working.event.object()),
+        extent: Extent::WholeRecord,
+    };
+    edits_in(state, target, publication, reach)
 }
 
 /// Returns the edits for a publisher token's publication, while the working copy differs from the `adopted` version.
@@ -62,7 +100,8 @@ pub(super) fn publisher_edits(
     // Build the working copy with the amendments that have begun in `adopted`, in place of its own.
     let mut fields = target.fields().clone();
     fields.retain(|path, _| !path.starts_with(event::AMENDMENTS));
-    let begun = amendments::begun(adopted, state.calendars.today());
+    let today = state.calendars.today();
+    let begun = amendments::begun(adopted, today);
     for (path, leaf) in event::flatten(adopted)? {
         if amendments::locate(&path).is_some_and(|(day, _)| begun.contains_key(&day)) {
             let leaf = target.fields().get(&path).cloned().unwrap_or(leaf);
@@ -70,16 +109,19 @@ pub(super) fn publisher_edits(
         }
     }
 
-    let periods = event::unflatten(&fields);
-    edits_in(state, target, publication, Some(&periods), Extent::Unknown)
+    let reach = Reach {
+        periods: Some(event::unflatten(&fields)),
+        delay: publication.start.and_then(|first| Delay::of(adopted, first, today)),
+        extent: Extent::Unknown,
+    };
+    edits_in(state, target, publication, reach)
 }
 
 fn edits_in(
     state: State<'_>,
     target: &EditTarget<'_>,
     publication: &PolicyEvent,
-    periods: Option<&Object>,
-    extent: Extent,
+    Reach { periods, delay, extent }: Reach,
 ) -> Result<FieldEdits, CommandError> {
     // A whole record that lacks a meeting's room removes it.
     let publication = match extent {
@@ -93,7 +135,8 @@ fn edits_in(
     let today = state.calendars.today();
 
     // First the correction.
-    let mut edits = match periods.or(amended) {
+    let corrected = if delay.is_some() { present } else { amended };
+    let mut edits = match periods.as_ref().or(corrected) {
         None => {
             let edits = event::merge_patch(fields, &correction.patch(present)?)?;
             terms::resolve(state, fields, edits)?
@@ -103,16 +146,20 @@ fn edits_in(
             // All of the given periods count, even those that begin after today.
             let day = if periods.is_some() { Date::MAX } else { today };
             let event = &amendments::correctable(event, correction.start, today);
-            let shown = amendments::on(event, day);
-            let before = event::flatten(&shown)?;
-            let edits = event::merge_patch(&before, &correction.patch(Some(&shown))?)?;
-            let edits = terms::resolve(state, &before, edits)?;
+            let mut edits = changes_to(state, &amendments::on(event, day), &correction)?;
 
             // A correction must not disappear with an amendment that this publication removes.
             let removed = amendments.iter().filter(|(_, fields)| fields.is_none());
-            let remaining = amendments::without(event, removed.map(|(day, _)| *day));
-            let directed = corrections::direct(&remaining, edits, day, correction.start);
-            event::carried_over(fields, &directed)
+            let removed = removed.map(|(day, _)| *day);
+            if let Some(delay) = delay {
+                // The days are checked against the working copy's, and no amendment has any.
+                let undated = PolicyEvent { start: None, end: None, ..correction };
+                let changes = changes_to(state, delay.shown(), &undated)?;
+                let level = state.log.levels().active();
+                delay.without(removed.clone()).redirect(level, &changes, &mut edits);
+            }
+            let remaining = amendments::without(event, removed);
+            event::carried_over(fields, &amendments::correct(&remaining, edits, day))
         }
     };
 
@@ -159,6 +206,17 @@ fn edits_in(
         edits.retain(|path, _| path == Policy::KIND_PATH);
     }
     Ok(edits)
+}
+
+/// The edits that a correction makes to the terms of one day.
+fn changes_to(
+    state: State<'_>,
+    shown: &Object,
+    correction: &PolicyEvent,
+) -> Result<FieldEdits, CommandError> {
+    let before = event::flatten(shown)?;
+    let edits = event::merge_patch(&before, &correction.patch(Some(shown))?)?;
+    terms::resolve(state, &before, edits)
 }
 
 /// The day of the stay that an upcoming policy's record shows, if that day is still to come.

@@ -23,6 +23,7 @@ use fasti_events::policy_terms::Policy;
 use fasti_events::schedule::Schedule;
 use fasti_events::time_fields::{self, FIRST_DAY, LAST_DAY};
 use fasti_policy::{FieldOutcome, OutcomeKind, amendments, carry, marks, readable, text};
+use fasti_state::State;
 use jiff::civil::DateTime;
 use serde_json::Value;
 
@@ -166,6 +167,7 @@ pub(super) fn is_derived(path: &str, edits: &FieldEdits) -> bool {
 /// This removes the additions from the edited texts, keeps the schedule consistent, and directs each edit of a term to the
 /// amendment that supplies it today, if any.
 pub(super) fn rebase(
+    state: State<'_>,
     target: &EditTarget<'_>,
     before: &Object,
     after: &Object,
@@ -197,7 +199,7 @@ pub(super) fn rebase(
             edits.insert("duration".into(), Some(Leaf::Text(format!("P{days}D"))));
         }
     }
-    Ok(target.correct(edits))
+    Ok(target.correct(state, edits))
 }
 
 /// Keeps notes out of the edits of an ordinary event's *HTML copies*, the HTML versions that apps store beside the plain

@@ -207,13 +207,19 @@ impl<'a> EditTarget<'a> {
     /// Directs each edit of a term to the *period* that supplies its value today: the original terms, or an amendment.
     ///
     /// For example, if an amendment raised a limit last month, an edit of the limit changes that amendment.
-    pub(super) fn correct(&self, edits: FieldEdits) -> FieldEdits {
+    pub(super) fn correct(&self, state: State<'_>, mut edits: FieldEdits) -> FieldEdits {
         let Some(copy) = self.current() else { return edits };
         let before = copy.event.object();
         let after = event::unflatten(&event::edited(self.fields.clone(), &edits));
         let first = policy::new_first_day(before, &after);
-        let correctable = amendments::correctable(before, first, self.today);
-        corrections::direct(&correctable, edits, self.today, first)
+
+        let is_proposal = edits.contains_key(marks::REVIEW_PATH);
+        let delay =
+            first.and_then(|first| corrections::delay(state, self.uid, before, first, is_proposal));
+        if let Some(delay) = delay {
+            delay.redirect(state.log.levels().active(), &edits.clone(), &mut edits);
+        }
+        amendments::correct(&amendments::correctable(before, first, self.today), edits, self.today)
     }
 
     /// The result of these edits, if it is valid.

@@ -33,8 +33,7 @@ pub(super) fn edits(
     let WriteBack { publication, collisions, cleared_parents, periods, is_repeat, merges } =
         write_back;
     let uid = target.uid();
-    let periods = target.current().map(|current| periods.select(current.event.object()));
-    let edits_of = |fields| publication::edits(state, target, fields, periods.as_ref());
+    let edits_of = |fields| publication::write_back_edits(state, target, fields, periods);
     let mut edits = edits_of(publication)?;
 
     // The colliding days are added separately, because one day alone may be out of order with the stored other one.

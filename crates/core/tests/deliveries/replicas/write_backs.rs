@@ -1,5 +1,6 @@
 //! Systems that publish the records that they were delivered.
 
+mod delays;
 mod forms;
 mod lost;
 mod publishers;

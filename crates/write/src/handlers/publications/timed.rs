@@ -18,6 +18,7 @@
 use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Condition, Written};
+use fasti_policy::delay::Delay;
 use fasti_policy::fields::SUSPENDED;
 use fasti_policy::sender_time::{self, Sender};
 use fasti_policy::{PolicyEvent, amendments, paths};
@@ -72,8 +73,15 @@ pub(super) fn apply_newer(
             adopted.compare_repeats(kind, &fields, &mut sender);
             let unchanged = BTreeSet::from_iter(repeats.iter().map(|repeat| repeat.path.clone()));
             let known = (&sender, &unchanged);
+
+            // With a later first day, a correction replaces the value of an amendment that has not begun yet.
+            let delay = request.start.and_then(|first| Delay::of(&event, first, today));
+            let replaced = |path: &str| {
+                let supplier = from.or_else(|| delay.as_ref()?.supplier(path));
+                [aliases(path), vec![paths::target(path, supplier)]].concat()
+            };
             let overtaken =
-                sender_time::drop_overtaken(&mut kind, &mut fields, &event, known, &aliases);
+                sender_time::drop_overtaken(&mut kind, &mut fields, &event, known, &replaced);
             outcomes.extend(overtaken);
         }
     }

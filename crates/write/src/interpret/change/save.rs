@@ -47,7 +47,7 @@ pub(super) fn replace(
         return complete(state, target, edits, Base::WorkingCopy);
     };
     let saved_fields = |_: &Flat| Ok(event::edited(target.fields().clone(), &edits));
-    let edits = rebase_from_effective(target, &effective, saved_fields)?;
+    let edits = rebase_from_effective(state, target, &effective, saved_fields)?;
     complete(state, target, edits, Base::Effective)
 }
 
@@ -69,7 +69,7 @@ pub(super) fn patch(
         let edits = event::merge_patch(target.fields(), &patch)?;
         return complete(state, target, edits, Base::WorkingCopy);
     };
-    let edits = rebase_from_effective(target, &effective, |before| {
+    let edits = rebase_from_effective(state, target, &effective, |before| {
         Ok(event::edited(before.clone(), &event::merge_patch(before, &patch)?))
     })?;
     complete(state, target, edits, Base::Effective)
@@ -97,7 +97,7 @@ pub(super) fn upload(
     check_condition(condition, listed)?;
 
     let content_edits = match listed {
-        Some(listed) => changed_content(target, listed, event, base)?,
+        Some(listed) => changed_content(state, target, listed, event, base)?,
         None => whole_content(target, event)?,
     };
     let mut edits = event::carried_over(target.fields(), &content_edits);
@@ -170,6 +170,7 @@ fn effective_with_description(
 /// Returns the edits of the working copy for a save of the effective version. `save` turns that version's fields into the saved
 /// ones.
 fn rebase_from_effective(
+    state: State<'_>,
     target: &EditTarget<'_>,
     effective: &WorkingCopy,
     save: impl FnOnce(&Flat) -> Result<Flat, CommandError>,
@@ -179,12 +180,14 @@ fn rebase_from_effective(
     let old = event::flatten(&before)?;
     let new = save(&old)?;
 
-    let edits = seen::rebase(target, &before, &event::unflatten(&new), event::replace(&old, &new))?;
+    let edits =
+        seen::rebase(state, target, &before, &event::unflatten(&new), event::replace(&old, &new))?;
     Ok(event::carried_over(target.fields(), &edits))
 }
 
 /// The edits for the members in which an upload differs from `listed`, as iCalendar showed that version to the app.
 fn changed_content(
+    state: State<'_>,
     target: &EditTarget<'_>,
     listed: &WorkingCopy,
     upload: &Object,
@@ -193,7 +196,7 @@ fn changed_content(
     let before = ical::as_read(&content(listed.event.object()));
     let edits = event::replace_members(&ical::changed(&before, upload), &before, upload)?;
     match base {
-        Base::Effective => seen::rebase(target, &before, upload, edits),
+        Base::Effective => seen::rebase(state, target, &before, upload, edits),
         Base::WorkingCopy => Ok(edits),
     }
 }

@@ -13,7 +13,7 @@ use super::{Network, TWO_WAY, WEBHOOK, approve, publish, update};
 
 const DAY: &str = "2022-01-01";
 
-fn as_publisher(command: Command) -> Call {
+pub(super) fn as_publisher(command: Command) -> Call {
     let person = Person::token("platform", PersonRole::Editor, true);
     Call::by(person, command)
 }

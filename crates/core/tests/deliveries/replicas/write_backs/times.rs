@@ -20,7 +20,12 @@ impl Network {
     }
 
     /// Publishes at the branch, with a time in milliseconds.
-    fn send_at(&mut self, time: i64, kind: &str, mut payload: Value) -> Outcome<Written> {
+    pub(super) fn send_at(
+        &mut self,
+        time: i64,
+        kind: &str,
+        mut payload: Value,
+    ) -> Outcome<Written> {
         payload["policy_id"] = json!("A");
         let time = Timestamp::from_millisecond(time).unwrap().to_string();
         let event = PolicyEvent::from_json(json!({"type": kind, "payload": payload, "time": time}));
