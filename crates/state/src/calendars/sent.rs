@@ -70,9 +70,9 @@ pub(crate) fn is_values_key(key: &[u8]) -> bool {
 
 /// Such a row, as a backup has it.
 pub(crate) fn backed_up_values(row: &[u8]) -> Result<Vec<u8>, DiskError> {
-    let damaged = |_| DiskError::damaged(Table::Meta);
-    let values: LastSent = postcard::from_bytes(row).map_err(damaged)?;
-    postcard::to_vec(&values.backed_up()).map_err(damaged)
+    let damaged = || DiskError::damaged(Table::Meta);
+    let values: LastSent = postcard::from_bytes(row).map_err(|_| damaged())?;
+    postcard::to_vec(&values.backed_up()).map_err(|_| damaged())
 }
 
 fn key(uid: &str) -> Vec<u8> {
