@@ -156,8 +156,13 @@ impl Publisher<'_> {
 
         let StoredBases { token, salt, delivered, latest: old_record, read_only_copies, is_guess } =
             token.load(tx.state(), self.outbox.pages(), request)?;
-        let delivery =
-            EditedDelivery { salt, version: token.version, delivered, latest: old_record.clone() };
+        let delivery = EditedDelivery {
+            salt,
+            version: token.version,
+            delivered,
+            latest: old_record.clone(),
+            fetched: write_backs::fetched_after_restore(self.outbox),
+        };
         let is_senders_entry = |entry: &EntryHash| token.wrote(self.outbox.pages(), entry);
         let WriteBackResult { mut written, new_record, has_unexpected_result } =
             write_back::write_back(tx, request, delivery, &is_senders_entry)?;

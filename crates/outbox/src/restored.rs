@@ -30,7 +30,7 @@ use crate::progress::CATCH_UP;
 use crate::{Outbox, StepContext};
 
 /// The node keeps its own range under this ID, for the subscriptions that are added later. Real IDs have 48 bits.
-const NODE: SubscriptionId = SubscriptionId(2 << 48);
+pub(crate) const NODE: SubscriptionId = SubscriptionId(2 << 48);
 
 /// Records which entries arrive while the node catches up. At the end, warns of events that it cannot cancel.
 pub(crate) fn track_catch_up(outbox: &mut Outbox, cx: StepContext<'_>, is_catching_up: bool) {

@@ -3,19 +3,29 @@
 //! The node compares a write-back with its base, the record that the system was delivered, to find the edited fields. If the
 //! system's record needs a correction afterward, the policy is sent to it again.
 
+use std::ops::Range;
+
 use fasti_base::time::{MILLISECOND, Now};
 use fasti_model::systems::{DeliveryState, Owed, SubscriptionId};
 use fasti_policy::PolicyKind;
 use fasti_policy::write_back::{Base, Salt};
+use fasti_replication::log::graph::Index;
 use fasti_state::State;
 
 use crate::current::Current;
+use crate::progress::CATCH_UP;
 use crate::row::Row;
-use crate::{Outbox, delivery};
+use crate::{Outbox, delivery, restored};
 
 /// Whether a system ever confirmed an event.
 pub fn has_confirmed(outbox: &Outbox, id: SubscriptionId, uid: &str) -> bool {
     Row::load(&outbox.pages, id, uid).confirmed.is_some()
+}
+
+/// The entries that this node fetched after its last restore. Empty if it was never restored.
+pub fn fetched_after_restore(outbox: &Outbox) -> Range<Index> {
+    let (first, end) = CATCH_UP.get(&outbox.pages, restored::NODE).unwrap_or_default();
+    first..end
 }
 
 /// The record that a system would have after a delivery of a policy now. Its write-backs are compared with that record.

@@ -14,6 +14,7 @@
 pub(super) mod applying;
 pub mod drafts;
 mod earlier_values;
+mod lost_write_backs;
 mod overtaken;
 mod own_pending;
 mod partial;

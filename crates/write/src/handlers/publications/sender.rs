@@ -25,7 +25,7 @@ use fasti_state::rules::history;
 use crate::transaction::Transaction;
 
 /// How far a delivery's version can be ahead of its time, in microseconds. Each delivery in one millisecond adds one.
-const VERSION_LEAD_MAX: i64 = 100_000;
+pub(super) const VERSION_LEAD_MAX: i64 = 100_000;
 
 const AHEAD: &str = "more than five minutes ahead of this node's clock";
 
@@ -119,7 +119,7 @@ fn is_too_far_ahead(tx: &Transaction<'_>, time: i64) -> bool {
     time > micros(tx.time()).saturating_add(LEAD_MAX)
 }
 
-fn micros(milliseconds: i64) -> i64 {
+pub(super) fn micros(milliseconds: i64) -> i64 {
     milliseconds.saturating_mul(1000)
 }
 

@@ -10,6 +10,7 @@
 //! `latest` shows that it is a change. A request that changes nothing in either only echoes the delivery.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use fasti_base::error::{CommandError, Condition, Written};
 use fasti_base::ids::EntryHash;
@@ -25,7 +26,7 @@ use serde_json::Value;
 
 use super::earlier_values::Earlier;
 use super::own_pending::OwnPending;
-use super::{applying, remember, sender};
+use super::{applying, lost_write_backs, remember, sender};
 use crate::authorship::AuthorTime;
 use crate::handlers::adoption::publisher;
 use crate::handlers::events;
@@ -69,6 +70,8 @@ pub struct EditedDelivery {
     pub delivered: Base,
     /// The record after the system's earlier write-backs to this delivery.
     pub latest: Base,
+    /// The entries that the node fetched after its last restore. `latest` lacks the write-backs among them.
+    pub fetched: Range<Index>,
 }
 
 /// The result of [`write_back`].
@@ -88,7 +91,7 @@ pub fn write_back(
     delivery: EditedDelivery,
     is_own: &dyn Fn(&EntryHash) -> bool,
 ) -> Result<WriteBackResult, CommandError> {
-    let EditedDelivery { salt, version, mut delivered, mut latest } = delivery;
+    let EditedDelivery { salt, version, mut delivered, mut latest, fetched } = delivery;
     let sender = sender::load(tx, request, Some(version)).unwrap_or_default();
 
     // The system's own pending values count as seen, even if its record lacks them, unless they are newer than this edit.
@@ -110,8 +113,9 @@ pub fn write_back(
         values: &Flat::new(),
         sender,
     };
-    let Applied { mut written, outcomes, changes, latest: new_record, .. } =
+    let Applied { mut written, mut outcomes, changes, latest: new_record, .. } =
         apply(tx, request, origin)?;
+    outcomes.extend(lost_write_backs::possible_undos(tx, request, version, &fetched, &outcomes));
     if let Some(changes) = &changes {
         remember(tx, request, changes);
     }

@@ -227,3 +227,21 @@ fn a_base_outlasts_its_subscription_its_url_and_a_year() {
     network.write_back(&base, json!({"cap": 6}));
     assert_eq!(budget_and_cap(&mut network), json!([3, 6]));
 }
+
+#[test]
+fn a_system_hears_that_its_undo_of_a_forgotten_write_back_was_not_applied() {
+    let (mut network, base) = delivered(json!({"budget": 1, "cap": 1, "rate": 1}));
+    let backup = network.backup();
+    network.write_back(&base, json!({"budget": 2}));
+    network.run([update(json!({"rate": 3}))]);
+    network.restore(backup);
+    network.run([]);
+
+    let undo = network.write_back_at(network.now() + HOUR / 60, &base, json!({"cap": 5}));
+
+    assert_eq!(outcomes(&undo), json!({"cap": "applied", "budget": "not_applied"}));
+    let correction = network.run([]).pop().unwrap();
+    network.write_back(&correction, json!({"budget": 1}));
+    assert_eq!(budget_and_cap(&mut network), json!([1, 5]));
+    assert_eq!(network.disputed(), json!([]));
+}
