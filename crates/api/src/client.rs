@@ -4,6 +4,7 @@
 //! threads, after waiting for its turn. A long read can do both: the engine returns a [`ReadPlan`], and a reader thread does the
 //! slow part.
 
+pub(crate) mod named_documents;
 mod stream;
 
 use std::ops::Deref;
@@ -14,9 +15,10 @@ use fasti_base::error::{CommandError, Object};
 use fasti_model::command::{
     Call, ConflictCursor, CountConflicts, IdempotencyKey, Outcome, PlanPolicyCalendar, PlanRead,
     PolicyOutline, PolicyRange, PolicyView, ReadPlan, ReadScope, Reply, Request, StatusView,
-    StatusWithoutConflicts, WriteOptions,
+    StatusWithoutConflicts, Work, WriteOptions,
 };
 use fasti_model::lists::{Batch, Keyed, List, Page, PageRange};
+use fasti_policy::documents::Document;
 use fasti_query::{Reader, Snapshot, Viewer};
 use fasti_reports::{outline, planned, workbook};
 use tokio::task::JoinSet;
@@ -38,6 +40,13 @@ pub struct Client {
     pub(crate) viewer: Viewer,
     /// Whether it confirms each of its writes.
     pub(crate) is_confirmed: bool,
+}
+
+/// A call in the engine's queue.
+struct SentCall {
+    reply: PendingReply,
+    /// The documents that its request names.
+    documents: Vec<Document>,
 }
 
 impl Deref for Client {
@@ -94,7 +103,8 @@ impl Client {
 
     /// Sends any call. Only the office's own client can name another user.
     pub async fn call(&self, call: Call) -> Reply {
-        self.send(call).await?.wait().await
+        let sent = self.send(call).await?;
+        self.reply_to(sent).await
     }
 
     /// Sends several calls in order before waiting for any, so that they can share a commit.
@@ -107,19 +117,32 @@ impl Client {
         let mut replies = Vec::with_capacity(queued.len());
         for pending in queued {
             replies.push(match pending {
-                Ok(pending) => pending.wait().await,
+                Ok(sent) => self.reply_to(sent).await,
                 Err(error) => Err(error),
             });
         }
         replies
     }
 
-    async fn send(&self, mut call: Call) -> Result<PendingReply, CommandError> {
+    async fn send(&self, mut call: Call) -> Result<SentCall, CommandError> {
         call.user = self.viewer.user().or(call.user);
         if self.is_confirmed {
             call = call.confirmed();
         }
-        self.queue.send(call).await
+
+        let documents = match &call.work {
+            Work::Run(task) => named_documents::of(&task.command),
+            // Each of its requests can fail by itself, so its caller checks them.
+            Work::DryRun(_) => Vec::new(),
+        };
+        named_documents::check(self, documents.clone()).await?;
+        Ok(SentCall { reply: self.queue.send(call).await?, documents })
+    }
+
+    async fn reply_to(&self, sent: SentCall) -> Reply {
+        let reply = sent.reply.wait().await;
+        named_documents::finish(self, sent.documents).await;
+        reply
     }
 
     /// A page of a list that the engine keeps in memory.

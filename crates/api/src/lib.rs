@@ -27,7 +27,7 @@
 //! | `document` | The Automerge document's ID, URL and saved form |
 //! | `network_document`, `network_keeper` | The Automerge document that every office derives from the log |
 //! | `drafts` | The writes of a draft of that document |
-//! | `files`, `inventory`, `named_documents` | The files that policies name as their documents |
+//! | `files`, `inventory` | The files that policies name as their documents |
 //! | `conflict` | A conflict with its passages, for all responses |
 //! | `duties` | The items that each user must act on |
 //! | [`doctor`] | Diagnostic checks for operators |
@@ -57,7 +57,6 @@ mod http;
 mod inventory;
 mod listing;
 mod missing_policies;
-mod named_documents;
 mod network_document;
 mod network_keeper;
 mod openapi;

@@ -85,6 +85,40 @@ fn bad_uploads_and_references_are_refused() {
 }
 
 #[test]
+fn every_route_refuses_a_document_that_was_never_uploaded() {
+    let node = without_four_eyes();
+    publish(&node, "A", json!({}));
+    let stored = json(&node, "GET /v1/events/policy-A", "").json();
+
+    let requests = |document: &Value| {
+        let patch = json!({ "fasti:policy": { "documents": [document] } });
+        let amended = json!({ "2024-06-01": { "fasti:documents": [document] } });
+        let mut event = stored["event"].clone();
+        event["fasti:policy"]["documents"] = json!([document]);
+        let added = json!({ "fasti:documents": { "add": [document] } });
+        [
+            ("PUT /v1/events/policy-A", event),
+            ("PATCH /v1/events/policy-A?dry_run=true", patch.clone()),
+            ("PATCH /v1/events/policy-A", patch.clone()),
+            ("PATCH /v1/events/policy-A", json!({ "fasti:policy": { "amendments": amended } })),
+            ("POST /v1/policies/A/save", json!({ "patch": patch })),
+            ("POST /v1/policies/A/save", json!({ "terms": added })),
+        ]
+    };
+    let document = json!({ "name": "a", "sha256": ABC, "size": 3 });
+    for (request, body) in requests(&document) {
+        json(&node, request, &body.to_string()).assert_problem(422, "invalid", "upload it first");
+    }
+    assert_eq!(json(&node, "GET /v1/events/policy-A", "").json(), stored);
+
+    upload(&node, "a", "abc");
+    for (request, body) in requests(&document) {
+        let response = json(&node, request, &body.to_string());
+        assert_eq!(response.status, 200, "{request}: {}", response.text);
+    }
+}
+
+#[test]
 fn readers_get_neither_uploads_nor_the_documents_of_drafts() {
     let node = without_four_eyes();
     let user = json(&node, "POST /v1/users", r#"{"name":"reader","role":"reader"}"#).json();

@@ -131,7 +131,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "doctor inventory network_document",
             "handle",
             "client token_expiry",
-            "duties listing missing_policies named_documents network_keeper overdue resources",
+            "duties listing missing_policies network_keeper overdue resources",
             "drafts",
             "access",
             "state",

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use fasti_base::error::{CommandError, Written};
+use fasti_base::error::CommandError;
 use fasti_base::ids::EntryHash;
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_document::draft::{CheckedDraft, PolicyEdit, Secret, Status};
@@ -10,12 +10,10 @@ use fasti_model::command::{
     Call, DraftEdit, DraftEntries, DraftSearch, DraftVersion, EditTerms, FindDraftEntries,
     KeptValue, Outcome, Reason, Task, WriteOptions,
 };
-use fasti_policy::documents::Document;
-use serde_json::Value;
 
 use super::outcome::{DraftOutcome, Submitted, path_in_payload};
+use crate::Client;
 use crate::http::problem::Problem;
-use crate::{Client, named_documents};
 
 const REVERTED: &str = "the draft changed this value and changed it back, so nothing was written. If it was submitted to \
     another office in between, submit it again once the offices are in sync";
@@ -116,7 +114,9 @@ impl Writer<'_> {
         let search = DraftSearch { salts, base: draft.search.base.clone() };
         let kept_paths = Vec::from_iter(draft.kept.iter().map(|kept| kept.path.clone()));
 
-        let result = self.ask(request(edit, draft, earlier.erasures)).await;
+        let request = request(edit, draft, earlier.erasures);
+        let result = self.client.write(request, self.reason.clone().into()).await;
+        let result = result.map_err(Failure::from);
         let mut new =
             self.client.ask(FindDraftEntries { policy: policy.into(), search }).await?.entries;
         new.retain(|(_, entry)| earlier.entries.iter().all(|(_, old)| old != entry));
@@ -156,16 +156,6 @@ impl Writer<'_> {
             (Err(Failure::Temporary(error)), _) => return Err(error),
         }
         Ok(false)
-    }
-
-    /// Writes an edit, after checking the files that it attaches.
-    async fn ask(&self, request: EditTerms) -> Result<Outcome<Written>, Failure> {
-        let documents = named_files(&request);
-        named_documents::check(self.client, documents.clone()).await?;
-
-        let outcome = self.client.write(request, self.reason.clone().into()).await?;
-        named_documents::finish(self.client, documents).await;
-        Ok(outcome)
     }
 
     fn draft_edit(&self, edit: &PolicyEdit, earlier: &DraftEntries) -> DraftEdit {
@@ -242,13 +232,6 @@ fn request(edit: &PolicyEdit, draft: DraftEdit, erasures: u64) -> EditTerms {
         erasures,
         draft: Box::new(draft),
     }
-}
-
-/// The files that the terms and amendments of a request name.
-fn named_files(request: &EditTerms) -> Vec<Document> {
-    let amendments = request.draft.amendments.values();
-    let periods = amendments.filter_map(Value::as_object).chain([&request.terms]);
-    periods.flat_map(Document::in_payload).collect()
 }
 
 impl From<Problem> for Failure {

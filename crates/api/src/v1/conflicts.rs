@@ -11,11 +11,14 @@ use fasti_model::command::{
     ApproveSide, ApprovedSide, CONFLICTS_AT_ONCE, ConflictsQuery, Outcome, ReasonOutcome, Resolve,
 };
 use fasti_model::lists::{ListConflicts, Page};
-use fasti_policy::Effects;
+use fasti_policy::documents::Document;
+use fasti_policy::fields::DOCUMENTS;
+use fasti_policy::{Effects, amendments};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::client::named_documents;
 use crate::conflict::Conflict;
 use crate::guard::audit::Did;
 use crate::http::body;
@@ -117,6 +120,7 @@ pub(crate) async fn resolve(
     Id(conflict): Id,
     ResolveConflictBody { keep, reason }: ResolveConflictBody,
 ) -> Result<(Extension<Did>, WriteResult), Problem> {
+    check_documents(&app, &conflict, &keep).await?;
     let choice = for_audit(&keep).to_owned();
     let resolve = Resolve { conflict: conflict.clone(), keep };
     let reason = effects::reason(reason.as_deref())?;
@@ -194,4 +198,19 @@ fn for_audit(keep: &Value) -> &str {
     let text = keep.as_str().unwrap_or_default();
     let is_version = !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     if is_version || DECISIONS.contains(&text) { text } else { "a value" }
+}
+
+/// Refuses a list with a document that was never uploaded, if the conflict is about a policy's documents.
+async fn check_documents(app: &AppState, conflict: &str, keep: &Value) -> Result<(), Problem> {
+    let Ok(documents) = Vec::<Document>::deserialize(keep) else { return Ok(()) };
+    let Err(refusal) = named_documents::check(&app.handle, documents).await else { return Ok(()) };
+
+    // A custom field can have a list of the same form.
+    let all = ListConflicts::new(ConflictsQuery::default(), LIMIT_MAX);
+    let conflicts = app.handle.page(all).await?.items;
+    let path = conflicts.iter().find(|view| view.id == conflict).map(|view| view.path.as_str());
+    match path.and_then(amendments::locate) {
+        Some((_, name)) if name == DOCUMENTS.name => Err(refusal.into()),
+        _ => Ok(()),
+    }
 }

@@ -23,6 +23,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::policies::POLICY;
+use crate::client::named_documents;
 use crate::files::{BUFFER_BYTES, DocumentFiles};
 use crate::http::body;
 use crate::http::extract::{Id, Query, path_segment};
@@ -30,7 +31,6 @@ use crate::http::operation::{Doc, Input, Operation};
 use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::{Binary, Created, Disposition, Length};
-use crate::named_documents;
 use crate::state::AppState;
 
 /// A form on another site cannot send this type.

@@ -9,6 +9,7 @@ use fasti_policy::{Effects, FieldOutcome};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::client::named_documents;
 use crate::guard::audit::{self, Did};
 use crate::http::conditions::typed_etag;
 use crate::http::extract::Query;
@@ -156,8 +157,25 @@ pub(crate) fn reason(text: Option<&str>) -> Result<Reason, Problem> {
     Ok(Reason::new(text.unwrap_or_default())?)
 }
 
+/// Returns the reply that each write would get.
+async fn predict(app: &AppState, tasks: Vec<Task>) -> Vec<Reply> {
+    let mut valid = Vec::new();
+    let mut refusals = Vec::new();
+    for task in tasks {
+        let refusal =
+            named_documents::check(&app.handle, named_documents::of(&task.command)).await.err();
+        if refusal.is_none() {
+            valid.push(task);
+        }
+        refusals.push(refusal);
+    }
+
+    let mut replies = run_dry(app, valid).await.into_iter();
+    refusals.into_iter().filter_map(|refusal| refusal.map(Err).or_else(|| replies.next())).collect()
+}
+
 /// Makes dry runs of at most [`DRY_RUN_MAX`] writes each, and returns a reply for every write.
-async fn predict(app: &AppState, mut tasks: Vec<Task>) -> Vec<Reply> {
+async fn run_dry(app: &AppState, mut tasks: Vec<Task>) -> Vec<Reply> {
     let mut replies = Vec::new();
     while !tasks.is_empty() {
         let count = tasks.len().min(DRY_RUN_MAX);

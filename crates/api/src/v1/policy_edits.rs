@@ -5,7 +5,6 @@ use axum::{Extension, Json};
 use fasti_base::error::Object;
 use fasti_model::command::{AfterSave, DiscardChanges, Reason, SavePolicy};
 use fasti_policy::PolicyKind;
-use fasti_policy::documents::Document;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
@@ -17,7 +16,6 @@ use crate::http::extract::Id;
 use crate::http::json::{Expected, JSON, OptionalBody};
 use crate::http::operation::{Doc, Input, Operation};
 use crate::http::problem::Problem;
-use crate::named_documents;
 use crate::state::AppState;
 use crate::v1::effects::{self, Mode, WriteResult};
 
@@ -90,12 +88,9 @@ pub(crate) async fn save(
         }
     };
     let kind = kind.as_deref().map(str::parse::<PolicyKind>).transpose()?;
-    let documents = terms.as_ref().map(Document::in_payload).unwrap_or_default();
     let request = SavePolicy { policy, kind, terms, patch, next, condition };
 
-    named_documents::check(&app.handle, documents.clone()).await?;
     let outcome = mode.write(&app, request, reason.into()).await?;
-    named_documents::finish(&app.handle, documents).await;
     Ok((done, mode.result(outcome)?))
 }
 

@@ -4,8 +4,7 @@
 //! the whole event in the body, *batched* has an array of those, and *binary* has the attributes in `ce-` headers and only the payload
 //! in the body.
 //!
-//! A publication can name uploaded documents, which `named_documents` checks before the write. It can have two idempotency keys:
-//! the request's `Idempotency-Key` header, and the CloudEvent's own source and ID.
+//! A publication can have two idempotency keys: the request's `Idempotency-Key` header, and the CloudEvent's own source and ID.
 
 mod cloud_event;
 mod handshake;
@@ -17,7 +16,6 @@ use axum::http::HeaderMap;
 use fasti_base::error::Condition;
 use fasti_model::command::{IdempotencyKey, WriteOptions};
 use fasti_policy::PolicyEvent;
-use fasti_policy::documents::Document;
 use fasti_policy::last_sent::SentBy;
 use serde_json::Value;
 
@@ -29,7 +27,6 @@ use crate::http::json::JSON;
 use crate::http::operation::{Doc, Input, Operation};
 use crate::http::problem::Problem;
 use crate::http::response::{Created, responses};
-use crate::named_documents;
 use crate::state::AppState;
 use crate::v1::batch::{self, Answers, BatchResponse};
 use crate::v1::effects::{self, Mode, Write, WriteResult};
@@ -139,11 +136,7 @@ async fn publish_one(
 ) -> Result<(Vec<String>, PublishResponse), Problem> {
     let Write { request, options } =
         publication(value, condition, sent_by, &mut ParseBudget::new())?;
-    let documents = Document::in_publication(&request);
-
-    named_documents::check(&app.handle, documents.clone()).await?;
     let outcome = mode.write(app, request, WriteOptions { key, ..options }).await?;
-    named_documents::finish(&app.handle, documents).await;
 
     let uids = vec![outcome.answer.uid.clone()];
     Ok((uids, PublishResponse::One(Created(mode.result(outcome)?))))
@@ -158,26 +151,13 @@ async fn publish_batch(
     sent_by: SentBy,
 ) -> Result<(Vec<String>, Answers), Problem> {
     let mut budget = ParseBudget::new();
-    let mut items: Vec<_> = values
+    let items: Vec<_> = values
         .into_iter()
         .map(|value| publication(value, Condition::Always, sent_by, &mut budget))
         .collect();
 
-    let mut documents = Vec::new();
-    for item in &mut items {
-        let named = match item {
-            Ok(item) => Document::in_publication(&item.request),
-            Err(_) => Vec::new(),
-        };
-        match named_documents::check(&app.handle, named.clone()).await {
-            Ok(()) => documents.extend(named),
-            Err(problem) => *item = Err(problem),
-        }
-    }
-
     let uids = items.iter().flatten().map(|item| item.request.uid()).collect();
     let answers = batch::write(app, mode, key, items, Problem::from).await?;
-    named_documents::finish(&app.handle, documents).await;
     Ok((uids, answers))
 }
 

@@ -45,7 +45,10 @@ pub(super) fn possible_undos(
         !is_edit && field.value != own && field.value != terms.get(&field.path)
     };
     let sent = sent_fields(tx, PolicyKind::Update, &record);
-    sent.iter().filter(may_be_undo).map(|field| NotApplied.of(&field.path, Some(MAYBE_UNDO))).collect()
+    sent.iter()
+        .filter(may_be_undo)
+        .map(|field| NotApplied.of(&field.path, Some(MAYBE_UNDO)))
+        .collect()
 }
 
 /// The actor's last value of each field among the `fetched` edits that followed a delivery, by the field's path in a record.

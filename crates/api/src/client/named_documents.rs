@@ -1,15 +1,35 @@
 //! The files that a policy's terms attach as documents. The core cannot see files, so the server checks that they exist.
 //!
-//! A client uploads a file first, and then names its hash in the terms. Every write of terms calls [`check`] before, and
-//! [`finish`] after. Until a policy names it, an upload is kept only for a grace period.
+//! A client uploads a file first, and then names its hash in the terms. [`Client`] calls [`check`] before each request, and
+//! [`finish`] after it. Until a policy names it, an upload is kept only for a grace period.
 
-use fasti_policy::documents::Document;
+use fasti_base::error::{CommandError, invalid};
+use fasti_model::command::Command;
+use fasti_policy::documents::{self, Document};
+use serde_json::Value;
 
-use crate::Client;
-use crate::http::problem::{Problem, invalid};
+use super::Client;
+
+/// The documents that a request names.
+pub(crate) fn of(command: &Command) -> Vec<Document> {
+    match command {
+        Command::Publish(publication) => Document::in_publication(publication),
+        Command::Put(put) => documents::in_event(&put.event),
+        Command::Patch(patch) => documents::in_event(&patch.patch),
+        Command::SavePolicy(save) => {
+            let in_terms = save.terms.iter().flat_map(Document::in_payload);
+            in_terms.chain(save.patch.iter().flat_map(documents::in_event)).collect()
+        }
+        Command::EditTerms(edit) => {
+            let amendments = edit.draft.amendments.values().filter_map(Value::as_object);
+            amendments.chain([&edit.terms]).flat_map(Document::in_payload).collect()
+        }
+        _ => Vec::new(),
+    }
+}
 
 /// Refuses a document that is neither stored here nor on its way from another office.
-pub(crate) async fn check(client: &Client, documents: Vec<Document>) -> Result<(), Problem> {
+pub(crate) async fn check(client: &Client, documents: Vec<Document>) -> Result<(), CommandError> {
     if documents.is_empty() {
         return Ok(());
     }
@@ -39,18 +59,19 @@ pub(crate) async fn check(client: &Client, documents: Vec<Document>) -> Result<(
 
 /// Ends the grace period of the uploads that policies now name. After a failure, the next inventory does so.
 pub(crate) async fn finish(client: &Client, documents: Vec<Document>) {
-    let Ok(inventory) = client.inventory() else { return };
     if documents.is_empty() {
         return;
     }
+    let Ok(inventory) = client.inventory() else { return };
 
     let marking = client.read(move |reader| {
         for Document { sha256, .. } in documents {
             if reader.document_references(Some(sha256))?.iter().any(|found| found.is_valid) {
-                inventory.files().mark_published(sha256).map_err(Problem::unavailable)?;
+                let marked = inventory.files().mark_published(sha256);
+                marked.map_err(|error| CommandError::Unavailable(error.to_string()))?;
             }
         }
-        Ok::<_, Problem>(())
+        Ok::<_, CommandError>(())
     });
     let _ = marking.await;
 }
