@@ -1,4 +1,4 @@
-//! The work of `propagate`, `burst` and `join` in examples/bench/network.rs, for either system.
+//! The work of `propagate` and `burst` in examples/bench/network.rs, and a new node's join, for either system.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

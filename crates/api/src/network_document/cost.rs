@@ -1,7 +1,7 @@
 //! Estimates the memory that Automerge needs for work on the network's document. A failed allocation ends the process, so the
 //! node compares an estimate with its available memory before it begins.
 //!
-//! The rates are above the ones in "A large document" in `docs/measured.md`, because a limit on the process can also count
+//! The rates are above the measured ones, because a limit on the process can also count
 //! allocated memory that is never touched.
 
 use std::collections::{BTreeMap, BTreeSet};
