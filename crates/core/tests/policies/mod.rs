@@ -5,6 +5,7 @@ mod approval;
 mod cached_texts;
 pub(crate) mod effective;
 mod effects;
+mod overruled;
 mod policy_days;
 mod policy_meetings;
 mod policy_parts;

@@ -82,7 +82,8 @@ fn losers_by_edit(
     // If both searches find a user's loss, the values that the candidate replaced take precedence.
     for candidate in candidates.iter().rev().take(EXAMINED_MAX) {
         let losers = by_edit.entry(candidate.edit).or_default();
-        let replaced = overruled::by(scope, &record.uid, candidate);
+        let mut replaced = overruled::by(scope, &record.uid, candidate);
+        replaced.retain(|loser| needs_notice(record, loser));
         losers.retain(|loser| {
             replaced.iter().all(|other| !is_same_user(scope, other.edit, loser.edit))
         });
@@ -167,9 +168,10 @@ fn is_same_signer(one: &SignatureView, other: &SignatureView) -> bool {
 }
 
 fn needs_notice(record: &PolicyRecord<'_>, loser: &Loser) -> bool {
-    // An undo, or the opposite choice at another office, can bring the value back.
+    // An undo, a later edit, or the opposite choice at another office can bring the change back.
     let working = event::flatten(record.working().event.object()).unwrap_or_default();
-    if nested::whole_value(&working, &loser.path) == loser.value {
+    let level = record.scope.state.log.levels().active();
+    if loser.survives_in(level, &nested::whole_value(&working, &loser.path)) {
         return false;
     }
 

@@ -16,10 +16,12 @@ mod between_values;
 mod candidates;
 mod comparison;
 pub mod continued;
+mod field_change;
 mod pending_values;
 
 use std::collections::BTreeSet;
 
+use fasti_base::level::Level;
 use fasti_events::time_fields::{self, FIRST_DAY, LAST_DAY};
 use fasti_policy::selection::{covers, key_of};
 use fasti_policy::{marks, text};
@@ -29,6 +31,7 @@ use serde_json::Value;
 
 pub use self::candidates::{Candidate, Purpose, candidates};
 use self::comparison::Comparison;
+use self::field_change::FieldChange;
 use crate::calendars::documents::keeps_conflict;
 use crate::rules::adoption::Scope;
 use crate::rules::record::pending::Change;
@@ -44,6 +47,20 @@ pub struct Loser {
     pub value: Value,
     /// The value that took its place.
     pub kept: Value,
+    /// The adopted value that it would have changed, if it lost while it awaited approval.
+    adopted: Option<Value>,
+}
+
+impl Loser {
+    /// Whether a value of its field is the lost one, or has some of the pending change that it made.
+    pub fn survives_in(&self, level: Level, other: &Value) -> bool {
+        if *other == self.value {
+            return true;
+        }
+        let Some(adopted) = &self.adopted else { return false };
+        let change = FieldChange { level, path: &self.path, adopted, proposed: &self.value };
+        change.is_partly_in(other)
+    }
 }
 
 /// The other users' values that an edit overruled.

@@ -23,7 +23,13 @@ pub(super) fn losers(comparison: &Comparison<'_>) -> Vec<Loser> {
     for found in ended {
         // An amendment that no longer sets the field inherits the preceding period's value.
         let kept = value_in_force(&comparison.result, &found.path());
-        let loser = |edit, value| Loser { edit, path: found.path(), value, kept: kept.clone() };
+        let loser = |edit, value| Loser {
+            edit,
+            path: found.path(),
+            value,
+            kept: kept.clone(),
+            adopted: None,
+        };
 
         if !found.is_won_by_amendment(&kept) {
             let author = last_author(comparison, found.writer, &found.path());

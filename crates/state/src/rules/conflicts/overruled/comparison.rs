@@ -45,7 +45,13 @@ impl Comparison<'_> {
             if value == kept || wins_all_clashes {
                 winners.push(edit);
             } else {
-                losers.push(Loser { edit, path: path.to_owned(), value, kept: kept.clone() });
+                losers.push(Loser {
+                    edit,
+                    path: path.to_owned(),
+                    value,
+                    kept: kept.clone(),
+                    adopted: None,
+                });
             }
         }
 

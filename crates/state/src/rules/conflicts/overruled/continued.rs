@@ -166,7 +166,8 @@ impl Field<'_, '_> {
         let last_keeper = keepers.last().copied().unwrap_or(edit);
         let value = self.value_with_any(last_keeper, &added)?;
         let kept = self.value(remover);
-        Some(Removal { remover, loser: Loser { edit, path: self.path.to_owned(), value, kept } })
+        let loser = Loser { edit, path: self.path.to_owned(), value, kept, adopted: None };
+        Some(Removal { remover, loser })
     }
 
     /// The value that a user's consecutive edits up to a position built on. An amendment can inherit it from an earlier period.
