@@ -415,6 +415,29 @@ fn erased_and_expired_events_leave_the_sync_state() {
 }
 
 #[test]
+fn a_new_subscription_imports_no_erased_event_and_cancels_its_own_copy() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let ann = with_event("");
+    let visit = json!({ "title": "Knee surgery", "start": "2090-05-01T09:00:00" });
+    node.api().send("PUT", "/v1/events/visit", &visit).unwrap();
+    connect(node, "Ann", &ann, &[]);
+    becomes(node, || has(&ann, "Knee surgery"), true);
+
+    node.call(&["system", "remove", "Ann"]).unwrap();
+    node.call(&["event", "erase", "e", "visit", "--yes"]).unwrap();
+    connect(node, "Ann", &ann, &[]);
+    becomes(node, || has(&ann, "Knee surgery"), false);
+    assert_eq!(node.titles(), [""; 0]);
+
+    replace(&ann, "Budget", "Audit");
+    let polls = ann.traffic().polls;
+    becomes(node, || ann.traffic().polls >= polls + 2, true);
+    assert_eq!(node.titles(), [""; 0]);
+    warns(node, "Ann", "cannot import", false);
+}
+
+#[test]
 fn an_edit_that_a_legal_hold_refuses_delays_no_other() {
     let cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let (node, ann) = (&cluster.nodes[0], with_event("CLASS:PRIVATE\n"));

@@ -127,7 +127,9 @@ fn import_copy(
         || findings.must_redeliver;
     // A policy's meetings and deadlines (its parts) have no edits, so `existed` is false for them.
     let is_forgotten_part = findings.is_forgotten && parts::is_part(uid);
-    let can_redeliver = existed || is_forgotten_part;
+    // The erasure has yet to reach a copy that this office wrote.
+    let is_erased_copy = findings.is_forgotten && history::is_erased_by_user(node.state(), uid);
+    let can_redeliver = existed || is_forgotten_part || is_erased_copy;
 
     node.outbox.imported(edit, copy_heads);
     if !needs_delivery {

@@ -95,18 +95,82 @@ fn an_erased_event_that_is_put_back_follows_its_feed_again() {
 }
 
 #[test]
-fn a_new_subscription_warns_when_it_imports_an_erased_event() {
-    let (server, cluster) = (Server::start(), Cluster::found(&fasti(), "Denver").unwrap());
-    let node = &cluster.nodes[0];
-    server.publish(&[("1", "Fair")]);
+fn a_new_or_restored_subscription_undoes_no_erasure() {
+    let server = Server::start();
+    let publish = |note: &str, day: &str| {
+        let events = [
+            "UID:1\nDTSTART:20160704T090000Z\nSUMMARY:Hip surgery".to_owned(),
+            format!("UID:2\nDTSTART:203607{day}T090000Z\nSUMMARY:Knee surgery"),
+            format!(
+                "UID:3\nDTSTART:203607{day}T090000Z\nSUMMARY:Review\nORGANIZER:mailto:host@example.org\n\
+                 ATTENDEE;CN=Pat Roe:mailto:pat@example.org\nATTENDEE;CN=Al Poe:mailto:al@example.org"
+            ),
+            format!("UID:4\nDTSTART:20360720T090000Z\nSUMMARY:{note}"),
+        ];
+        let events = events.map(|lines| format!("BEGIN:VEVENT\n{lines}\nEND:VEVENT\n")).concat();
+        server.answer_with(format!("BEGIN:VCALENDAR\n{events}END:VCALENDAR\n"));
+    };
+    let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &mut cluster.nodes[0];
+    publish("Ward 01", "01");
     follow(node, &server);
-    wait_for_titles(node, &["Fair"]);
-    node.call(&["event", "erase", &uid(node, "Fair"), "--yes"]).unwrap();
+    wait_for("all events", || Ok(count(node) == 4)).unwrap();
+
+    let review = format!("/v1/events/{}", uid(node, "Review"));
+    node.call(&["event", "erase", &uid(node, "Knee surgery"), "--yes"]).unwrap();
+    node.call(&["event", "erase", "--person", "pat@example.org", "--yes"]).unwrap();
+    node.call(&["retention", "clinic", "1y", "--yes"]).unwrap();
+    wait_for_titles(node, &["Review", "Ward 01"]);
+    // Otherwise the old event would only expire again.
+    node.call(&["retention", "clinic", "100y", "--yes"]).unwrap();
+
+    // The events move, and the review follows without the erased guest.
+    let check = |node: &Node, day: &str| {
+        let note = format!("Ward {day}");
+        publish(&note, day);
+        let start = format!("2036-07-{day}T09:00:00");
+        wait_for("the move", || Ok(node.api().get(&review)?["start"] == start)).unwrap();
+        wait_for_titles(node, &["Review", &note]);
+
+        let text = node.api().get(&review).unwrap().to_string();
+        assert!(text.contains("al@") && !text.contains("pat@"), "{text}");
+        assert_eq!(node.api().get("/v1/conflicts").unwrap()["conflicts"], json!([]));
+    };
     node.call(&["system", "remove", "clinic"]).unwrap();
+    publish("Ward 02", "02");
+    follow(node, &server);
+    check(node, "02");
+    check(node, "03");
+
+    let backup = node.dir().with_extension("backup").display().to_string();
+    node.call(&["backup", &backup]).unwrap();
+    node.stop().unwrap();
+    std::fs::remove_dir_all(node.dir()).unwrap();
+    node.call(&["restore", &backup]).unwrap();
+    publish("Ward 04", "04");
+    node.start().unwrap();
+    check(node, "04");
+    check(node, "05");
+    wait_for("the text to be gone", || Ok(!has(node.dir(), "surgery"))).unwrap();
+}
+
+#[test]
+fn a_new_subscription_imports_a_later_event_with_an_expired_uid() {
+    let server = Server::start();
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    server.answer_with(
+        "BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:1\nDTSTART:20160704T090000Z\nSUMMARY:Fair\nEND:VEVENT\nEND:VCALENDAR\n",
+    );
     follow(node, &server);
     wait_for_titles(node, &["Fair"]);
-    wait_for("the warning", || Ok(std::fs::read_to_string(node.log())?.contains("was erased")))
-        .unwrap();
+    node.call(&["retention", "clinic", "1y", "--yes"]).unwrap();
+    wait_for("the expiry", || Ok(count(node) == 0)).unwrap();
+
+    node.call(&["system", "remove", "clinic"]).unwrap();
+    server.publish(&[("1", "Parade")]);
+    follow(node, &server);
+    wait_for_titles(node, &["Parade"]);
 }
 
 #[test]

@@ -140,6 +140,10 @@ impl<'a> Sender<'a> {
             return Ok(Imported::from(heads.clone()));
         }
 
+        if let Some(skipped) = import::skip_destroyed(tx, edit) {
+            return Ok(skipped);
+        }
+
         let room = self.subscription.filter.room;
         // The change is dropped, but removing the stand-in from a room's calendar still releases the room.
         if self.has_stand_in {

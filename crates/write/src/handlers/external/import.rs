@@ -5,13 +5,14 @@
 //!
 //! 1. Remove the differences that are not a user's edit: text that was erased in Fasti ([`redactions`]), Fasti's own writes
 //!    ([`echoes`]), and fields that the item has only in part ([`partial`]). A feed may first need its `before` ([`feed_version`]).
-//! 2. Import the item ([`item`]). A room's calendar also books or releases its room ([`rooms`]).
+//! 2. Import the item ([`item`]), unless its event is [`destroyed`]. A room's calendar also books or releases its room ([`rooms`]).
 //!
 //! In step 2, [`home`] finds the calendar with the event's original, and [`table`] defines the changes that this calendar may make
 //! to it. [`changes`] drops the others, and Fasti then overwrites the item with its own version.
 
 mod changes;
 mod context;
+mod destroyed;
 mod echoes;
 mod feed_version;
 mod home;
@@ -24,6 +25,7 @@ mod store;
 mod table;
 
 pub use self::context::{Context, Imported};
+pub use self::destroyed::skip_destroyed;
 pub use self::echoes::skip_members_write;
 pub use self::feed_version::recover_feed_version;
 pub use self::home::is_forgotten_copy;

@@ -2,6 +2,7 @@
 
 pub mod attachments;
 pub mod caldav;
+mod expired;
 pub mod file_import;
 pub mod import;
 pub mod last_copy;

@@ -16,6 +16,7 @@ use serde_json::Value;
 
 use super::notes::Notes;
 use super::source::Source;
+use crate::handlers::external::expired::{expired_at, is_expired_event};
 use crate::transaction::Transaction;
 
 const EXPIRED: &str = "skipped: it has expired and was destroyed";
@@ -43,8 +44,7 @@ pub(super) fn event_refusal(
 ) -> Result<Option<String>, CommandError> {
     let uid = row.uid;
     let event = Event::new(event.clone());
-    let expired_at = expired_at(tx, uid);
-    let is_new = expired_at.is_some() || tx.working_copy(uid).is_none();
+    let is_new = history::has_expired(tx.state(), uid) || tx.working_copy(uid).is_none();
     // The date decides too, because another office, or a new UID, does not find the destroyed event.
     if is_new
         && !event.object().contains_key(Policy::FIELD)
@@ -53,11 +53,7 @@ pub(super) fn event_refusal(
         return Ok(Some(PAST_PERIOD.into()));
     }
 
-    // A list may reuse the UID for a later event.
-    let is_expired = expired_at.is_some_and(|expired_at| {
-        let last_second = event.series().ok().and_then(|series| series.last_second());
-        last_second.is_some_and(|second| second <= expired_at / 1000)
-    });
+    let is_expired = is_expired_event(tx, uid, &event);
     refusal(tx, row, is_expired, overwrite, notes)
 }
 
@@ -107,14 +103,4 @@ fn is_erased(tx: &Transaction<'_>, Row { source, key, uid }: Row<'_>) -> bool {
         return true;
     }
     source.is_row_erased(tx, key) && tx.working_copy(uid).is_none()
-}
-
-/// When an event expired, as a Unix time in milliseconds. A confidential event has no erasure that could tell it, so its time is now.
-fn expired_at(tx: &Transaction<'_>, uid: &str) -> Option<i64> {
-    let log = tx.log();
-    if !history::has_expired(tx.state(), uid) {
-        return None;
-    }
-    let erasure = history::erasures(tx.state(), uid).pop();
-    Some(erasure.map_or(tx.time(), |at| log.graph().node(at).time))
 }

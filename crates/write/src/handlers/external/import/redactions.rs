@@ -6,12 +6,14 @@
 
 use std::collections::BTreeSet;
 
-use fasti_base::error::CommandError;
+use fasti_base::error::{CommandError, Object};
+use fasti_base::ids::EntryHash;
 use fasti_events::event::{self, Flat};
 use fasti_events::overrides::OVERRIDES;
 use fasti_events::place::says_when;
 use fasti_events::responses::is_response;
 use fasti_model::ImportEdit;
+use fasti_state::State;
 use fasti_state::rules::history;
 
 use crate::transaction::Transaction;
@@ -24,6 +26,9 @@ pub fn keep_redactions(
     is_feed: bool,
 ) -> Result<(), CommandError> {
     let state = tx.state();
+    if edit.before.is_none() {
+        edit.before = assumed_version(state, edit)?;
+    }
     let uid = &edit.uid;
     let Some((before, known_heads)) = &mut edit.before else { return Ok(()) };
 
@@ -77,10 +82,38 @@ pub fn keep_redactions(
     Ok(())
 }
 
+/// The source's last version of an event whose history was erased, for a new or restored subscription that has no record of it.
+///
+/// Any text that Fasti lacks may have been erased. So this is the item itself with Fasti's times, and only new times are imported.
+fn assumed_version(
+    state: State<'_>,
+    edit: &ImportEdit,
+) -> Result<Option<(Object, Vec<EntryHash>)>, CommandError> {
+    let uid = &edit.uid;
+    let Some(item) = &edit.event else { return Ok(None) };
+    let is_rewritten = history::was_erased(state, uid) && state.event(uid).is_some();
+    // Only the response is imported from an invitation.
+    if !is_rewritten || edit.owner.invitee().is_some() {
+        return Ok(None);
+    }
+
+    let graph = state.log.graph();
+    let stored = state.calendars.local_fields(graph, uid);
+    let mut version = event::flatten(item)?;
+    version.retain(|path, _| !is_series_time(path));
+    version.extend(stored.into_iter().filter(|(path, _)| is_series_time(path)));
+
+    let erased_edit = history::first_edit(state, uid).map(|at| graph.node(at).hash);
+    Ok(Some((event::unflatten(&version), erased_edit.into_iter().collect())))
+}
+
 /// False for the series' times, its revision and responses, which no erasure removes.
 fn may_have_text(path: &str) -> bool {
-    let is_series_time = says_when(path) && !path.starts_with(OVERRIDES);
-    !is_series_time && !matches!(path, "updated" | "sequence") && !is_response(path)
+    !is_series_time(path) && !matches!(path, "updated" | "sequence") && !is_response(path)
+}
+
+fn is_series_time(path: &str) -> bool {
+    says_when(path) && !path.starts_with(OVERRIDES)
 }
 
 /// The IDs of the participants that the series or any occurrence names.

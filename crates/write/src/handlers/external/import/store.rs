@@ -109,12 +109,7 @@ fn apply(
             return Ok(vec![entry]);
         }
         sequential @ Interpretation::Edit(_) => {
-            let revives_erased_event =
-                history::was_erased(tx.state(), uid) && tx.event(uid).is_err();
             let written = events::apply(tx, uid, sequential)?;
-            if revives_erased_event {
-                tx.alarm(format!("event {uid:?} was erased, and a new or restored subscription has imported it again"));
-            }
             events::log_diagnostics(tx, &written);
         }
     }
