@@ -243,6 +243,8 @@ kinds! {
 
     /// An erasure of history would discard a pending change, or the other values of a conflict.
     ChangeDiscarded = "change_discarded", Confirm;
+    /// An erasure of history would destroy the names of a pending change's authors, who could then approve it themselves.
+    AuthorsErased = "authors_erased", Confirm;
     /// The erasure or search covers what it names. More may remain under another name, or out of Fasti's reach.
     Coverage = "coverage", Warn;
     /// A hold or a retention period would not reach what its name suggests, so events could be erased or kept by mistake.

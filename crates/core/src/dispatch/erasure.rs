@@ -41,10 +41,10 @@ impl Handler<ListErasurePlan> for Dispatcher<'_> {
 impl Handler<HistoryErasureWarnings> for Dispatcher<'_> {
     fn handle(
         &mut self,
-        _: &Actor,
+        actor: &Actor,
         query: HistoryErasureWarnings,
     ) -> Handled<HistoryErasureWarnings> {
-        Ok(rewrite::warnings(self.state(), &query.uids))
+        Ok(rewrite::warnings(self.state(), actor, &query.uids))
     }
 }
 

@@ -181,6 +181,29 @@ fn an_erasure_resolves_no_conflict_that_blocks_approval() {
 }
 
 #[test]
+fn erasing_a_history_lets_no_author_approve_without_a_confirmation() {
+    for (eraser, needs_confirmation) in [("lee", true), ("pat", false)] {
+        let mut network = Network::new(text(ORIGINAL));
+        network.world.ask(network.core, FourEyes { on: true }).unwrap();
+        network.approve(&[]).unwrap();
+        network.propose(network.core, "pat", json!({"limit": 5000}));
+
+        let erase = Erase { uids: [UID.to_owned()].into(), keep: true };
+        let reply = network.ask_as(network.core, eraser, erase);
+        let codes: Vec<&str> = match reply {
+            Err(CommandError::NeedsConfirmation(effects)) => {
+                effects.iter().map(|effect| effect.kind.code()).collect()
+            }
+            reply => reply.map(|_| Vec::new()).unwrap(),
+        };
+        assert_eq!(codes == ["authors_erased"], needs_confirmation, "{eraser}: {codes:?}");
+
+        let refusal = network.approve(&[]).unwrap_err().to_string();
+        assert!(refusal.contains("that you wrote"), "{eraser}: {refusal}");
+    }
+}
+
+#[test]
 fn an_erasure_keeps_the_conflict_of_every_value_with_parts() {
     let long = |changed: usize| {
         let rule = |nth| format!("Rule {nth} is {}.", if nth == changed { "new" } else { "old" });

@@ -26,7 +26,7 @@ pub fn erase(
     let mut kept = Vec::new();
     if keep {
         for uid in uids {
-            kept.push((uid, Rewrite::before_erasure(tx.state(), uid)));
+            kept.push((uid, Rewrite::before_erasure(tx.state(), tx.actor(), uid)));
         }
     }
 

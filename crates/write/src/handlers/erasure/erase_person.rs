@@ -187,7 +187,7 @@ impl Planner<'_> {
             && state.calendars.documents().problem(state.log.graph(), uid).is_none();
 
         // Remove the person from the versions that would be written again, and from the event with its private details.
-        let mut rewrite = Rewrite::before_erasure(state, uid);
+        let mut rewrite = Rewrite::before_erasure(state, tx.actor(), uid);
         let versions: Result<Vec<Flat>, _> =
             rewrite.versions.iter().map(|fields| search.remove(fields)).collect();
         let (new_whole, versions) = match (search.remove(whole), versions) {

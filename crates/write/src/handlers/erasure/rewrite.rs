@@ -14,6 +14,7 @@
 
 use std::collections::BTreeSet;
 
+use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeIdentity;
 use fasti_base::warning::{Warning, WarningKind};
@@ -30,7 +31,7 @@ use fasti_state::State;
 use fasti_state::approvals::is_same_substance;
 use fasti_state::rules::adoption::Scope;
 use fasti_state::rules::record::PolicyRecord;
-use fasti_state::rules::{conflicts, history, holds};
+use fasti_state::rules::{conflicts, four_eyes, history, holds};
 
 use crate::transaction::Transaction;
 
@@ -49,13 +50,20 @@ pub(super) struct Rewrite {
 }
 
 impl Rewrite {
-    /// The rewrite that must follow an erasure of the event's history.
-    pub(super) fn before_erasure(state: State<'_>, uid: &str) -> Self {
+    /// The rewrite that must follow the actor's erasure of the event's history.
+    pub(super) fn before_erasure(state: State<'_>, actor: &Actor, uid: &str) -> Self {
         let record = PolicyRecord::now(state, uid);
         let mut rewrite = Self::of(&record, state.calendars.shared_fields(state.log.graph(), uid));
         if conflicts::has_conflicting_edits(state, uid) {
             rewrite.warnings.push(Warning::new(WarningKind::ChangeDiscarded, format!(
                 "the erasure discards the other values in the conflicts of {uid:?}; resolve them first to choose"
+            )));
+        }
+
+        let awaits_approval = rewrite.is_proposed || rewrite.is_draft;
+        if awaits_approval && has_other_authors(&record, actor) {
+            rewrite.warnings.push(Warning::new(WarningKind::AuthorsErased, format!(
+                "the erasure destroys the names of the authors of {uid:?}, who can then approve their own changes; approve or reject those first"
             )));
         }
         rewrite
@@ -164,9 +172,15 @@ impl Rewrite {
 }
 
 /// The warnings for an erasure of these events' history.
-pub fn warnings(state: State<'_>, uids: &BTreeSet<String>) -> Vec<Warning> {
+pub fn warnings(state: State<'_>, actor: &Actor, uids: &BTreeSet<String>) -> Vec<Warning> {
     let uids = uids.iter().take(ERASED_MAX);
-    uids.flat_map(|uid| Rewrite::before_erasure(state, uid).warnings).collect()
+    uids.flat_map(|uid| Rewrite::before_erasure(state, actor, uid).warnings).collect()
+}
+
+/// Whether the four-eyes rule bars anyone but the actor, who stays barred as the author of the rewrite.
+fn has_other_authors(record: &PolicyRecord<'_>, actor: &Actor) -> bool {
+    let is_actor = |author| four_eyes::is_among(record.scope, actor, &BTreeSet::from([author]));
+    !four_eyes::barred(record).into_iter().all(is_actor)
 }
 
 /// The event's entries that an erasure had already removed before the latest one. The hold does not bring those back.
