@@ -16,6 +16,7 @@ mod node_file;
 pub(crate) mod pin;
 pub mod replacement;
 pub mod settings;
+pub(crate) mod stamp;
 pub mod startup;
 pub mod trial;
 pub mod unfinished;

@@ -18,8 +18,12 @@ pub(crate) fn copy_dir(from: &Path, to: &Path) {
     }
 }
 
-/// Unpacks a `.tar.gz` fixture, as the current user.
+/// Unpacks a `.tar.gz` fixture, as the current user. Its data directories stand for ones that stayed in place, so they lose the
+/// stamp that would reveal them as copies.
 pub(crate) fn unpack(archive: &Path, dir: &Path) {
     let tar = flate2::read::GzDecoder::new(fs::File::open(archive).unwrap());
     tar::Archive::new(tar).unpack(dir).unwrap();
+    for entry in fs::read_dir(dir).unwrap() {
+        let _ = fs::remove_file(entry.unwrap().path().join("fasti.stamp"));
+    }
 }

@@ -408,6 +408,8 @@ pub(crate) fn record(program: Fasti, archive: &Path) {
     // Only a crash leaves a journal behind.
     let copied = Command::new("cp").args(["-a", "denver", "crashed"]).current_dir(&root).status();
     assert!(copied.unwrap().success());
+    // With its stamp, the copy would wait to catch up.
+    let _ = fs::remove_file(root.join("crashed/fasti.stamp"));
     let mut crashed = Node::new(&program, "Denver", &root.join("crashed"));
     crashed.start().unwrap();
     crashed.api().publish("JOURNALED", "2090-08-01", "Not checkpointed").unwrap();

@@ -24,7 +24,7 @@ use super::engine::Clock;
 use super::error::StartError;
 use super::office_zone::OfficeZone;
 use super::successor;
-use crate::folder::{self, keys, settings};
+use crate::folder::{self, keys, settings, stamp};
 
 /// A node's state, loaded from its directory.
 pub(super) struct Opened {
@@ -73,6 +73,7 @@ pub(super) fn open(
     successor::use_successor(&mut store, dir)?;
     learn_name(&mut store)?;
     start_new_log_if_copied(&store, dir)?;
+    catch_up_if_copied(&store, dir)?;
     log_if_restored(&store)?;
 
     let store = Arc::new(store);
@@ -152,6 +153,19 @@ fn start_new_log_if_copied(store: &Store, dir: &Path) -> Result<(), StartError> 
         store.commit(&backup::begin_anew())?;
     }
     Ok(store.set(settings::FILE, file.as_bytes())?)
+}
+
+/// A copied directory may be as old as a backup, and so may admit access that was revoked since.
+fn catch_up_if_copied(store: &Store, dir: &Path) -> Result<(), StartError> {
+    // A node that already waits may do so in a stricter way.
+    if stamp::is_copy(dir) && !backup::is_catching_up(store)? {
+        store.commit(&[backup::require_catch_up()])?;
+    }
+    // A node must start on a full disk too.
+    if let Err(error) = stamp::renew(dir) {
+        tracing::warn!(%error, "cannot write fasti.stamp");
+    }
+    Ok(())
 }
 
 /// A node that was made from a backup has no log of its own until it writes.

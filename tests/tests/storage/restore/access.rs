@@ -4,6 +4,7 @@ use fasti_tests::{Cluster, Dav, Node, System, fasti, wait_for};
 use serde_json::{Value, json};
 
 use super::{back_up, restore, run, start_from_backup, status};
+use crate::common::files::copy_dir;
 use crate::compatibility::compat::Release;
 use crate::compatibility::upgrade::upgrade_to_level_5;
 
@@ -179,6 +180,38 @@ fn a_restored_node_answers_only_its_own_token_until_it_has_caught_up() {
     assert_eq!(statuses(denver, "removed", &removed), [401; 4]);
     assert_eq!(statuses(denver, "kept", &kept), ADMITTED);
     assert_eq!(get(&feed, None).status, 200);
+}
+
+#[test]
+fn a_copied_directory_catches_up_like_a_backup() {
+    let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let copy = cluster.root().join("copy");
+    let denver = &mut cluster.nodes[1];
+    let [kept, removed] = ["kept", "removed"]
+        .map(|name| field(denver, &format!("user add {name} --role editor"), "password"));
+    denver.stop().unwrap();
+    copy_dir(denver.dir(), &copy);
+
+    denver.start().unwrap();
+    revoke(denver, "user remove removed");
+    cluster.wait_until_equal().unwrap();
+    let [core, denver] = &mut cluster.nodes[..] else { unreachable!() };
+    core.stop().unwrap();
+
+    // A plain restart waits for no peer.
+    denver.stop().unwrap();
+    denver.start().unwrap();
+    assert!(signs_in(denver, "kept", &kept));
+
+    denver.stop().unwrap();
+    std::fs::remove_dir_all(denver.dir()).unwrap();
+    copy_dir(&copy, denver.dir());
+    denver.start().unwrap();
+    assert_eq!(statuses(denver, "removed", &removed), [503; 4]);
+
+    core.start().unwrap();
+    wait_for("the catch-up", || Ok(signs_in(denver, "kept", &kept))).unwrap();
+    assert_eq!(statuses(denver, "removed", &removed), [401; 4]);
 }
 
 #[test]
