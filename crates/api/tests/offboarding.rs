@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use fasti_base::person::PersonRole;
 use fasti_test_node::TestNode;
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -151,18 +152,56 @@ fn disabling_a_user_lists_what_they_set_up() {
     dana.add("spare", "operator");
     olga.add("reset", "reader");
     dana.ok("POST /v1/users/reset/password", Value::Null);
-    add_token(&dana, "crm", "read");
-    add_token(&olga, "erp", "read");
 
     let disabled = olga.ok("PATCH /v1/users/dana", json!({ "disabled": true }));
     let set_up = disabled["set_up"].as_array().unwrap();
     let names = Vec::from_iter(set_up.iter().map(|item| item["name"].as_str().unwrap()));
-    assert_eq!(names, ["crm", "redirected", "renamed", "reset", "spare"]);
-    let destination = set_up[2]["detail"].as_str().unwrap();
+    assert_eq!(names, ["redirected", "renamed", "reset", "spare"]);
+    let destination = set_up[1]["detail"].as_str().unwrap();
     assert!(destination.contains("private=true") && !destination.contains("key"), "{destination}");
-    assert_eq!(set_up[4], json!({ "kind": "user", "name": "spare", "detail": "operator" }));
+    assert_eq!(set_up[3], json!({ "kind": "user", "name": "spare", "detail": "operator" }));
     assert!(names.iter().all(|name| disabled["warnings"].to_string().contains(name)));
     assert_eq!(olga.ok("DELETE /v1/users/dana", Value::Null)["set_up"], disabled["set_up"]);
+}
+
+#[test]
+fn a_departure_ends_the_tokens_that_the_user_created() {
+    for (request, body) in [
+        ("PATCH /v1/users/dana", json!({ "disabled": true })),
+        ("DELETE /v1/users/dana", Value::Null),
+    ] {
+        let node = TestNode::start();
+        let operator = User::office(&node);
+        let dana = operator.add("dana", "operator");
+        let olga = operator.add("olga", "operator");
+        let tokens = [(&dana, "crm"), (&olga, "erp"), (&operator, "hr")]
+            .map(|(by, name)| add_token(by, name, "integration"));
+
+        assert_eq!(olga.ok(request, body)["expired_tokens"], json!(["crm"]));
+        let statuses = tokens.map(|token| token.send("GET /v1/events", Value::Null).status);
+        assert_eq!(statuses, [401, 200, 200], "{request}");
+
+        add_token(&olga, "crm", "integration").get("/v1/events");
+    }
+}
+
+#[test]
+fn leaving_all_groups_ends_the_tokens_that_the_user_created() {
+    let node = TestNode::start_with(|guard| {
+        guard.sign_on.proxy = Some("secret".into());
+        guard.sign_on.roles = [("it".to_owned(), PersonRole::Operator)].into();
+    });
+    let kim = |group| {
+        let json = ("content-type", "application/json");
+        [("fasti-proxy", "secret"), ("remote-user", "kim"), ("remote-groups", group), json, OWN]
+    };
+    let added = ask(&node, "POST /v1/tokens", &kim("it"), r#"{"name":"crm","scope":"read"}"#);
+    let authorization = format!("Bearer {}", added.json()["token"].as_str().unwrap());
+    let crm = User { node: &node, authorization };
+    crm.get("/v1/events");
+
+    assert_eq!(ask(&node, "GET /v1/me", &kim("alumni"), "").status, 403);
+    assert_eq!(crm.send("GET /v1/events", Value::Null).status, 401);
 }
 
 #[test]

@@ -8,8 +8,10 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use fasti_base::person::{Person, PersonRole};
 
+use crate::Handle;
 use crate::access::identity::{Identity, is_group_id};
 use crate::access::people::People;
+use crate::access::tokens::Tokens;
 use crate::http::problem::Problem;
 
 /// A refusal names at most this many of a user's groups.
@@ -83,7 +85,9 @@ impl SignOn {
     /// happens for their first in a while.
     pub(crate) async fn admit(
         &self,
+        node: &Handle,
         people: &Arc<People>,
+        tokens: &Tokens,
         who: Identity,
     ) -> Result<(Person, bool), Problem> {
         let groups_decide = !self.roles.is_empty();
@@ -106,7 +110,7 @@ impl SignOn {
                 groups = received,
                 "refused a user without a listed group"
             );
-            remove_user(people, who).await?;
+            remove_user(node, people, tokens, who).await?;
             return Err(refusal);
         }
 
@@ -146,14 +150,17 @@ fn is_same_group(received: &str, listed: &str) -> bool {
     received == listed || received.strip_prefix('/') == Some(listed) || is_same_id
 }
 
-/// Removes the user with this identity, if there is one, and revokes their unused tickets.
-async fn remove_user(people: &Arc<People>, who: Identity) -> Result<(), Problem> {
+/// Removes the user with this identity, if there is one, and ends the tokens and unused tickets that they created.
+async fn remove_user(node: &Handle, people: &Arc<People>, tokens: &Tokens, who: Identity) -> Result<(), Problem> {
     let removed = people.change(move |people| people.sign_off(&who)).await?;
     let Some(account) = removed else { return Ok(()) };
 
     let name = account.author();
     if let Err(error) = people.revoke_tickets(&account).await {
         tracing::warn!(name, %error, "cannot revoke the tickets of a removed user");
+    }
+    if let Err(problem) = tokens.expire_created_by(node, &account).await {
+        tracing::warn!(name, error = problem.detail(), "cannot end the tokens of a removed user");
     }
     tracing::info!(name, "no longer belongs to an authorized group, and was removed");
     Ok(())

@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use axum::http::StatusCode;
+use fasti_base::account::Account;
 use fasti_base::person::{Person, PersonRole};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -168,6 +169,32 @@ impl Tokens {
             Ok(())
         };
         handle.aside(write).await?
+    }
+
+    /// Lets the valid tokens that a user created expire now, because the user has seen their secrets. Returns their names.
+    ///
+    /// Unlike after a removal, a new token of the same name resumes their subscriptions, and operators have a duty until then.
+    pub(crate) async fn expire_created_by(
+        &self,
+        handle: &Handle,
+        account: &Account,
+    ) -> Result<Vec<String>, Problem> {
+        let mut created = self.list();
+        created.retain(|_, token| account.has_author(&token.creator) && !token.is_expired());
+        let names: Vec<String> = created.keys().cloned().collect();
+        if names.is_empty() {
+            return Ok(names);
+        }
+
+        let now = Timestamp::now().as_millisecond();
+        let expiring = self.change(handle, move |tokens| {
+            for (_, token) in tokens.iter_mut().filter(|(name, _)| created.contains_key(*name)) {
+                token.expires = Some(now);
+            }
+            Ok(())
+        });
+        expiring.await?;
+        Ok(names)
     }
 
     /// The token with this secret, even if it has expired, and the author that it acts as.

@@ -1,7 +1,7 @@
 //! Ends the access of a user who is disabled, removed or expired, and lists what they set up.
 //!
-//! The user's own credentials are revoked. The API tokens, subscriptions and users that they *set up* keep working, because the
-//! office may depend on them. The user may know their secrets, so the operator is advised to replace those.
+//! The user's own credentials are revoked, and the API tokens that they created expire. The subscriptions and users that they
+//! *set up* keep working, because those belong to other systems and people. The operator is advised to check them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -30,17 +30,19 @@ const EXPIRY_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 pub(crate) struct Offboarding {
     #[serde(flatten)]
     pub(super) revocations: Revocations,
-    /// After disabling or removal: the tokens, subscriptions and users that the user set up. They keep working.
+    /// After disabling or removal: the API tokens that the user created, which have now expired.
+    expired_tokens: Vec<String>,
+    /// After disabling or removal: the subscriptions and users that the user set up. They keep working.
     set_up: Vec<SetUp>,
 }
 
-/// A token, subscription or user that a departing user set up.
+/// A subscription or user that a departing user set up.
 #[derive(Serialize, JsonSchema)]
 struct SetUp {
-    /// `token`, `subscription` or `user`.
+    /// `subscription` or `user`.
     kind: &'static str,
     name: String,
-    /// A token's scope, a subscription's destination or a user's role.
+    /// A subscription's destination or a user's role.
     detail: String,
 }
 
@@ -52,7 +54,11 @@ impl Offboarding {
             [] => String::new(),
             names => format!("; the user had set up {}", audit::uids(names)),
         };
-        self.revocations.for_audit() + &set_up
+        let expired = match &self.expired_tokens[..] {
+            [] => String::new(),
+            names => format!("; expired the tokens {}", audit::uids(names)),
+        };
+        self.revocations.for_audit() + &expired + &set_up
     }
 }
 
@@ -62,6 +68,7 @@ pub(super) async fn depart(app: &AppState, user: &User, existing: Vec<Credential
     let mut revocations = credentials::revoke_all(app, &user.account, existing).await;
     let warnings = &mut revocations.warnings;
 
+    let expired_tokens = expire_tokens(app, user, warnings).await;
     let set_up = set_up_by(app, user).await.unwrap_or_else(|problem| {
         warnings.push(Warning::new(
             WarningKind::Access,
@@ -76,13 +83,33 @@ pub(super) async fn depart(app: &AppState, user: &User, existing: Vec<Credential
         let id = user.account.id();
         warnings.push(Warning::new(WarningKind::EventsLeft, format!("upcoming events of this user: {count}; see fasti user hand-over {id} --to NAME --dry-run")));
     }
-    Offboarding { revocations, set_up }
+    Offboarding { revocations, expired_tokens, set_up }
+}
+
+/// Lets the tokens that the user created expire, and returns their names. A warning says how to replace them.
+async fn expire_tokens(app: &AppState, user: &User, warnings: &mut Vec<Warning>) -> Vec<String> {
+    let names = match app.tokens.expire_created_by(&app.node, &user.account).await {
+        Ok(names) => names,
+        Err(problem) => {
+            let text = format!("the user's tokens are still valid: {}", problem.detail());
+            warnings.push(Warning::new(WarningKind::Access, text));
+            return Vec::new();
+        }
+    };
+
+    if !names.is_empty() {
+        let text = format!(
+            "the user created the tokens {}, which have now expired; add a token of the same name for each program",
+            audit::uids(&names)
+        );
+        warnings.push(Warning::new(WarningKind::Access, text));
+    }
+    names
 }
 
 /// One warning for each kind of thing that the user set up.
 fn set_up_warnings(set_up: &[SetUp]) -> Vec<Warning> {
-    const ADVICE: [(&str, &str); 3] = [
-        ("token", "replace each token of which they may have a copy"),
+    const ADVICE: [(&str, &str); 2] = [
         ("subscription", "check their URLs, and rotate their secrets"),
         ("user", "reset each password that they may know"),
     ];
@@ -140,11 +167,6 @@ async fn set_up_by(app: &AppState, user: &User) -> Result<Vec<SetUp>, Problem> {
     let word = |value: serde_json::Value| value.as_str().unwrap_or_default().to_owned();
 
     let mut found = Vec::new();
-    for (name, token) in app.tokens.list() {
-        if user.account.has_author(&token.creator) && !token.is_expired() {
-            found.push(SetUp { kind: "token", name, detail: word(json!(token.scope)) });
-        }
-    }
     for view in app.handle.ask(Subscriptions).await? {
         if ids.contains(&view.id.to_string()) {
             let target = Target { url: view.url, options: view.options };

@@ -135,7 +135,7 @@ async fn complete(
     }
 
     let proof = Proof::Subject(identity.subject.clone());
-    let (person, _) = app.sign_on.admit(&app.people, identity).await?;
+    let (person, _) = app.sign_on.admit(&app.node, &app.people, &app.tokens, identity).await?;
     let whose = Whose::Person { name: person.name.clone(), proof };
     let session = begin_session(app, headers, whose, person.role)?;
 

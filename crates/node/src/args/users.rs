@@ -44,7 +44,7 @@ pub enum AccountCall {
     },
     /// Refuse a user's sign-in, and revoke their passwords, sessions, streams, feeds and tickets
     ///
-    /// Lists the tokens, subscriptions and users that they set up, which keep working.
+    /// The API tokens that they created expire. Lists the subscriptions and users that they set up, which keep working.
     Disable {
         /// The user's name or ID
         name: String,
