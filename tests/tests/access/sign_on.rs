@@ -174,12 +174,27 @@ fn a_request_has_the_operators_parameters_and_no_unneeded_scope() {
         ),
     ] {
         let office = Office::start(options);
-        assert_eq!(office.sign_in("kim", json!({})), "staff");
+        assert_eq!(office.sign_in("kim", json!({ "acr": "urn:acr.login.gov:auth-only" })), "staff");
         let request = office.provider.take_requests().remove(0);
         assert!(
             expected.iter().all(|pair| request.split('&').any(|sent| sent == *pair)),
             "{request}"
         );
+    }
+}
+
+/// OpenID Connect Core, section 3.1.2.1: `acr_values` lists the acceptable levels, separated by spaces.
+#[test]
+#[cfg_attr(not(feature = "full"), ignore = "needs --features full")]
+fn a_sign_in_needs_one_of_the_requested_levels() {
+    let office = Office::start(&["--sign-on-parameter", "acr_values=smart-card mfa"]);
+    for claims in [json!({}), json!({ "acr": "password" }), json!({ "acr": "card" })] {
+        office.refuses("kim", claims, "acr_values");
+    }
+    assert!(!office.users().contains("kim"));
+
+    for level in ["smart-card", "mfa"] {
+        assert_eq!(office.sign_in("kim", json!({ "acr": level })), "staff");
     }
 }
 

@@ -242,6 +242,7 @@ impl OpenId {
         let request = request.set_pkce_verifier(PkceCodeVerifier::new(left.verifier));
         let tokens = request.request_async(&self.web).await?;
         let claims = self.verify_id_token(&client, &tokens, left.nonce, settings)?;
+        self.verify_authentication_level(claims)?;
 
         let subject = claims.subject();
         let mut profile = Profile::of(claims);
@@ -304,6 +305,18 @@ impl OpenId {
         }
 
         Ok(claims)
+    }
+
+    /// Checks that the user signed in at one of the requested levels (OpenID Connect Core, section 3.1.3.7). The request passes
+    /// through the browser, whose user can remove `acr_values` from it.
+    fn verify_authentication_level(&self, claims: &Claims) -> anyhow::Result<()> {
+        let Some(requested) = self.parameters.get("acr_values") else { return Ok(()) };
+        let level = claims.auth_context_ref().map_or("", |level| level.as_str());
+        anyhow::ensure!(
+            requested.split_whitespace().any(|accepted| accepted == level),
+            "the ID token's acr is {level:?}, but --sign-on-parameter acr_values requires one of {requested:?}"
+        );
+        Ok(())
     }
 
     /// Completes a profile from the provider's user info endpoint, if it has one. Many providers give claims only on request.
