@@ -222,6 +222,17 @@ fn guesses_are_told_to_wait_and_whoever_is_right_is_not() {
 }
 
 #[test]
+fn a_forwarded_address_may_have_a_port() {
+    let node = TestNode::start_with(|guard| guard.behind_proxy = true);
+    for (address, with_port) in
+        [("203.0.113.9", "203.0.113.9:50123"), ("2001:db8::9", "[2001:db8::9]:50123")]
+    {
+        guess_until_told_to_wait(&node, address, "Bearer guess");
+        assert_eq!(from(&node, with_port, "GET /v1/status", "Bearer guess").status, 429);
+    }
+}
+
+#[test]
 fn without_a_proxy_nobody_says_where_they_are() {
     let node = TestNode::start();
     guess_until_told_to_wait(&node, "203.0.113.9", "Bearer guess");

@@ -151,7 +151,12 @@ fn is_same_group(received: &str, listed: &str) -> bool {
 }
 
 /// Removes the user with this identity, if there is one, and ends the tokens and unused tickets that they created.
-async fn remove_user(node: &Handle, people: &Arc<People>, tokens: &Tokens, who: Identity) -> Result<(), Problem> {
+async fn remove_user(
+    node: &Handle,
+    people: &Arc<People>,
+    tokens: &Tokens,
+    who: Identity,
+) -> Result<(), Problem> {
     let removed = people.change(move |people| people.sign_off(&who)).await?;
     let Some(account) = removed else { return Ok(()) };
 

@@ -10,7 +10,7 @@
 mod admitted;
 mod proxy;
 
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -403,8 +403,10 @@ pub(crate) fn source(app: &ServerState, request: &Request) -> ClientNetwork {
 /// The last address in `X-Forwarded-For`, which the proxy added. A client can forge the earlier ones.
 fn forwarded_for(headers: &HeaderMap) -> Option<IpAddr> {
     let last_line = headers.get_all("x-forwarded-for").iter().next_back()?.to_str().ok()?;
-    let last_address = last_line.rsplit(',').next()?;
-    last_address.trim().parse().ok()
+    let last_address = last_line.rsplit(',').next()?.trim();
+    // Some proxies add the client's port.
+    let with_port = last_address.parse::<SocketAddr>().map(|socket| socket.ip());
+    with_port.or_else(|_| last_address.parse()).ok()
 }
 
 /// A 401 error that explains how to authenticate.

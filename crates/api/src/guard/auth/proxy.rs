@@ -51,7 +51,8 @@ pub(super) async fn authenticate(
     let identity =
         Identity { subject: format!("{PROXY_SUBJECT}{name}"), name, groups, groups_unknown: false };
     let proof = Proof::Subject(identity.subject.clone());
-    let (person, is_proxy_login) = app.sign_on.admit(&app.node, &app.people, &app.tokens, identity).await?;
+    let (person, is_proxy_login) =
+        app.sign_on.admit(&app.node, &app.people, &app.tokens, identity).await?;
     Ok(Some(Known { is_proxy_login, ..Known::new(person.into(), By::Proxy, Some(proof)) }))
 }
 
