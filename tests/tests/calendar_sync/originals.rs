@@ -428,12 +428,12 @@ fn a_new_subscription_imports_no_erased_event_and_cancels_its_own_copy() {
     node.call(&["event", "erase", "e", "visit", "--yes"]).unwrap();
     connect(node, "Ann", &ann, &[]);
     becomes(node, || has(&ann, "Knee surgery"), false);
-    assert_eq!(node.titles(), [""; 0]);
+    assert!(node.titles().is_empty());
 
     replace(&ann, "Budget", "Audit");
     let polls = ann.traffic().polls;
     becomes(node, || ann.traffic().polls >= polls + 2, true);
-    assert_eq!(node.titles(), [""; 0]);
+    assert!(node.titles().is_empty());
     warns(node, "Ann", "cannot import", false);
 }
 
