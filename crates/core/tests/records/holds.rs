@@ -115,6 +115,25 @@ fn releasing_a_misnamed_hold_keeps_the_ids_own_hold() {
 }
 
 #[test]
+fn renaming_a_private_calendar_does_not_end_a_hold_on_its_title() {
+    let (mut world, [admin, _, boston]) = network();
+    world.ask(boston, calendar("zebra", "Doctors", "private")).unwrap();
+    world.put(boston, "visit", old("Evidence", "zebra", "secret"));
+    set_unmatched(&mut world, admin, hold("Doctors", Some("case 5")));
+    world.settle();
+
+    let refusal = world.ask(boston, calendar("zebra", "Errands", "private")).unwrap_err();
+    assert!(refusal.to_string().contains("legal hold (case 5)"), "{refusal}");
+    assert!(world.try_patch(boston, "visit", json!({ "title": "Lunch" })).is_err());
+    let patch = json!({ "color": "teal" }).as_object().cloned();
+    world.ask(boston, EditCalendar { calendar: "zebra".into(), patch }).unwrap();
+
+    set(&mut world, admin, hold("Doctors", None));
+    world.settle();
+    world.ask(boston, calendar("zebra", "Errands", "private")).unwrap();
+}
+
+#[test]
 fn only_its_exact_title_reveals_another_users_private_calendar_to_an_operator() {
     let (mut world, [admin, _, boston]) = network();
     let by = |name: &str, command: Command| {

@@ -10,7 +10,7 @@ mod placements;
 
 use fasti_base::error::CommandError;
 use fasti_events::event::{self, Flat};
-use fasti_events::place::{CALENDAR_UIDS, is_calendar};
+use fasti_events::place::CALENDAR_UIDS;
 use fasti_events::privacy::Privacy;
 use fasti_replication::bodies::retention::Kept;
 
@@ -106,8 +106,10 @@ pub fn check_private_edit(
     is_catching_up: bool,
 ) -> Result<(), CommandError> {
     let PrivateEdit { uid, overlay, after, deletes } = edit;
-    if is_calendar(uid) {
-        return Ok(());
+    if let Some(id) = uid.strip_prefix(CALENDAR_UIDS) {
+        let title = overlay.fields().get("title").and_then(Option::as_ref);
+        let is_renamed = after.get("title") != title;
+        return if is_renamed { check_renaming(state, id) } else { Ok(()) };
     }
 
     let overwrites = overlay.fields().iter().any(|(path, leaf)| {
@@ -124,6 +126,20 @@ pub fn check_private_edit(
         Some(Hold { reason, .. }) => Err(CommandError::NotAllowed(format!(
             "event {uid:?} is under a legal hold ({reason}): its private details cannot be overwritten, deleted or moved to another calendar"
         ))),
+    }
+}
+
+/// Refuses to rename a private calendar that is held by its title. Other offices do not know its ID, so the hold would end.
+fn check_renaming(state: State<'_>, id: &str) -> Result<(), CommandError> {
+    let stored = state.calendars.retention().stored_rules(state.log.graph());
+    let calendar = Kept::Calendar(id.into());
+    let mut aliases = hold_aliases::find(state, &stored).into_iter();
+    match aliases.find(|alias| alias.id == calendar && !alias.is_copied) {
+        Some(alias) => Err(CommandError::NotAllowed(format!(
+            "calendar {id:?} is under a legal hold ({}) by its title, so it cannot be renamed",
+            alias.hold.reason
+        ))),
+        None => Ok(()),
     }
 }
 
