@@ -10,7 +10,8 @@ use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
 use fasti_core::Input;
 use fasti_model::command::{
-    Approve, FormerMemberView, FormerMembers, MemberView, Members, NewResource, Resources,
+    Approve, CheckAccess, FormerMemberView, FormerMembers, MemberView, Members, NewResource,
+    Resources,
 };
 use fasti_replication::bodies::resource::{Description, ResourceKind, Terms};
 use fasti_replication::gossip::message::Message;
@@ -93,6 +94,33 @@ fn a_removed_office_is_gone_at_once_and_what_was_known_of_it_stays() {
     world.offices.remove(&boston);
     world.settle();
     world.assert_agreed();
+}
+
+#[test]
+fn a_restored_node_learns_of_a_removal_before_it_has_caught_up() {
+    let (mut world, [founder, denver, boston, chicago]) = four();
+    let backup = world.offices[&chicago].disk.restored();
+    part(&mut world, &[boston], &[founder, denver, chicago]);
+    remove(&mut world, founder, boston);
+    world.publish(founder, "B", "2024-05-01");
+    world.settle();
+
+    // The removed office is the first to connect.
+    part(&mut world, &[chicago], &[founder, denver]);
+    world.restore(chicago, backup);
+    world.link(chicago, boston);
+    world.settle_for(2);
+    assert!(world.ask(chicago, CheckAccess).unwrap().is_catching_up);
+
+    world.link(chicago, denver);
+    world.settle();
+    assert!(!world.ask(chicago, CheckAccess).unwrap().is_catching_up);
+    world.publish(chicago, "C", "2024-06-01");
+    world.settle();
+    for uid in ["policy-B", "policy-C"] {
+        assert!(world.event(chicago, uid).is_some(), "{uid}");
+        assert!(world.event(boston, uid).is_none(), "{uid}");
+    }
 }
 
 #[test]
