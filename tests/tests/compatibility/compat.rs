@@ -5,6 +5,7 @@ mod bookings;
 mod deliveries;
 mod imports;
 mod interface;
+mod labels;
 mod merges;
 mod network_document;
 mod periods;

@@ -1,6 +1,7 @@
 //! The version of a policy that calendars show.
 #![allow(clippy::unwrap_used)]
 
+mod labels;
 pub(crate) mod offices;
 mod series;
 

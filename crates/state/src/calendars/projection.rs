@@ -32,8 +32,9 @@ use super::rows::{
 };
 use super::working_copy::WorkingCopy;
 
-/// In [`Table::Meta`]: the release that last checked all effective versions, and for which office.
-const EFFECTIVE_CHECKED: &[u8] = b"dated effective versions checked";
+/// In [`Table::Meta`]: the release that last checked all effective versions, and for which office. The key changes when a
+/// check writes new rows, so that a store of the same release number gets them too.
+const EFFECTIVE_CHECKED: &[u8] = b"labeled effective versions checked";
 /// In [`Table::Meta`]: see [`Projection::follows_creators_from`].
 const FOLLOWS_CREATORS: &[u8] = b"bookings follow creators from";
 /// The most spellings of one prefix that the case-insensitive search in `policy_spellings` follows.

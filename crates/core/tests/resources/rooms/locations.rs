@@ -200,7 +200,7 @@ fn an_upgrade_adds_the_room_and_delivers_nothing() {
         row.push(0);
         disk.0.commit(&[Write { table: Table::Views, key: uid.into(), value: Some(row) }]);
     }
-    disk.forget("dated effective versions checked");
+    disk.forget("labeled effective versions checked");
     assert!(!offices.app_copy(0, "single").contains("LOCATION"));
     offices.world.restart(offices.all[0]);
     offices.world.settle_for(10);
