@@ -165,6 +165,8 @@ pub(crate) struct Shared {
     pub(crate) memory: MemoryBudget,
     /// Locked while a report on all policies is in memory, so that concurrent requests do not multiply it.
     pub(crate) whole_reports: Arc<Mutex<()>>,
+    /// Locked while an edit of a subscription reads, checks and replaces its settings.
+    pub(crate) subscription_edits: Mutex<()>,
     /// A cached index of the items that users must act on.
     pub(crate) duties: Duties,
     /// The cached metric of overdue sign-offs.
@@ -217,6 +219,7 @@ impl ServerState {
             large: Arc::default(),
             memory: MemoryBudget::default(),
             whole_reports: Arc::default(),
+            subscription_edits: Mutex::default(),
             duties: Duties::default(),
             overdue: OverdueCounts::default(),
             missing_policies: MissingPolicies::default(),

@@ -51,6 +51,7 @@ mod retries;
 mod roles;
 mod schedule;
 mod search;
+mod seen;
 mod send_back;
 mod series;
 mod sessions;

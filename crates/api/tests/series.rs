@@ -255,6 +255,86 @@ fn rooms_change_with_their_occurrences_and_return_with_an_undo() {
 }
 
 #[test]
+fn a_restore_brings_back_one_deletion_with_its_status_and_rooms() {
+    let delete = |day: i64, scope: &str| json!({ "recurrence_id": in_days(day, "10:00"), "scope": scope, "delete": true });
+    for privacy in ["public", "private", "secret"] {
+        let node = TestNode::start();
+        let office = User::office(&node);
+        let ann = office.add("ann", "editor");
+        let mut event = upcoming();
+        event["privacy"] = json!(privacy);
+        event["status"] = json!("tentative");
+        ann.ok("PUT /v1/events/talk", event);
+        // A secret event has no room, and no history with its status.
+        let is_secret = privacy == "secret";
+        if !is_secret {
+            office.ok("POST /v1/resources", json!({ "name": "Gym" }));
+            ann.ok("POST /v1/bookings", json!({ "resource": "Gym", "uid": "talk" }));
+        }
+
+        let split = |uid: &str, day: i64, title: &str| {
+            let request = from(&in_days(day, "10:00"), "following", json!({ "title": title }));
+            edit(&ann, uid, request)["uid"].as_str().unwrap().to_owned()
+        };
+        let second = split("talk", 8, "Walk");
+        let third = split(&second, 22, "Hike");
+        let statuses = || {
+            let status = |uid: &str| ann.get(&format!("/v1/events/{uid}"))["status"].take();
+            json!([status("talk"), status(&second), status(&third)])
+        };
+        let expect_rooms = |expected: &str| {
+            assert_eq!(rooms(&ann), if is_secret { "" } else { expected }, "{privacy}");
+        };
+
+        edit(&ann, &third, delete(22, "following"));
+        expect_rooms("Gym Gym Gym");
+        edit(&ann, "talk", delete(1, "all"));
+        expect_rooms("");
+
+        let restored = edit(&ann, &second, json!({ "restore": true }));
+        let status = if is_secret { "confirmed" } else { "tentative" };
+        assert_eq!(statuses(), json!([status, status, "cancelled"]), "{privacy}");
+        expect_rooms("Gym Gym Gym");
+
+        assert_eq!(undo(&ann, &restored).status, 200, "{privacy}");
+        assert_eq!(statuses(), json!(["cancelled", "cancelled", "cancelled"]), "{privacy}");
+        expect_rooms("");
+    }
+}
+
+#[test]
+fn an_edit_of_several_parts_is_conditional_on_each() {
+    let node = TestNode::start();
+    let user = User::office(&node);
+    user.ok("PUT /v1/events/talk", weekly());
+    let edited = edit(&user, "talk", from(THIRD, "following", json!({ "title": "Walk" })));
+    let later = edited["uid"].as_str().unwrap();
+    let etag = |uid: &str| {
+        let response = user.send(&format!("GET /v1/events/{uid}"), Value::Null);
+        response.header("etag").trim_matches('"').to_owned()
+    };
+    let outdated = json!({ later: etag(later) });
+    user.ok(&format!("PATCH /v1/events/{later}"), json!({ "title": "Hike" }));
+
+    let send = |uid: &str, mut body: Value, parts: &Value| {
+        body["parts"] = parts.clone();
+        user.send(&format!("POST /v1/events/{uid}/edit"), body).status
+    };
+    let rename = |id: &str, scope: &str| from(id, scope, json!({ "title": "Run" }));
+    let delete = json!({ "recurrence_id": START, "scope": "all", "delete": true });
+    for body in [rename(START, "all"), rename("2090-01-13T10:00:00", "following"), delete] {
+        assert_eq!(send("talk", body.clone(), &outdated), 412, "{body}");
+        assert_eq!(send("talk", body.clone(), &json!({})), 412, "{body}");
+    }
+    assert_eq!(values(&user, "/title"), "Talk Talk Hike Hike");
+
+    // A part outside the scope does not count.
+    assert_eq!(send(later, rename(THIRD, "following"), &json!({})), 200);
+    assert_eq!(send("talk", rename(START, "all"), &json!({ later: etag(later) })), 200);
+    assert_eq!(values(&user, "/title"), "Run Run Run Run");
+}
+
+#[test]
 fn a_refused_edit_writes_nothing_and_a_retry_writes_once() {
     let node = TestNode::start();
     let user = User::office(&node);

@@ -1,6 +1,6 @@
 //! Runs one task for each delivery attempt, and one for each system that the node imports from.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::panic::AssertUnwindSafe;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
@@ -183,6 +183,7 @@ impl Deliverer {
     ///
     /// Changes are *held* instead of imported if the calendar appears to have been rolled back or emptied. `None` only
     /// lists them, and `Some(true)` imports them. To reject them, pass `Some(false)` and deliver those events again.
+    /// With `only`, the changes to other events stay held, and are not listed.
     ///
     /// # Errors
     /// If the calendar cannot be read or an import fails. Changes that were not imported stay held.
@@ -190,10 +191,11 @@ impl Deliverer {
         &self,
         subscription: Arc<Subscription>,
         accept: Option<bool>,
+        only: Option<BTreeSet<String>>,
     ) -> Result<Vec<String>, DeliveryError> {
         let system = self.system(&subscription)?;
         let System::AddOn(add_on) = &*system else { return Ok(Vec::new()) };
-        add_on.resolve_held(subscription, &self.0.reports, accept).await
+        add_on.resolve_held(subscription, &self.0.reports, accept, only).await
     }
 
     /// Replaces the list of subscriptions. Starts imports for active ones, stops imports for paused ones, and drops the

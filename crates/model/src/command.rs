@@ -16,6 +16,7 @@ mod call;
 mod effects;
 mod keys;
 mod reason;
+mod seen;
 
 use std::sync::Arc;
 
@@ -35,6 +36,7 @@ pub use self::call::{Call, Task, Work, WriteOptions};
 pub use self::effects::Outcome;
 pub use self::keys::{ClaimKey, IdempotencyKey, ReleaseKey};
 pub use self::reason::{Reason, ReasonOutcome};
+pub use self::seen::SeenFields;
 pub use crate::access::{AccessStatus, CheckAccess, SetAccess, Suspension};
 pub use crate::approver_duties::{IsDeadlocked, MayApprove, RetractedBy};
 pub use crate::bookings::*;
@@ -125,7 +127,7 @@ commands! {
     Written(Written) for Publish(PolicyEvent), Put, Patch, Restore, Cancel, Save, Discard,
         PutObject, DeleteObject, MoveObject, Respond, EditCalendar, Resolve, EditTerms, SavePolicy;
     /// The chosen occurrence's place afterward.
-    Edited(EditedEvent) for EditEvent, UndoEdit;
+    Edited(EditedEvent) for EditEvent, Undelete, UndoEdit;
     /// Whether the edit was handled. False while the node is catching up, or while a delivery of the event is in
     /// flight, which may change the system's copy.
     TakenOver(bool) for ImportEdit;
@@ -303,8 +305,8 @@ commands! {
     AddressNames(std::collections::BTreeMap<fasti_base::ids::OfficeId, String>) for AddressNames;
     /// By ID.
     UnusedTickets(Vec<UnusedTicket>) for UnusedTickets;
-    /// `None` if the event is not the user's, or needs no hand-over.
-    HandedOver(Option<HandedEvent>) for HandOver;
+    /// The events that are the user's and need a hand-over.
+    HandedOver(Vec<HandedEvent>) for HandOver;
     /// Policy IDs, sorted.
     SyncLoops(Vec<String>) for SyncLoops;
     /// The access that is suspended or revoked.
@@ -394,7 +396,7 @@ impl Command {
             Self::Publish(publication) => fasti_policy::dating::is_proposal(publication),
             Self::SavePolicy(_) | Self::Reinstate(_) | Self::ApproveSide(_) => true,
             // The actor may not be allowed to write one of several events.
-            Self::Resolve(_) | Self::Split(_) | Self::UndoEdit(_) => true,
+            Self::Resolve(_) | Self::Split(_) | Self::Undelete(_) | Self::UndoEdit(_) => true,
             Self::EditEvent(edit) => edit.has_several_writes(),
             Self::EditCalendar(edit) => {
                 edit.patch.as_ref().is_some_and(|patch| patch.contains_key(Privacy::FIELD))
@@ -418,6 +420,7 @@ impl Command {
             | Self::Restore(_)
             | Self::Split(_)
             | Self::EditEvent(_)
+            | Self::Undelete(_)
             | Self::UndoEdit(_)
             | Self::Book(_)
             | Self::EditTerms(_)
@@ -466,6 +469,7 @@ impl Command {
             | Self::MoveObject(_)
             | Self::Split(_)
             | Self::EditEvent(_)
+            | Self::Undelete(_)
             | Self::UndoEdit(_)
             | Self::Restore(_)
             | Self::Undo(_)

@@ -1,5 +1,7 @@
 //! Requests that read and edit events, and their responses.
 
+use std::collections::BTreeMap;
+
 use fasti_base::error::{Condition, Object};
 use fasti_base::ids::OfficeId;
 use fasti_events::participant::Response;
@@ -66,7 +68,7 @@ requests! {
         recurrence_id: Option<jiff::civil::DateTime>,
         /// The response.
         response: Response,
-        /// The precondition.
+        /// The precondition. With the effective version's ETag, the response is for that version's time.
         condition: Condition,
     } for Office;
     /// Change an occurrence and all that follow it, by splitting the series in two.
@@ -102,8 +104,17 @@ requests! {
         new_uid: String,
         /// The precondition on the event.
         condition: Condition,
+        /// The ETags of the series' other parts, by UID. If given, it must have the current one of each part in the scope.
+        parts: Option<BTreeMap<String, String>>,
     } for Office;
-    /// Take back a recent `EditEvent` of the same user.
+    /// Bring back a canceled event, and the parts of its series that the same request canceled, with their rooms.
+    Undelete {
+        /// The event, or any of those parts.
+        uid: String,
+        /// The precondition on the event.
+        condition: Condition,
+    } for Office;
+    /// Take back a recent `EditEvent` or `Undelete` of the same user.
     UndoEdit {
         /// The value of `undo` in its response.
         id: String,

@@ -1,9 +1,12 @@
 //! This office's users: their accounts, their meetings, and the tickets that they issued.
 
 use fasti_base::account::Account;
+use fasti_base::error::Condition;
 use fasti_replication::statement::Invite;
 use schemars::JsonSchema;
 use serde::Serialize;
+use serde_json::json;
+use sha2::{Digest as _, Sha256};
 
 use crate::ErasePerson;
 
@@ -31,11 +34,11 @@ requests! {
     AddressNames {} for Anyone, query = true;
     /// The tickets that can still admit an office.
     UnusedTickets {} for Anyone, query = true;
-    /// Give a user's meeting or private event to another user.
+    /// Give a user's meetings and private events to another user.
     HandOver {
-        /// An event or a calendar.
-        uid: String,
-        /// The user who has it.
+        /// The events and calendars that may depend on the user.
+        uids: Vec<String>,
+        /// The user who has them.
         from: Account,
         /// The new organizer's address.
         address: String,
@@ -45,6 +48,8 @@ requests! {
         private: PrivateHandOver,
         /// Whether to change nothing.
         dry_run: bool,
+        /// A precondition on the [ETag](HandedEvent::etag) of a dry run's result.
+        condition: Condition,
     } for Office;
     /// Like `ErasePerson`, and erase a user's private appointments.
     EraseUser {
@@ -83,6 +88,13 @@ pub struct HandedEvent {
     #[doc(hidden)]
     #[serde(skip)]
     pub _non_exhaustive: (),
+}
+
+impl HandedEvent {
+    /// Identifies a hand-over's list of events, with their titles and outcomes.
+    pub fn etag(events: &[Self]) -> String {
+        hex::encode(&Sha256::digest(json!(events).to_string())[..16])
+    }
 }
 
 /// The effect of a hand-over on an event.

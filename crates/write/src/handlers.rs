@@ -16,6 +16,7 @@ pub mod policies;
 pub mod policy_form;
 pub mod publications;
 pub mod rooms;
+pub mod seen_fields;
 pub mod series;
 pub mod side_approval;
 mod stored;

@@ -53,7 +53,7 @@ use fasti_base::warning::Warning;
 use fasti_events::edit_note::remove_edit_notes;
 use fasti_events::event::FieldEdits;
 use fasti_events::parsed::Event;
-use fasti_events::personal::Personal;
+use fasti_events::personal::{ETAG_SEPARATOR, Personal};
 use fasti_events::room_label::remove_room_labels;
 use fasti_model::ImportEdit;
 use fasti_policy::FieldOutcome;
@@ -153,6 +153,8 @@ struct Request<'a> {
     /// `None` if the actor is no user, such as a program with the node's token.
     user: Option<&'a User>,
     channel: Channel<'a>,
+    /// The effective version, if the change is a response to that and not to the working copy.
+    answered: Option<&'a Event>,
     /// Unix time in milliseconds.
     time: i64,
     is_catching_up: bool,
@@ -187,7 +189,11 @@ pub(crate) fn interpret(
 
     let user = meetings::user(state.log, actor);
     let channel = Channel::of(&change);
-    let request = Request { state, actor, user: user.as_ref(), channel, time, is_catching_up };
+    let answered = answered_version(state, &target, &change, condition);
+    let answered = answered.as_ref();
+    let request =
+        Request { state, actor, user: user.as_ref(), channel, answered, time, is_catching_up };
+    let condition = if answered.is_some() { &Condition::Exists } else { condition };
     check_visible(request, &target, &change)?;
 
     // Dividing consumes the change.
@@ -218,6 +224,19 @@ pub(crate) fn interpret(
         }
         other => other,
     })
+}
+
+/// The effective version, if the change is a response whose precondition names it.
+fn answered_version(
+    state: State<'_>,
+    target: &EditTarget<'_>,
+    change: &Change<'_>,
+    condition: &Condition,
+) -> Option<Event> {
+    let (Change::Respond(_), Condition::Matches(etags)) = (change, condition) else { return None };
+    let effective = target.effective(state)?;
+    let mut shared_parts = etags.iter().filter_map(|etag| etag.split(ETAG_SEPARATOR).next());
+    shared_parts.any(|etag| etag == effective.etag).then_some(effective.event)
 }
 
 /// Whether a change is an organizer's copy that may end conflicts without having shown them.

@@ -210,6 +210,7 @@ impl People {
         let mut users = self.users();
         let mut changed = users.clone();
         let user = changed.current.remove(name).ok_or(PeopleError::Unknown)?;
+        edit.seen.check(&user.editable_fields()).map_err(PeopleError::Changed)?;
         let user = apply(&mut changed, user, edit, &office)?;
         self.store(&mut users, changed)?;
         self.rights_reduced.send_replace(());

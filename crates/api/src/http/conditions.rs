@@ -107,6 +107,11 @@ pub(crate) fn problem(subject: &str, error: CommandError) -> Problem {
     }
 }
 
+/// The error of a write whose body may have the member `seen`.
+pub(crate) fn of_seen(error: CommandError) -> Problem {
+    problem("the values in \"seen\"", error)
+}
+
 /// Whether `If-None-Match` shows that the client has cached the version with this tag.
 pub(crate) fn is_fresh(headers: &HeaderMap, etag: &str) -> Result<bool, Problem> {
     Ok(IfNoneMatch(tags(headers, &header::IF_NONE_MATCH)?).matches(etag))

@@ -1,5 +1,6 @@
 //! Validation, description and testing of delivery targets.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use fasti_model::command::SyncPreview;
@@ -55,10 +56,12 @@ pub trait Targets: Send + Sync + 'static {
     ) -> Pending<Result<SyncPreview, ServiceError>>;
 
     /// The UIDs of a synced calendar's held changes. They are accepted or rejected first, unless `accept` is `None`.
+    /// With `only`, the changes to other events are left out.
     fn resolve_held(
         &self,
         subscription: Arc<Subscription>,
         accept: Option<bool>,
+        only: Option<BTreeSet<String>>,
     ) -> Pending<Result<Vec<String>, ServiceError>>;
 }
 

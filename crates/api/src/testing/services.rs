@@ -219,6 +219,7 @@ impl Targets for MemoryNode {
         &self,
         _: Arc<Subscription>,
         _: Option<bool>,
+        _: Option<BTreeSet<String>>,
     ) -> Pending<Result<Vec<String>, ServiceError>> {
         Box::pin(async { Ok(Vec::new()) })
     }

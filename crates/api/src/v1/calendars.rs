@@ -8,7 +8,7 @@ use axum::{Extension, Json};
 use fasti_base::error::Object;
 use fasti_events::collection::is_name;
 use fasti_events::privacy;
-use fasti_model::command::EditCalendar;
+use fasti_model::command::{EditCalendar, SeenFields};
 use fasti_query::Reader;
 use fasti_state::rules::names::{CalendarNames, calendar_title};
 use schemars::JsonSchema;
@@ -16,13 +16,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::guard::auth::Caller;
-use crate::http::body;
 use crate::http::extract::Id;
 use crate::http::json::{JSON, JsonBody, MERGE_PATCH, nullable};
 use crate::http::operation::{Doc, Input, Operation};
 use crate::http::paging::{Next, Paging};
 use crate::http::problem::Problem;
 use crate::http::response::WarningHeader;
+use crate::http::{body, conditions};
 use crate::listing::text;
 use crate::state::AppState;
 
@@ -104,6 +104,9 @@ pub(crate) struct CalendarPatch {
     description: Option<Option<String>>,
     #[serde(default, deserialize_with = "nullable", skip_serializing_if = "Option::is_none")]
     privacy: Option<Option<Privacy>>,
+    /// A precondition on these properties. A calendar that does not exist has its ID as its title.
+    #[serde(default, skip_serializing)]
+    seen: SeenFields,
 }
 
 impl<S: Sync> FromRequest<S> for CalendarPatch {
@@ -125,7 +128,7 @@ impl Input for CalendarPatch {
     fn describe(operation: &mut Operation<'_>) {
         // With a second schema, openapi-python-client emits a module that lacks an import.
         operation.large_body::<Self>(&[JSON]).content.push((MERGE_PATCH[0], None));
-        operation.errors.insert(422);
+        operation.errors.extend([412, 422]);
     }
 }
 
@@ -159,8 +162,8 @@ pub(crate) async fn edit(
         )));
     }
 
-    let patch = body::object(json!(patch))?;
-    app.handle.ask(EditCalendar { calendar: id.clone(), patch: Some(patch) }).await?;
+    let edit = EditCalendar { calendar: id.clone(), patch: Some(body::object(json!(patch))?) };
+    app.handle.write(edit, patch.seen.into()).await.map_err(conditions::of_seen)?;
 
     let hidden = app.people.hidden(&caller.name);
     let read = move |reader: Reader<'_>| {

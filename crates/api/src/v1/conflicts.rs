@@ -9,6 +9,7 @@ use fasti_base::error::Condition;
 use fasti_base::warning::{Warning, WarningLists};
 use fasti_model::command::{
     ApproveSide, ApprovedSide, CONFLICTS_AT_ONCE, ConflictsQuery, Outcome, ReasonOutcome, Resolve,
+    SeenFields, WriteOptions,
 };
 use fasti_model::lists::{ListConflicts, Page};
 use fasti_policy::documents::Document;
@@ -22,6 +23,7 @@ use crate::client::named_documents;
 use crate::conflict::Conflict;
 use crate::guard::audit::Did;
 use crate::http::body;
+use crate::http::conditions;
 use crate::http::extract::{Id, Query};
 use crate::http::json::{JsonBody, JsonObject};
 use crate::http::operation::{Doc, Input, Operation};
@@ -84,6 +86,9 @@ pub(crate) async fn list(
 pub(crate) struct ResolveConflictBody {
     /// The `keep` value of one of the conflict's choices. A field conflict accepts any value, and null removes the field.
     keep: Value,
+    /// A precondition on the conflict's card: the number of its `choices`, and the `values` of those with this `keep`.
+    #[serde(default)]
+    seen: SeenFields,
     /// For a policy: the reason, in up to 2,000 bytes. All offices can read it.
     reason: Option<String>,
 }
@@ -96,6 +101,9 @@ impl<S: Sync> FromRequest<S> for ResolveConflictBody {
         let body: Value = body::parsed(&parts.headers, body).await?;
         if !matches!(body["reason"], Value::Null | Value::String(_)) {
             return Err(invalid("reason", "expected a string"));
+        }
+        if body.get("seen").is_some_and(|seen| !seen.is_object()) {
+            return Err(invalid("seen", "expected an object"));
         }
         body::typed(body).map_err(|_| {
             let detail = "\"keep\" is missing: the value to keep, such as {\"keep\": \"Room 2\"}";
@@ -112,19 +120,20 @@ impl Input for ResolveConflictBody {
 
 pub(crate) const RESOLVE: Doc = Doc::new("resolveConflict", "Resolve a conflict")
     .details("Each of the conflict's choices states whether the caller may select it.")
-    .errors(&[404]);
+    .errors(&[404, 412]);
 
 pub(crate) async fn resolve(
     app: AppState,
     mode: Mode,
     Id(conflict): Id,
-    ResolveConflictBody { keep, reason }: ResolveConflictBody,
+    ResolveConflictBody { keep, seen, reason }: ResolveConflictBody,
 ) -> Result<(Extension<Did>, WriteResult), Problem> {
     check_documents(&app, &conflict, &keep).await?;
     let choice = for_audit(&keep).to_owned();
     let resolve = Resolve { conflict: conflict.clone(), keep };
     let reason = effects::reason(reason.as_deref())?;
-    let outcome = mode.write(&app, resolve, reason.into()).await?;
+    let options = WriteOptions { reason, ..WriteOptions::from(seen) };
+    let outcome = mode.write(&app, resolve, options).await.map_err(conditions::of_seen)?;
 
     let about = match &*outcome.answer.uid {
         "" => String::new(),

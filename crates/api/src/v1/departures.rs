@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::address;
-use fasti_model::command::{PrivateHandOver, Subscriptions};
+use fasti_model::command::{Condition, PrivateHandOver, Subscriptions};
 use fasti_model::systems::Target;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -133,7 +133,15 @@ fn set_up_warnings(set_up: &[SetUp]) -> Vec<Warning> {
 async fn count_upcoming_events(app: &AppState, user: &User) -> usize {
     let placeholder =
         NewOrganizer { address: address::of_person("successor", "office"), author: None };
-    let events = hand_over::run(app, &user.account, placeholder, PrivateHandOver::Keep, true).await;
+    let events = hand_over::run(
+        app,
+        &user.account,
+        placeholder,
+        PrivateHandOver::Keep,
+        true,
+        Condition::Always,
+    )
+    .await;
     events.map_or(0, |events| events.len())
 }
 

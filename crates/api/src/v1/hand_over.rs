@@ -1,10 +1,11 @@
 //! Gives a departing user's meetings to another user, who becomes their organizer (`NewOrganizer`).
 //!
-//! This module finds both users and the events that have not ended. The core hands over each event, or keeps it as it is. The
+//! This module finds both users and the events that have not ended. The core hands them over in one command. The
 //! result can reveal private events to the operator, so the audit log names those.
 
 use axum::{Extension, Json};
 use fasti_base::account::Account;
+use fasti_base::error::Condition;
 use fasti_base::person::PersonRole;
 use fasti_base::warning::{Warning, WarningKind, WarningLists};
 use fasti_events::address;
@@ -19,14 +20,12 @@ use serde::{Deserialize, Serialize};
 use crate::access::people::{PeopleError, User};
 use crate::guard::audit::{self, Did};
 use crate::guard::private_access;
+use crate::http::conditions::{self, Precondition};
 use crate::http::extract::Id;
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
 use crate::http::problem::{Problem, invalid};
 use crate::state::AppState;
-
-/// The events that share a transaction. Other requests run in between.
-const BATCH: usize = 32;
 
 /// The new organizer.
 pub(super) struct NewOrganizer {
@@ -54,6 +53,8 @@ pub(crate) struct HandedOver {
     to: String,
     /// Sorted by UID.
     events: Vec<HandedEvent>,
+    /// After a dry run: the `If-Match` value with which the request hands over exactly these events, or none.
+    etag: String,
     #[serde(flatten, with = "WarningLists")]
     warnings: Vec<Warning>,
 }
@@ -65,6 +66,7 @@ pub(crate) const HAND_OVER: Doc = Doc::new("handOver", "Give a user's meetings t
 pub(crate) async fn hand_over(
     app: AppState,
     Id(name): Id,
+    Precondition(condition): Precondition,
     JsonBody(body): JsonBody<HandOverBody>,
 ) -> Result<(Extension<Did>, Json<HandedOver>), Problem> {
     let from = app
@@ -76,7 +78,7 @@ pub(crate) async fn hand_over(
     let private = body.private.unwrap_or_default();
     let warning = mail_warning(&app, &from.account).await?;
 
-    let events = run(&app, &from.account, successor, private, body.dry_run).await?;
+    let events = run(&app, &from.account, successor, private, body.dry_run, condition).await?;
     let count = events.iter().filter(|event| event.outcome != HandOverOutcome::Kept).count();
 
     let action = if body.dry_run { "previewed handing over" } else { "handed over" };
@@ -86,7 +88,8 @@ pub(crate) async fn hand_over(
         from.label()
     ));
     let warnings = if count > 0 { Vec::from_iter(warning) } else { Vec::new() };
-    Ok((done, Json(HandedOver { to, events, warnings })))
+    let etag = HandedEvent::etag(&events);
+    Ok((done, Json(HandedOver { to, events, etag, warnings })))
 }
 
 /// Names the private events of a result for the audit log.
@@ -137,6 +140,7 @@ pub(super) async fn run(
     NewOrganizer { address, author }: NewOrganizer,
     private: PrivateHandOver,
     dry_run: bool,
+    condition: Condition,
 ) -> Result<Vec<HandedEvent>, Problem> {
     let account = from.clone();
     let uids = app
@@ -144,17 +148,9 @@ pub(super) async fn run(
         .read(move |reader| Ok::<_, Problem>(reader.events_of(&account, Timestamp::now())?));
     let uids = Vec::from_iter(uids.await?);
 
-    let mut events = Vec::new();
-    let template =
-        HandOver { uid: String::new(), from: from.clone(), address, author, private, dry_run };
-    for batch in uids.chunks(BATCH) {
-        let requests: Vec<_> =
-            batch.iter().map(|uid| HandOver { uid: uid.clone(), ..template.clone() }).collect();
-        for result in app.handle.ask_all(requests).await {
-            events.extend(result?);
-        }
-    }
-    Ok(events)
+    let request =
+        HandOver { uids, from: from.clone(), address, author, private, dry_run, condition };
+    app.handle.ask(request).await.map_err(|error| conditions::problem("the user's events", error))
 }
 
 /// Finds the user whom `text` names: one of this office who can edit meetings, or else one of another office.

@@ -9,7 +9,7 @@ use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_base::person::PersonRole;
 use fasti_base::warning::{Warning, WarningLists};
 use fasti_model::command::{
-    EditMember, FormerMemberView, FormerMembers, MemberView, Members, StatusView,
+    EditMember, FormerMemberView, FormerMembers, MemberView, Members, SeenFields, StatusView,
 };
 use fasti_replication::log::entry::Signature;
 use fasti_replication::membership::ticket::Ticket;
@@ -23,6 +23,7 @@ use super::reach::{self, PolicyReach};
 use super::topology::{self, Topology};
 use crate::Backups;
 use crate::guard::audit::{self, Did};
+use crate::http::conditions;
 use crate::http::extract::{Id, Query};
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
@@ -81,6 +82,9 @@ pub(crate) struct MemberChange {
     role: Option<Role>,
     /// Whether the office approves policies.
     approver: Option<bool>,
+    /// A precondition on the office's `name` and `roles`.
+    #[serde(default)]
+    seen: SeenFields,
 }
 
 /// An office after an edit.
@@ -94,17 +98,18 @@ pub(crate) struct EditedMember {
 
 pub(crate) const EDIT: Doc = Doc::new("editMember", "Change an office's name or roles")
     .details("Requires an admin's node. An admin cannot give up its own admin role. Entries that need a revoked role remain valid only if this node has received them.")
-    .path("The office's public key, as 64 hex digits.").errors(&[404, 409, 422]);
+    .path("The office's public key, as 64 hex digits.").errors(&[404, 409, 412, 422]);
 
 pub(crate) async fn edit(
     app: AppState,
     id: Id,
-    JsonBody(MemberChange { name, role, approver }): JsonBody<MemberChange>,
+    JsonBody(MemberChange { name, role, approver, seen }): JsonBody<MemberChange>,
 ) -> Result<(Extension<Did>, Json<EditedMember>), Problem> {
     let unknown = || CommandError::UnknownMember(id.0.clone());
     let office = id.0.parse().map_err(|_| unknown())?;
     let is_renamed = name.is_some();
-    app.handle.ask(EditMember { office, name, role, approver }).await?;
+    let edit = EditMember { office, name, role, approver };
+    app.handle.write(edit, seen.into()).await.map_err(conditions::of_seen)?;
 
     let members = app.handle.ask(Members).await?;
     let member = members.into_iter().find(|member| member.office == office).ok_or_else(unknown)?;

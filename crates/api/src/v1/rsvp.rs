@@ -39,7 +39,8 @@ enum RsvpResponse {
 pub(crate) const RESPOND: Doc = Doc::new("respondToEvent", "Respond to an invitation")
     .details(
         "Changes only the attendee's `participationStatus`. The response holds for the event's current time, and \
-         rescheduling resets it. Send `If-Match` to be sure of the time that you answer.",
+         rescheduling resets it. Send `If-Match` to be sure of the time that you answer. With the effective version's \
+         ETag, the response does not count for a time that awaits approval.",
     )
     .errors(&[404, 422]);
 

@@ -1,9 +1,13 @@
 //! Changing or deleting an event from one of its occurrences, together with its room, and undoing that.
 
+use std::collections::BTreeMap;
+
 use axum::Json;
 use fasti_base::error::Object;
 use fasti_base::warning::{Warning, WarningListsIfAny};
-use fasti_model::command::{EditEvent, EditScope, EditedEvent, Outcome, UndoEdit, WriteOptions};
+use fasti_model::command::{
+    EditEvent, EditScope, EditedEvent, Outcome, Undelete, UndoEdit, WriteOptions,
+};
 use fasti_policy::Effects;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -33,6 +37,11 @@ pub(crate) struct EditEventBody {
     /// Delete the occurrences instead.
     #[serde(default)]
     delete: bool,
+    /// Bring back this canceled event instead, with the parts of its series that were deleted with it, and their rooms.
+    #[serde(default)]
+    restore: bool,
+    /// The ETags of the other parts of a split series, by UID. The response is 412 if one in the scope is missing or outdated.
+    parts: Option<BTreeMap<String, String>>,
     /// The name or ID of a resource to book.
     book: Option<String>,
     /// The name or ID of a resource to release. The response is 412 if the chosen occurrence does not have it.
@@ -58,7 +67,7 @@ impl From<Outcome<EditedEvent>> for EditResult {
     }
 }
 
-pub(crate) const EDIT: Doc = Doc::new("editEvent", "Change or delete occurrences, with their room")
+pub(crate) const EDIT: Doc = Doc::new("editEvent", "Change, delete or restore occurrences, with their room")
     .details(
         "Happens whole or not at all. `following` splits the series, and both it and `all` cover the other parts of earlier \
          splits. The other occurrences take a new time of day, and those on the same weekday take a new day. An occurrence \
@@ -72,7 +81,28 @@ pub(crate) async fn edit(
     Precondition(condition): Precondition,
     Idempotent(key, body): Idempotent<EditEventBody>,
 ) -> Result<Json<EditResult>, Problem> {
-    let EditEventBody { recurrence_id, scope, patch, delete, book, release, reason } = body;
+    let EditEventBody {
+        recurrence_id,
+        scope,
+        patch,
+        delete,
+        restore,
+        parts,
+        book,
+        release,
+        reason,
+    } = body;
+    let reason = effects::reason(reason.as_deref())?;
+    let options = WriteOptions { key, reason, ..WriteOptions::default() };
+
+    if restore {
+        let changes_rooms = book.is_some() || release.is_some();
+        if delete || changes_rooms || recurrence_id.is_some() || !patch.is_empty() {
+            return Err(invalid("restore", "this takes no occurrence and no other change"));
+        }
+        let outcome = app.handle.write(Undelete { uid, condition }, options).await?;
+        return Ok(Json(EditResult::from(outcome)));
+    }
     if delete && !patch.is_empty() {
         return Err(invalid("delete", "a deletion takes no patch"));
     }
@@ -86,9 +116,8 @@ pub(crate) async fn edit(
         release,
         new_uid: random_uid()?,
         condition,
+        parts,
     };
-    let reason = effects::reason(reason.as_deref())?;
-    let options = WriteOptions { key, reason, ..WriteOptions::default() };
     let outcome = app.handle.write(request, options).await?;
     Ok(Json(EditResult::from(outcome)))
 }

@@ -198,7 +198,7 @@ pub(crate) struct EditedUser {
 
 pub(crate) const EDIT: Doc = Doc::new("editUser", "Change, rename, disable or enable a user")
     .details("Changes apply immediately. Passwords stay valid unless the user is disabled. Renaming ends the user's sessions.")
-    .errors(&[404, 409, 422]);
+    .errors(&[404, 409, 412, 422]);
 
 pub(crate) async fn edit(
     app: AppState,

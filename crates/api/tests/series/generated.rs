@@ -2,12 +2,13 @@
 //!
 //! The list knows nothing of rules, overrides or parts. Each meeting has its usual values, and those that a user gave it alone.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::time::Rng;
 use fasti_calendar::Zone;
-use fasti_model::command::{AgendaQuery, EditEvent, EditScope, Put, UndoEdit, Version};
+use fasti_model::command::{AgendaQuery, EditEvent, EditScope, Put, Undelete, UndoEdit, Version};
 use fasti_test_node::TestNode;
 use jiff::civil::{Date, DateTime, date};
 use jiff::{Timestamp, ToSpan as _};
@@ -15,6 +16,7 @@ use serde_json::{Value, json};
 
 const ZONE: &str = "America/Denver";
 const STEPS: i8 = 14;
+const DELETION_STEPS: i8 = 8;
 /// Mondays, six days before the clocks change.
 const FIRST_DAYS: [Date; 2] = [date(2090, 3, 6), date(2090, 10, 30)];
 
@@ -220,8 +222,8 @@ impl Series {
         listed.map(show).collect()
     }
 
-    /// The node's meetings in their usual order, each with its event's UID.
-    fn actual(&self, node: &TestNode) -> Vec<(Shown, String)> {
+    /// The node's meetings in their usual order, each with its event's UID: those that take place, or those that can be restored.
+    fn actual(&self, node: &TestNode, is_canceled: bool) -> Vec<(Shown, String)> {
         let query = AgendaQuery {
             from: (self.first_day - 60.days()).at(0, 0, 0, 0).to_string(),
             to: (self.horizon + 60.days()).to_string(),
@@ -236,7 +238,8 @@ impl Series {
             let series = agenda.events.iter().find(|view| view.uid == occurrence.uid).unwrap();
             let event = Value::Object(occurrence.event.as_ref().unwrap_or(&series.event).object());
             let id = occurrence.recurrence_id.unwrap();
-            if event["status"] != "cancelled" && id.parse::<DateTime>().unwrap() < self.horizon {
+            let is_wanted = (event["status"] == "cancelled") == is_canceled;
+            if is_wanted && id.parse::<DateTime>().unwrap() < self.horizon {
                 let start: Timestamp = occurrence.starts_at.parse().unwrap();
                 let end: Timestamp = occurrence.ends_at.parse().unwrap();
                 found.push((
@@ -251,7 +254,7 @@ impl Series {
 
     /// Returns the UID of the event that has each meeting.
     fn compare(&self, node: &TestNode, trail: &[String]) -> Vec<String> {
-        let (shown, uids): (Vec<Shown>, Vec<String>) = self.actual(node).into_iter().unzip();
+        let (shown, uids): (Vec<Shown>, Vec<String>) = self.actual(node, false).into_iter().unzip();
         assert_eq!(shown, self.expected(), "{trail:#?}");
         uids
     }
@@ -265,8 +268,13 @@ fn follow<T: Clone + PartialEq>(actual: &mut T, usual: &mut T, new: T) {
     *usual = new;
 }
 
-/// Returns the number of edits that it made.
-fn run(seed: u64) -> usize {
+/// The acts of one run.
+struct Counts {
+    edits: usize,
+    restores: usize,
+}
+
+fn run(seed: u64) -> Counts {
     let node = TestNode::start();
     let rng = &mut Rng(seed);
     let mut series = create(&node, rng);
@@ -304,6 +312,7 @@ fn run(seed: u64) -> usize {
             release: None,
             new_uid: format!("part-{step}"),
             condition: Condition::Always,
+            parts: None,
         };
         let may_be_refused =
             form.as_ref().is_some_and(|form| series.joins_weekdays(index, scope, form));
@@ -328,14 +337,86 @@ fn run(seed: u64) -> usize {
             series.meetings = earlier;
         }
     }
-    series.compare(&node, &trail);
-    edits
+    let restores = delete_and_restore(&node, rng, &mut series, &mut trail);
+    Counts { edits, restores }
+}
+
+/// Deletes meetings with any scope, and restores deletions in any order. Returns the number of restores.
+fn delete_and_restore(
+    node: &TestNode,
+    rng: &mut Rng,
+    series: &mut Series,
+    trail: &mut Vec<String>,
+) -> usize {
+    // The indexes of the meetings that each deletion removed, by its step.
+    let mut deletions: BTreeMap<i8, Vec<usize>> = BTreeMap::new();
+    // The step that canceled each event. An event that was canceled before these steps is not restored.
+    let mut canceled_in: BTreeMap<String, i8> = BTreeMap::new();
+    let canceled = |series: &Series| series.actual(node, true).into_iter().map(|(_, uid)| uid);
+    let canceled_earlier: Vec<String> = canceled(series).collect();
+    let mut restores = 0;
+
+    for step in 0..DELETION_STEPS {
+        let uids = series.compare(node, trail);
+        let wants_restore = uids.is_empty() || rng.below(3) == 0;
+        if wants_restore && !canceled_in.is_empty() {
+            let choices: Vec<&String> = canceled_in.keys().collect();
+            let uid = pick(rng, &choices).clone();
+            let deletion = canceled_in[&uid];
+            trail.push(format!("restore {uid} of step {deletion}"));
+            let request = Undelete { uid, condition: Condition::Always };
+            node.ask(request).unwrap_or_else(|error| panic!("{error}: {trail:#?}"));
+
+            canceled_in.retain(|_, step| *step != deletion);
+            for index in &deletions[&deletion] {
+                series.meetings[*index].is_deleted = false;
+            }
+            restores += 1;
+        } else if !uids.is_empty() {
+            let position = rng.below(uids.len().min(7) as u64) as usize;
+            let scope = pick(rng, &[EditScope::One, EditScope::Following, EditScope::All]);
+            let all = 0..series.meetings.len();
+            let live: Vec<usize> = all.filter(|at| !series.meetings[*at].is_deleted).collect();
+            let usual_start = series.meetings[live[position]].usual_start;
+            trail.push(format!("step {step}: delete {scope:?} from {usual_start}"));
+            let request = EditEvent {
+                uid: uids[position].clone(),
+                recurrence_id: Some(usual_start),
+                scope,
+                patch: None,
+                book: None,
+                release: None,
+                new_uid: format!("rest-{step}"),
+                condition: Condition::Always,
+                parts: None,
+            };
+            node.ask(request).unwrap_or_else(|error| panic!("{error}: {trail:#?}"));
+
+            let removed = match scope {
+                EditScope::One => &live[position..=position],
+                EditScope::Following => &live[position..],
+                EditScope::All => &live[..],
+            };
+            for index in removed {
+                series.meetings[*index].is_deleted = true;
+            }
+            deletions.insert(step, removed.to_vec());
+            for uid in canceled(series).filter(|uid| !canceled_earlier.contains(uid)) {
+                canceled_in.entry(uid).or_insert(step);
+            }
+        }
+    }
+    series.compare(node, trail);
+    restores
 }
 
 #[test]
 fn repeated_edits_give_the_meetings_of_a_plain_list() {
     let seeds =
         std::env::var("FASTI_SERIES_SEEDS").map_or(60, |count| count.parse::<usize>().unwrap());
-    let edits: usize = (0..seeds).map(|seed| run(seed as u64)).sum();
+    let runs: Vec<Counts> = (0..seeds).map(|seed| run(seed as u64)).collect();
+    let edits: usize = runs.iter().map(|counts| counts.edits).sum();
+    let restores: usize = runs.iter().map(|counts| counts.restores).sum();
+    assert!(restores > seeds, "only {restores} deletions were restored");
     assert!(edits > 8 * seeds, "only {edits} edits were made");
 }

@@ -22,6 +22,7 @@ use fasti_model::command::{
 };
 use fasti_query::views;
 use fasti_write::handlers::policies::approvals;
+use fasti_write::handlers::seen_fields;
 use fasti_write::reason::PendingReason;
 use fasti_write::watch::Watch;
 
@@ -119,7 +120,7 @@ impl Dispatcher<'_> {
     /// For example, a sender repeats a CloudEvent under a new `Idempotency-Key`. The event's own key has the result, and the new
     /// key is recorded with it.
     fn run_once(&mut self, actor: &Actor, task: Task) -> Reply {
-        let WriteOptions { key, event_key, reason, seen, .. } = task.options;
+        let WriteOptions { key, event_key, reason, seen, seen_fields, .. } = task.options;
 
         let mut new_keys = Vec::new();
         let mut replayed = None;
@@ -137,6 +138,9 @@ impl Dispatcher<'_> {
             None => {
                 if let Some(seen) = &seen {
                     approvals::check_seen(&self.transaction(actor), seen)?;
+                }
+                if !seen_fields.is_empty() {
+                    seen_fields::check(&mut self.transaction(actor), &task.command, &seen_fields)?;
                 }
                 self.run_with_reason(actor, task.command, reason)?
             }

@@ -3,8 +3,8 @@
 use fasti_base::actor::Actor;
 use fasti_model::command::{
     AuthorTimes, Cancel, DeleteObject, Discard, EditCalendar, EditEvent, Event, Handled, Handler,
-    MoveObject, OtherEditingOffices, Patch, Put, PutObject, Respond, Restore, Save, Split, Undo,
-    UndoEdit, UndoWithEffects,
+    MoveObject, OtherEditingOffices, Patch, Put, PutObject, Respond, Restore, Save, Split,
+    Undelete, Undo, UndoEdit, UndoWithEffects,
 };
 use fasti_outbox::mailer;
 use fasti_query::views;
@@ -66,6 +66,12 @@ impl Handler<Split> for Dispatcher<'_> {
 impl Handler<EditEvent> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: EditEvent) -> Handled<EditEvent> {
         series::edit(&mut self.transaction(actor), request)
+    }
+}
+
+impl Handler<Undelete> for Dispatcher<'_> {
+    fn handle(&mut self, actor: &Actor, request: Undelete) -> Handled<Undelete> {
+        series::undelete(&mut self.transaction(actor), request)
     }
 }
 

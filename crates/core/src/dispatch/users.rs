@@ -36,7 +36,7 @@ impl Handler<RemoteUsers> for Dispatcher<'_> {
 
 impl Handler<HandOver> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: HandOver) -> Handled<HandOver> {
-        Ok(hand_over::hand_over(&mut self.transaction(actor), &request))
+        hand_over::hand_over(&mut self.transaction(actor), &request)
     }
 }
 

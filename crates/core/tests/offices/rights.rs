@@ -90,8 +90,10 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
             release: None,
             new_uid: none(),
             condition: Condition::Always,
+            parts: None,
         }
         .into(),
+        fasti_model::command::Undelete { uid: none(), condition: Condition::Always }.into(),
         fasti_model::command::UndoEdit { id: none() }.into(),
         fasti_model::command::Respond {
             uid: none(),
@@ -226,12 +228,13 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         }
         .into(),
         fasti_model::command::HandOver {
-            uid: none(),
+            uids: Vec::new(),
             from: Default::default(),
             address: none(),
             author: None,
             private: Default::default(),
             dry_run: true,
+            condition: Condition::Always,
         }
         .into(),
         FourEyes { on: false }.into(),

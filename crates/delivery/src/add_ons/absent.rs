@@ -3,6 +3,7 @@
 //! New targets of these kinds are refused. A stored one stays as it is, and its problem names what the build lacks. Its
 //! deliveries fail instead of being skipped, so that the core keeps them for a build that can send them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use fasti_base::disk::Disk;
@@ -63,6 +64,7 @@ impl AddOn {
         _: Arc<Subscription>,
         _: &mpsc::UnboundedSender<Report>,
         _: Option<bool>,
+        _: Option<BTreeSet<String>>,
     ) -> Result<Vec<String>, DeliveryError> {
         Err(self.error())
     }

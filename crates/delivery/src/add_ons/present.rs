@@ -1,5 +1,6 @@
 //! Dispatches each operation to mail, a synced calendar or a feed.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use fasti_base::disk::{Disk, Memory};
@@ -102,10 +103,11 @@ impl AddOn {
         subscription: Arc<Subscription>,
         reports: &mpsc::UnboundedSender<Report>,
         accept: Option<bool>,
+        only: Option<BTreeSet<String>>,
     ) -> Result<Vec<String>, DeliveryError> {
         let Self::Calendar(mirror) = self else { return Ok(Vec::new()) };
         let importer = Importer::new(Arc::clone(mirror), subscription, reports.clone());
-        importer.resolve_held(accept).await
+        importer.resolve_held(accept, only).await
     }
 
     pub(crate) fn importer(

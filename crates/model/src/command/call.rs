@@ -2,7 +2,7 @@
 
 use fasti_base::person::{Person, PersonRole};
 
-use super::{Command, IdempotencyKey, Reason, Right};
+use super::{Command, IdempotencyKey, Reason, Right, SeenFields};
 
 /// A request, with its user and its options.
 ///
@@ -60,6 +60,8 @@ pub struct WriteOptions {
     pub confirm: bool,
     /// A precondition on a policy, for a request that has none of its own.
     pub seen: Option<crate::SeenPolicy>,
+    /// A precondition on the fields of a calendar, an office or a conflict.
+    pub seen_fields: SeenFields,
 }
 
 impl Call {
@@ -152,6 +154,12 @@ impl WriteOptions {
     /// A confirmation does not count, because it cannot make a query write.
     fn is_empty(&self) -> bool {
         self.key.is_none() && self.event_key.is_none() && self.reason.0.is_empty()
+    }
+}
+
+impl From<SeenFields> for WriteOptions {
+    fn from(seen_fields: SeenFields) -> Self {
+        Self { seen_fields, ..Self::default() }
     }
 }
 

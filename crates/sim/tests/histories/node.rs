@@ -5,7 +5,7 @@
 
 mod stored_data;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::sync::{Arc, LazyLock};
 
@@ -217,8 +217,9 @@ impl Targets for Connectors {
         &self,
         subscription: Arc<Subscription>,
         accept: Option<bool>,
+        only: Option<BTreeSet<String>>,
     ) -> Pending<Result<Vec<String>, ServiceError>> {
         let deliverer = self.0.clone();
-        Box::pin(async move { Ok(deliverer.resolve_held(subscription, accept).await?) })
+        Box::pin(async move { Ok(deliverer.resolve_held(subscription, accept, only).await?) })
     }
 }

@@ -11,6 +11,7 @@
 //! | `editor` | Reads and writes the events, and remembers how they were |
 //! | `rooms` | Exchanges one resource for another |
 //! | `policy_meeting` | Turns the request into an edit of a policy's meeting |
+//! | `undeleting` | Brings back what a deletion removed |
 //! | `undoing` | Takes a request back |
 
 mod editor;
@@ -18,9 +19,12 @@ mod moving;
 mod policy_meeting;
 mod revision;
 mod rooms;
+mod undeleting;
 mod undoing;
 
-use fasti_base::error::{CommandError, Object, invalid};
+use std::collections::BTreeMap;
+
+use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_events::overrides::{self, OVERRIDES};
 use fasti_events::status::Status;
 use fasti_events::time_fields::{EXCLUDED_RULES, RULES};
@@ -32,6 +36,7 @@ use jiff::civil::DateTime;
 use self::editor::{Editor, Part};
 use self::revision::{Place, Revision};
 use self::rooms::RoomChange;
+pub use self::undeleting::undelete;
 pub use self::undoing::undo;
 use super::meetings::split;
 use crate::transaction::Transaction;
@@ -51,6 +56,12 @@ pub fn edit(tx: &mut Transaction<'_>, request: EditEvent) -> Result<EditedEvent,
     }
     if parts::is_meeting(&request.uid) {
         return policy_meeting::edit(tx, &seen, request);
+    }
+
+    if let Some(etags) = &request.parts
+        && request.recurrence_id.is_some()
+    {
+        check_other_parts(tx, &seen, request.scope, etags)?;
     }
 
     tx.refresh_bookings();
@@ -177,14 +188,39 @@ impl ScopedEdit<'_, '_, '_> {
         };
 
         if scope == EditScope::Following && id > moving::start_of(&parts[0].event)? {
-            let shortened = parts.remove(0);
-            self.editor.write(&shortened, ended_before(&shortened.event, id)?)?;
+            if let [only] = &parts[..] {
+                return self.editor.write(only, ended_before(&only.event, id)?);
+            }
+            // A user can restore the later parts. These dates must return with them, so they become a part too.
+            let rest = self.editor.split(&parts[0].uid, id, &self.new_uid)?;
+            parts = parts_from(self.editor.tx, rest)?;
         }
         parts.iter().try_for_each(|part| self.editor.cancel(part))
     }
 }
 
-/// The parts of a series that are not canceled, in order. A canceled part stands alone, so that it can be restored.
+/// Fails unless the request's author has seen the current version of each other part in its scope.
+fn check_other_parts(
+    tx: &Transaction<'_>,
+    own: &Part,
+    scope: EditScope,
+    etags: &BTreeMap<String, String>,
+) -> Result<(), CommandError> {
+    let parts = match scope {
+        EditScope::One => return Ok(()),
+        EditScope::Following => parts_from(tx, own.clone())?,
+        EditScope::All => live_parts(tx, own.clone())?,
+    };
+    for part in parts.iter().filter(|part| part.uid != own.uid) {
+        let seen = Condition::Matches(etags.get(&part.uid).cloned().into_iter().collect());
+        if Part::load(tx, &part.uid, &seen).is_err() {
+            return Err(CommandError::Precondition { now: Some(tx.event(&own.uid)?.etag) });
+        }
+    }
+    Ok(())
+}
+
+/// The parts of a series that are not canceled, in order. A canceled part stands alone.
 fn live_parts(tx: &Transaction<'_>, own: Part) -> Result<Vec<Part>, CommandError> {
     if Status::has_cancellation(&own.event) {
         return Ok(vec![own]);

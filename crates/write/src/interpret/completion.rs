@@ -215,10 +215,17 @@ fn complete_responses(
 
     let stored = calendars.local_fields(log.graph(), target.uid());
     let after = event::edited(before.clone(), edits);
-    Some(match channel {
+    let mut stamps = match channel {
         Channel::Sync(copy) => import::stamps(copy, &stored, after, edits),
         _ => responses::stamps(&stored, &after, edits),
-    })
+    };
+
+    // Ann accepts an approved meeting at 10:00 while a move to 11:00 awaits approval. Her response counts only for 10:00.
+    if let Some(Ok(answered)) = request.answered.map(|event| event::flatten(event.object())) {
+        let answered = event::edited(answered, edits);
+        stamps.extend(responses::stamps(&event::Flat::new(), &answered, edits));
+    }
+    Some(stamps)
 }
 
 /// Checks the right to change a stay, and gives edits of amendments their stored form.

@@ -3,8 +3,10 @@
 use std::io;
 
 use axum::http::StatusCode;
+use fasti_base::error::CommandError;
 
 use super::{EACH_MAX, PASSWORDS_EACH_MAX};
+use crate::http::conditions;
 use crate::http::problem::Problem;
 
 /// Why a change to a user failed.
@@ -31,6 +33,8 @@ pub(crate) enum PeopleError {
     TooMany(&'static str),
     /// The user is disabled or removed, or their account has expired.
     Disabled,
+    /// A field differs from the value that the edit's author saw.
+    Changed(CommandError),
     /// There is no such user.
     Unknown,
     /// The user has no app password with this ID.
@@ -45,6 +49,7 @@ pub(crate) enum PeopleError {
 impl From<PeopleError> for Problem {
     fn from(error: PeopleError) -> Self {
         let (status, name, detail) = match error {
+            PeopleError::Changed(error) => return conditions::of_seen(error),
             PeopleError::Name => (
                 StatusCode::UNPROCESSABLE_ENTITY,
                 "invalid",

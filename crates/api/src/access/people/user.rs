@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 use fasti_base::account::Account;
 use fasti_base::person::PersonRole;
 use fasti_events::address;
+use fasti_model::command::SeenFields;
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use super::{AppPassword, EACH_MAX, Proof, now};
 use crate::access::chosen::ChosenPassword;
@@ -34,6 +36,9 @@ pub(crate) struct UserEdit {
     pub(crate) expires: Option<Option<i64>>,
     /// Whether the user is responsible for the office's sign-offs. Requires at least the role editor.
     pub(crate) responsible: Option<bool>,
+    /// A precondition on these fields.
+    #[serde(default)]
+    pub(crate) seen: SeenFields,
 }
 
 #[derive(Clone, Default, Serialize, Deserialize)]
@@ -91,6 +96,18 @@ pub(crate) struct User {
 }
 
 impl User {
+    /// The fields that an edit can set, as the API returns them.
+    pub(super) fn editable_fields(&self) -> Value {
+        json!({
+            "name": self.name,
+            "role": self.role,
+            "addresses": self.account.addresses,
+            "disabled": self.is_disabled(),
+            "expires": self.expires,
+            "responsible": self.responsible,
+        })
+    }
+
     pub(super) fn new(
         role: PersonRole,
         passwords: Vec<AppPassword>,

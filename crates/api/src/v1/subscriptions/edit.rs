@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 use axum::{Extension, Json};
 use fasti_base::ids::OfficeId;
-use fasti_model::command::{self, EditSubscription};
+use fasti_model::command::{self, EditSubscription, SeenFields};
 use fasti_model::systems::{Direction, Format, SubscriptionEdit, Target};
 use fasti_replication::notice::systems::Filter;
 use schemars::JsonSchema;
@@ -16,8 +16,9 @@ use serde_json::{Map, Value, json};
 use super::filter::FilterNames;
 use super::kind::{self, Kind};
 use super::target::{TargetFields, is_read_only, stored_types};
-use super::{NAME, NO_CHANGES, Subscription, destination, ownership, parse_start, shown};
+use super::{NAME, NO_CHANGES, Subscription, destination, find, ownership, parse_start, shown};
 use crate::guard::audit::{self, Did};
+use crate::http::conditions;
 use crate::http::extract::Id;
 use crate::http::json::JsonObject;
 use crate::http::operation::Doc;
@@ -45,6 +46,9 @@ pub(crate) struct EditSubscriptionBody {
     start: Option<String>,
     /// Changes stay queued while delivery is paused.
     paused: Option<bool>,
+    /// A precondition on the subscription's fields as a `GET` returns them, and on `paused`.
+    #[serde(default)]
+    seen: SeenFields,
 }
 
 /// A new value for one option. Null removes it.
@@ -59,8 +63,9 @@ struct OptionChange<'a> {
 const KIND_NEEDED: &str = "this URL could be a webhook or a feed. Set the kind to \"webhook\" to send this office's events to it \
                            (--kind webhook), or to \"feed\" to import its events (--kind feed)";
 
-pub(crate) const EDIT: Doc =
-    Doc::new("editSubscription", "Edit, pause or resume a subscription").path(NAME).errors(&[404]);
+pub(crate) const EDIT: Doc = Doc::new("editSubscription", "Edit, pause or resume a subscription")
+    .path(NAME)
+    .errors(&[404, 412]);
 
 pub(crate) async fn edit(
     app: AppState,
@@ -68,7 +73,13 @@ pub(crate) async fn edit(
     JsonObject(body): JsonObject<EditSubscriptionBody>,
 ) -> Result<(Extension<Did>, Json<Subscription>), Problem> {
     let system = ownership::managed(&app, system).await?;
+    let _only_edit = app.subscription_edits.lock().await;
     let before = app.handle.ask(command::Target { system: system.clone() }).await?;
+    if !body.seen.is_empty() {
+        let mut current = json!(shown(&app, find(&app, system.clone()).await?).await?);
+        current["paused"] = json!(before.pause.is_some());
+        body.seen.check(&current).map_err(conditions::of_seen)?;
+    }
 
     let mut new_target = if body.changes_target() {
         Some(edited_target(&app, &before.target, &body)?)

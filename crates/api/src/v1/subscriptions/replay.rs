@@ -3,6 +3,8 @@
 //! A replay queues the deliveries of one event, those of every event since a time, or the dead ones. Rejecting a held change
 //! replays Fasti's version. `system` is a subscription's name or ID.
 
+use std::collections::BTreeSet;
+
 use axum::{Extension, Json};
 use fasti_model::command::{self, Replay, Replayed};
 use schemars::JsonSchema;
@@ -49,6 +51,8 @@ pub(crate) struct ReplayResult {
 #[serde(deny_unknown_fields)]
 pub(crate) struct ResolveHeldChangesBody {
     keep: Side,
+    /// Decide only on these events, such as those that a dry run listed. The default is all that are held.
+    uids: Option<BTreeSet<String>>,
     /// List the events and change nothing.
     #[serde(default)]
     dry_run: bool,
@@ -115,12 +119,12 @@ pub(crate) const RESOLVE: Doc =
 pub(crate) async fn resolve(
     app: AppState,
     Id(system): Id,
-    JsonObject(ResolveHeldChangesBody { keep, dry_run }): JsonObject<ResolveHeldChangesBody>,
+    JsonObject(ResolveHeldChangesBody { keep, uids, dry_run }): JsonObject<ResolveHeldChangesBody>,
 ) -> Result<(Extension<Did>, Json<HeldChanges>), Problem> {
     let subscription = app.handle.ask(command::Target { system: system.clone() }).await?;
     // Without a decision, the changes are only listed.
     let accepts = if dry_run { None } else { Some(keep == Side::Remote) };
-    let held = app.handle.services().targets.resolve_held(subscription, accepts);
+    let held = app.handle.services().targets.resolve_held(subscription, accepts, uids);
     let uids = held.await.map_err(Problem::unavailable)?;
 
     if keep == Side::Fasti && !dry_run {

@@ -3,6 +3,7 @@
 //! Such a change looks like an accident, for example a restored backup or an emptied calendar. The hold is noted in the
 //! event's sync record.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use fasti_model::command::{CopyOutcome, CopyOwner};
@@ -17,11 +18,12 @@ use crate::mirror::{LastSync, SyncRecord, guard};
 use crate::remote::{Resource, is_same};
 
 impl Importer {
-    /// Accepts or rejects all held changes, or with `None` only lists them. Returns their UIDs. See
+    /// Accepts or rejects the held changes, or with `None` only lists them. Returns their UIDs. See
     /// `Deliverer::resolve_held`.
     pub async fn resolve_held(
         mut self,
         accept: Option<bool>,
+        only: Option<BTreeSet<String>>,
     ) -> Result<Vec<String>, DeliveryError> {
         let mirror = Arc::clone(&self.mirror);
         mirror.open(self.subscription.id).await?;
@@ -29,9 +31,12 @@ impl Importer {
         self.load_known()?;
         self.phase = Phase::Resolving;
 
+        let is_meant = |uid: &&String| only.as_ref().is_none_or(|only| only.contains(*uid));
+        let uids: Vec<String> = self.holds.uids().filter(is_meant).cloned().collect();
+
         let mut failure = None;
         if let Some(accept) = accept {
-            for uid in self.holds.uids() {
+            for uid in &uids {
                 let outcome = if accept { self.accept(uid).await } else { self.reject(uid).await };
                 let error = match outcome {
                     Ok(CopyOutcome::Deferred) => ImportError::DeliveryInProgress.into(),
@@ -45,7 +50,7 @@ impl Importer {
         }
         match failure {
             Some(error) => Err(error.into()),
-            None => Ok(self.holds.uids().cloned().collect()),
+            None => Ok(uids),
         }
     }
 

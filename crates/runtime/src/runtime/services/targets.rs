@@ -1,5 +1,6 @@
 //! Connects the API's questions about delivery targets to `fasti_delivery`.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use fasti_api::services::{CheckStep, InvalidTarget, Pending, RejectedTest, ServiceError, Targets};
@@ -78,8 +79,9 @@ impl Targets for TargetService {
         &self,
         subscription: Arc<Subscription>,
         accept: Option<bool>,
+        only: Option<BTreeSet<String>>,
     ) -> Pending<Result<Vec<String>, ServiceError>> {
         let deliverer = self.0.clone();
-        Box::pin(async move { Ok(deliverer.resolve_held(subscription, accept).await?) })
+        Box::pin(async move { Ok(deliverer.resolve_held(subscription, accept, only).await?) })
     }
 }

@@ -1,4 +1,4 @@
-//! The command that gives a departing user's event to another user, the new organizer.
+//! The command that gives a departing user's events to another user, the new organizer.
 //!
 //! An event can depend on a user in two ways: the user *organizes* it, or owns its private details. The new organizer takes over
 //! both. For private events, the request can instead ask to keep or to cancel them. Policies belong to no user.
@@ -41,12 +41,17 @@ struct Ties {
 
 impl Ties {
     /// `None` if the event needs no hand-over.
-    fn of(tx: &Transaction<'_>, request: &HandOver, user: &User, event: &Event) -> Option<Self> {
+    fn of(
+        tx: &Transaction<'_>,
+        request: &HandOver,
+        uid: &str,
+        user: &User,
+        event: &Event,
+    ) -> Option<Self> {
         if event.policy().is_some() {
             return None;
         }
         let state = tx.state();
-        let uid = &request.uid;
         let people = state.calendars.people().of(uid);
         let meeting = Meeting::of(event.object());
 
@@ -94,14 +99,32 @@ fn is_ongoing_or_upcoming(tx: &Transaction<'_>, uid: &str, event: &Event) -> boo
     !is_calendar(uid) && !event.is_canceled() && !has_ended
 }
 
+/// Hands over all events in one transaction. One that cannot be handed over is kept, and the result says why.
+pub fn hand_over(
+    tx: &mut Transaction<'_>,
+    request: &HandOver,
+) -> Result<Vec<HandedEvent>, CommandError> {
+    if request.condition != Condition::Always {
+        let preview = hand_over_each(tx, &HandOver { dry_run: true, ..request.clone() });
+        let etag = HandedEvent::etag(&preview);
+        if !request.condition.holds(Some(&etag)) {
+            return Err(CommandError::Precondition { now: Some(etag) });
+        }
+    }
+    Ok(hand_over_each(tx, request))
+}
+
+fn hand_over_each(tx: &mut Transaction<'_>, request: &HandOver) -> Vec<HandedEvent> {
+    request.uids.iter().filter_map(|uid| hand_over_one(tx, request, uid)).collect()
+}
+
 /// `None` if the event is not the user's, or needs no hand-over.
-pub fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<HandedEvent> {
+fn hand_over_one(tx: &mut Transaction<'_>, request: &HandOver, uid: &str) -> Option<HandedEvent> {
     let log = tx.log();
-    let uid = &request.uid;
     let user = address::user(&request.from, &log.address_name_of(&log.office()));
     let event = tx.working_copy(uid)?;
     let Ties { is_private, organizes, owns, has_other_organizer } =
-        Ties::of(tx, request, &user, &event)?;
+        Ties::of(tx, request, uid, &user, &event)?;
     let title = views::title(tx.state(), tx.actor(), uid);
 
     let refusal = |reason: &str| Err(CommandError::NotAllowed(reason.into()));
@@ -121,13 +144,13 @@ pub fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<HandedE
             refusal("another user organizes it")
         }
         Some(PrivateHandOver::Cancel) => {
-            write(tx, request, Change::Cancel).map(|()| HandOverOutcome::Canceled)
+            write(tx, request, uid, Change::Cancel).map(|()| HandOverOutcome::Canceled)
         }
         Some(PrivateHandOver::Transfer) if request.author.is_none() => {
             refusal("a private event cannot leave its office")
         }
         Some(PrivateHandOver::Transfer) | None => {
-            transfer(tx, request, organizes.then_some(&user), owns)
+            transfer(tx, request, uid, organizes.then_some(&user), owns)
                 .map(|()| HandOverOutcome::Transferred)
         }
         // `PrivateHandOver::Keep`, the default.
@@ -136,7 +159,7 @@ pub fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<HandedE
 
     let reason = result.as_ref().err().map(ToString::to_string);
     Some(HandedEvent {
-        uid: uid.clone(),
+        uid: uid.to_owned(),
         title,
         outcome: result.unwrap_or(HandOverOutcome::Kept),
         reason,
@@ -148,21 +171,22 @@ pub fn hand_over(tx: &mut Transaction<'_>, request: &HandOver) -> Option<HandedE
 fn transfer(
     tx: &mut Transaction<'_>,
     request: &HandOver,
+    uid: &str,
     organizer: Option<&User>,
     owns: bool,
 ) -> Result<(), CommandError> {
     if let Some(organizer) = organizer {
-        let target = EditTarget::load(tx.state(), &request.uid);
+        let target = EditTarget::load(tx.state(), uid);
         let mut successor = vec![request.address.clone()];
         successor.extend_from_slice(tx.calendars().directory().addresses_of(&request.address));
         let edits = replace_organizer(target.fields(), organizer, &successor)?;
-        write(tx, request, Change::Fields(edits))?;
+        write(tx, request, uid, Change::Fields(edits))?;
     }
     if owns
         && !request.dry_run
         && let Some(author) = &request.author
     {
-        tx.set_owner(&request.uid, author);
+        tx.set_owner(uid, author);
     }
     Ok(())
 }
@@ -171,11 +195,12 @@ fn transfer(
 fn write(
     tx: &mut Transaction<'_>,
     request: &HandOver,
+    uid: &str,
     change: Change<'_>,
 ) -> Result<(), CommandError> {
-    let interpretation = tx.interpret(&request.uid, change, &Condition::Exists)?;
+    let interpretation = tx.interpret(uid, change, &Condition::Exists)?;
     if !request.dry_run {
-        events::apply(tx, &request.uid, interpretation)?;
+        events::apply(tx, uid, interpretation)?;
     }
     Ok(())
 }

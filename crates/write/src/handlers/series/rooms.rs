@@ -142,6 +142,33 @@ pub(super) fn book(
     bookings::book(tx, request).map(drop)
 }
 
+/// Books an event's resources again that were released from a time on (Unix milliseconds). One that was released earlier stays free.
+pub(super) fn book_released(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    since: i64,
+) -> Result<(), CommandError> {
+    tx.refresh_bookings();
+    let bookings = tx.calendars().bookings();
+    let is_wanted = |room: &ResourceId| {
+        let Some(register) = bookings.register(room) else { return false };
+        let Some(last) = register.books(uid).last().map(|at| register.book(at)) else {
+            return false;
+        };
+        let is_released = last.claims.is_empty() && last.time >= since;
+        is_released && !register.is_retired()
+    };
+    let rooms: Vec<ResourceId> = bookings.of_event(uid).filter(is_wanted).collect();
+
+    for room in rooms {
+        check_may_change(tx, uid)?;
+        claims::check_caught_up(tx, &room)?;
+        tx.check_collisions(uid, Written::Applied);
+        claims::request(tx, room, uid)?;
+    }
+    Ok(())
+}
+
 /// Refuses an actor who may not change an event's bookings.
 pub(super) fn check_may_change(tx: &Transaction<'_>, uid: &str) -> Result<(), CommandError> {
     staff::check_target(tx.state(), tx.actor(), uid)?;
