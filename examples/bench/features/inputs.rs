@@ -52,7 +52,7 @@ impl Inputs {
     pub(super) fn generate(seed: u64, size: usize) -> anyhow::Result<Self> {
         let mut inputs = Self {
             lists: BTreeMap::new(),
-            today: Timestamp::now().to_zoned(TimeZone::UTC).date(),
+            today: Timestamp::now().to_zoned_datetime(TimeZone::UTC).date(),
             rng: Rng::with_seed(seed),
             directory: tempfile::tempdir()?,
         };
