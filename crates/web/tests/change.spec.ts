@@ -54,7 +54,7 @@ test('a date moves without a question, and an approver decides, reverts and goes
   await expect(dan.page.getByText('Funds go to clubs')).toBeInViewport();
   // Denver neither created the policy nor approves policies.
   await dan.button('More').click();
-  await expect(dan.page.locator('.menu.actions > *')).toHaveText(['Request approval', 'Replace…', 'To have it suspended, ask Core.']);
+  await expect(dan.page.locator('.menu.actions > *')).toHaveText(['Request approval', 'Replace…', 'To have it suspended, ask Core or an office that approves.']);
   await picture(dan, 'policy', true);
   await dan.page.keyboard.press('Escape');
 

@@ -26,7 +26,7 @@ const FAR_DAYS = 300;
 
 /** Call in a component. The answers are by room ID. */
 export function readAvailability(question: () => Question | null): Read<Record<string, Availability>> {
-  // The path only names the question, so that another one is asked anew.
+  // The path only names the question, so that a different question causes a new request.
   const path = () => question() && `${ROUTE}#${JSON.stringify(question())}`;
   const byRoom = ({ resources }: AvailabilityList) => Object.fromEntries(resources.map((answer) => [answer.resource, answer]));
   const fetch = async (named: string, signal: AbortSignal) => (await ask('POST', ROUTE, JSON.parse(named.slice(ROUTE.length + 1)), {}, signal)).text;

@@ -4201,6 +4201,18 @@ export interface components {
         PrivacyBody: {
             visibility: components["schemas"]["PrivateVisibility"];
         };
+        /** @description A private or confidential event, without its text. */
+        PrivateEvent: {
+            uid: string;
+            start: string | null;
+            time_zone: string | null;
+            all_day: boolean;
+            recurs: boolean;
+        };
+        PrivateEventList: {
+            events: components["schemas"]["PrivateEvent"][];
+            next?: string;
+        };
         /**
          * @description The action for a departing user's private events.
          *
@@ -5950,6 +5962,8 @@ export type PolicyTerms = components['schemas']['PolicyTerms'];
 export type PolicyType = components['schemas']['PolicyType'];
 export type Privacy = components['schemas']['Privacy'];
 export type PrivacyBody = components['schemas']['PrivacyBody'];
+export type PrivateEvent = components['schemas']['PrivateEvent'];
+export type PrivateEventList = components['schemas']['PrivateEventList'];
 export type PrivateHandOver = components['schemas']['PrivateHandOver'];
 export type PrivateVisibility = components['schemas']['PrivateVisibility'];
 export type Problem = components['schemas']['Problem'];

@@ -1,6 +1,5 @@
 <!-- The Change button, and a menu of the other actions that this user can take on a policy. -->
 <script lang="ts">
-  import { directory } from '../lib/directory.svelte';
   import { route } from '../lib/route.svelte';
   import { t } from '../lib/texts';
   import type { Policy } from '../lib/types';
@@ -39,8 +38,7 @@
   const amendments = $derived(amendmentsOf(policy.content));
   const [shownDay, shown] = $derived(amendments.filter(([from]) => from <= (day ?? policy.terms?.on ?? '')).at(-1) ?? []);
   const lastStay = $derived(amendments.map(([, fields]) => fields['fasti:suspended']).filter((stay) => stay !== undefined).at(-1));
-  const suspenders = $derived(directory.offices.filter(({ name, roles }) => name === policy.created_by || roles.includes('approver')));
-  const maySuspend = $derived(suspenders.some(({ self }) => self));
+  const maySuspend = $derived(policy.rights?.suspend);
 
   const restore = () => attempt(() => savePolicy(policy, { type: 'policy_start', terms: { start_date: datesOf(policy.content).start } }), t.authoring.saved(policy.title));
   const items = $derived.by(() => {
@@ -85,7 +83,7 @@
     <button type="button" popovertarget={id} bind:this={opener}>{t.authoring.more} <span aria-hidden="true">▾</span></button>
     <div {id} popover class="menu actions" bind:this={menu} onbeforetoggle={place}>
       {#each items as [, label, run, isDanger] (label)}<button type="button" class={['plain', { danger: isDanger }]} onclick={() => choose(run)}>{label}</button>{/each}
-      {#if isDated && !maySuspend && suspenders.length > 0}<span class="quiet">{t.authoring.askToSuspend(suspenders.map(({ name }) => name).join(', '))}</span>{/if}
+      {#if isDated && maySuspend === false && policy.created_by}<span class="quiet">{t.authoring.askToSuspend(policy.created_by)}</span>{/if}
     </div>
   {/if}
 </div>

@@ -732,7 +732,7 @@ const de: Texts = {
     fromDate: 'Ab einem Datum',
     asCorrection: 'Als Berichtigung',
     more: 'Mehr',
-    askToSuspend: (offices) => `Für eine Aussetzung wenden Sie sich an ${offices}.`,
+    askToSuspend: (creator) => `Für eine Aussetzung wenden Sie sich an ${creator} oder ein genehmigendes Amt.`,
   },
   reading: {
     adoptedLater: (day) => `Diese Regeln stammen aus einer Fassung, die erst am ${day} beschlossen wurde.`,

@@ -686,7 +686,7 @@ const en = {
     fromDate: 'From a date',
     asCorrection: 'As a correction',
     more: 'More',
-    askToSuspend: (offices: string) => `To have it suspended, ask ${offices}.`,
+    askToSuspend: (creator: string) => `To have it suspended, ask ${creator} or an office that approves.`,
   },
   reading: {
     adoptedLater: (day: string) => `These terms are from a version that was adopted later, on ${day}.`,

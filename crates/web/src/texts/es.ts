@@ -732,7 +732,7 @@ const es: Texts = {
     fromDate: 'Desde una fecha',
     asCorrection: 'Como corrección',
     more: 'Más',
-    askToSuspend: (offices) => `Para suspenderla, diríjase a ${offices}.`,
+    askToSuspend: (creator) => `Para suspenderla, diríjase a ${creator} o a una oficina que apruebe.`,
   },
   reading: {
     adoptedLater: (day) => `Estas condiciones son de una versión adoptada más tarde, el ${day}.`,

@@ -732,7 +732,7 @@ const fr: Texts = {
     fromDate: 'À partir d’une date',
     asCorrection: 'Comme correction',
     more: 'Plus',
-    askToSuspend: (offices) => `Pour la faire suspendre, adressez-vous à ${offices}.`,
+    askToSuspend: (creator) => `Pour la faire suspendre, adressez-vous à ${creator} ou à un bureau approbateur.`,
   },
   reading: {
     adoptedLater: (day) => `Ces dispositions proviennent d’une version adoptée plus tard, le ${day}.`,
