@@ -138,6 +138,37 @@ test('legal holds are placed on what a search finds, and released', async () => 
   await expect.poll(holds).toMatchObject([{ event: 'policy-FEES', holds: ['Case 12'] }]);
 });
 
+test('a colleague’s confidential event is held by its time, without its text', async () => {
+  const kim = await core.user('Kim');
+  const olga = await core.user('Olga', 'operator');
+  const headers = { origin: core.node.http, 'x-requested-with': 'fasti' };
+  const write = (uid: string, data: object) => kim.page.request.put(`/v1/events/${uid}`, { headers, data });
+  const secret = { privacy: 'secret', timeZone: 'Asia/Tokyo' };
+  await expect(await write('k1', event('Grievance', 0, '09:00', { ...secret, start: '2024-03-05T09:00:00' }))).toBeOK();
+  await expect(await write('k2', event('Grievance', 0, '09:00', { ...secret, start: '2024-03-06T14:00:00' }))).toBeOK();
+
+  await olga.go('holds');
+  await olga.page.getByLabel('Records to keep').selectOption('One private event of a user');
+  await olga.page.getByLabel('User', { exact: true }).selectOption('Kim');
+  const start = olga.page.getByLabel('Start of the event');
+  await expect(start.getByRole('option')).toHaveText(['', /Mar 6, 2024.*2:00.PM Asia\/Tokyo/, /Mar 5, 2024.*9:00.AM Asia\/Tokyo/]);
+  await start.selectOption({ index: 2 });
+  await olga.page.getByLabel('Reason').fill('Case 14');
+  await olga.button('Place hold').click();
+  await olga.dismiss('is on hold');
+  await expect(olga.page.getByRole('list', { name: 'Legal holds' })).toContainText('Event that you can’t read (k1) Case 14');
+  await look(olga.page, 'private-hold', true);
+  expect(await (await write('k1', event('Lunch', 0, '09:00', secret))).text()).toContain('legal hold');
+
+  await olga.page.getByRole('button', { name: /^Release hold.*Case 14/ }).click();
+  await olga.page.getByRole('dialog').waitFor();
+  await expect(olga.page.locator('body')).not.toContainText('Grievance');
+  await olga.choose('Release hold');
+  await olga.dismiss('was released');
+  await expect(await write('k1', event('Lunch', 0, '09:00', secret))).toBeOK();
+  await Promise.all([kim.close(), olga.close()]);
+});
+
 test('a period is set, and a release says what it erases, also after a colleague’s change', async () => {
   const { page } = core;
   const exists = async (uid: string) => (await core.api.get(`/v1/events/${uid}`)).ok();

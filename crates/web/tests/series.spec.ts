@@ -83,6 +83,39 @@ test('moving the Wednesdays leaves the Mondays alone', { tag: '@slow' }, async (
   await look(core.page, 'series-unmovable', true);
 });
 
+test('the node’s refusal and its question are in the user’s language', async ({ browser }) => {
+  const month = dayFromToday(90).slice(0, 7);
+  await core.post('/v1/events', weekly('Zweimal', '2031-05-05', { byDay: [{ day: 'mo' }, { day: 'we' }] }));
+  await core.post('/v1/resources', { name: 'Aula' });
+  for (const [uid, day] of [['Chor', '02'], ['Probe', '03']] as const) {
+    await core.post('/v1/bookings', { resource: 'Aula', uid, event: event(uid, 0, '10:00', { start: `${month}-${day}T10:00:00` }) });
+  }
+  const german = await Office.open(browser, core.node, { locale: 'de-DE' });
+  const { page } = german;
+  await page.goto((await core.post('/v1/session/link', {})).path);
+  await page.getByRole('navigation', { name: 'Ansichten' }).waitFor();
+
+  async function move(title: string, from: string, to: string, scope?: string) {
+    await german.calendar('Day', from);
+    await german.event(title).click();
+    await german.button('Bearbeiten').click();
+    if (scope) await page.getByLabel(scope, { exact: true }).check();
+    await page.getByLabel('Startdatum').fill(to);
+    await page.getByLabel('Startdatum').press('Enter');
+  }
+
+  await move('Probe', `${month}-03`, `${month}-02`);
+  await expect(page.getByRole('dialog')).toContainText('Der Raum ist zu dieser Zeit nicht frei');
+  await expect(page.getByRole('dialog').locator('[lang=en]')).toContainText('Aula is taken');
+  await look(page, 'question-german', true);
+  await german.choose('Trotzdem fortfahren');
+  await expect(page.getByRole('dialog')).toBeHidden();
+
+  await move('Zweimal', '2031-05-14', '2031-05-19', 'Alle Termine');
+  await expect(page.getByRole('alert')).toContainText('Die Serie lässt sich so nicht ändern');
+  await german.close();
+});
+
 test('a time and a room change together, over a colleague’s change and a lost response', async () => {
   // A series is booked only about a year ahead.
   const month = dayFromToday(60).slice(0, 7);

@@ -273,6 +273,9 @@ test('system health lists the doctor’s findings with their remedies, worst fir
   const singleAdmin = core.page.locator('[data-check="single_admin"]');
   await expect(singleAdmin.getByRole('link', { name: 'Offices' })).toBeVisible();
   await expect(singleAdmin).not.toContainText('fasti member');
+  const approval = core.page.locator('[data-check="required_approval"]');
+  await expect(approval.getByRole('link', { name: 'Policy rules' })).toBeVisible();
+  await expect(approval).not.toContainText('fasti policy');
   await expect(core.page.locator('.checks .badge').first()).toHaveText(/Error|Warning/);
   await expect(core.page.locator('.checks .badge').last()).toHaveText('OK');
   await look(core.page, 'health', true);

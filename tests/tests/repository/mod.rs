@@ -1,5 +1,6 @@
-//! Checks of the manual, the order of modules and the list of quick tests.
+//! Checks of the manual, the order of modules, the list of quick tests and the translations.
 
 mod layers;
 mod manual;
 mod quick_tests;
+mod translations;

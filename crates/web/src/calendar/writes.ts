@@ -50,10 +50,10 @@ export async function lookEffective(uid: string): Promise<Seen> {
   return { event: contentOf({ event: body }), etag };
 }
 
-/** Why the node refused a write, without the name of the API's field. */
+/** Why the node refused a write, without the name of the API's field. This page's writes have one cause for each field. */
 export function explainRefusal(error: unknown): string {
   if (!(error instanceof Problem) || error.path === '') return explain(error);
-  return readable([error.message.replace(`"${error.path}": `, '')])[0]!;
+  return t.refusals[error.path] ?? readable([error.message.replace(`"${error.path}": `, '')])[0]!;
 }
 
 export const bookingsOf = async (uid: string) => (await get<{ bookings: Booking[] }>(withQuery('/v1/bookings', { uid }))).bookings;

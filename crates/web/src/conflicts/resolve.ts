@@ -13,7 +13,7 @@ import { conflictsOf } from './list.svelte';
 /** Returns whether the conflict was resolved. */
 export async function resolve({ id, kind, uid = '', title }: Conflict, { offer, button, question }: Choice, reason: string | undefined): Promise<boolean> {
   const [path, { keep }] = [`/v1/conflicts/${segment(id)}/resolve`, offer];
-  const warnings = kind === 'fork' ? [offer.text] : [];
+  const warnings = kind === 'fork' ? [{ english: offer.text }] : [];
   if ((question || warnings.length > 0) && !(await confirm({ title, text: question ?? '', warnings, action: button, isDanger: kind === 'dispute' && keep === 'withdraw' }))) return false;
   return undoably(async () => {
     if (kind === 'field') await checkOffered(uid, id, offer);

@@ -4,10 +4,11 @@
   import { confirmation } from './confirm.svelte';
   import Dialog from './Dialog.svelte';
   import ReasonField from './ReasonField.svelte';
-  import { confirmEffects } from './surprises';
+  import { confirmEffects, warningsOf } from './surprises';
   import { t } from './texts';
+  import Warnings from './Warnings.svelte';
 
-  whenUnconfirmed(confirmEffects);
+  whenUnconfirmed((refusal) => confirmEffects(warningsOf(refusal)));
 
   const cancel = () => confirmation.open?.answer(false);
   const id = $props.id();
@@ -21,7 +22,7 @@
     <div {id}>
       {#if text}<p>{text}</p>{/if}
       {#if items.length > 0}<ul>{#each items as item, index (index)}<li>{item}</li>{/each}</ul>{/if}
-      {#if warnings.length > 0}<ul class="surprises" lang="en">{#each warnings as warning, index (index)}<li>{warning}</li>{/each}</ul>{/if}
+      <Warnings {warnings} />
     </div>
     {#if terms}<div class="unseen"><terms.View changes={terms.changes} text={terms.text ?? ''} /></div>{/if}
     {#if hasReason}<ReasonField bind:reason={confirmation.reason} />{/if}

@@ -56,10 +56,16 @@ export function whenLoggedOut(then: () => void) {
   onLoggedOut = then;
 }
 
-let onUnconfirmed: ((effects: string[]) => Promise<void>) | undefined;
+/** The warnings of a write, and the code of each. */
+export interface Warned {
+  warnings?: string[];
+  warning_codes?: string[];
+}
+
+let onUnconfirmed: ((refusal: Warned) => Promise<void>) | undefined;
 
 /** Called with the effects for which the node refuses a write. Unless it throws, the write is confirmed and sent again. */
-export function whenUnconfirmed(then: (effects: string[]) => Promise<void>) {
+export function whenUnconfirmed(then: (refusal: Warned) => Promise<void>) {
   onUnconfirmed = then;
 }
 
@@ -111,10 +117,10 @@ export async function ask<T = unknown>(
   if (hasWritten) writeCount++;
   if (hasWritten || isStale) onWritten();
   if (response.ok) return { body: answer as T, text, etag };
-  const problem = (answer ?? {}) as { type?: string; detail?: string; path?: string; warnings?: string[] };
+  const problem = (answer ?? {}) as Warned & { type?: string; detail?: string; path?: string };
   const kind = (problem.type ?? '').replace('urn:fasti:problem:', '');
   if (kind === 'needs-confirmation' && onUnconfirmed) {
-    await onUnconfirmed(problem.warnings ?? []);
+    await onUnconfirmed(problem);
     return ask<T>(method, confirmed(path), body, headers);
   }
   if (response.status === 401 && path !== '/v1/session') {

@@ -3,6 +3,14 @@
 import { tick, type Component } from 'svelte';
 import type { Unseen } from '../policies/differences';
 
+/** A warning, with one part or both. */
+export interface Worded {
+  /** In the user's language. */
+  text?: string | undefined;
+  /** The node's sentence, which has the names and dates. */
+  english?: string | undefined;
+}
+
 export interface Question {
   title: string;
   text?: string | undefined;
@@ -11,7 +19,7 @@ export interface Question {
   /** The names of what the action affects. */
   items?: string[] | undefined;
   /** The node's warnings about the action's effects. */
-  warnings?: string[] | undefined;
+  warnings?: Worded[] | undefined;
   /** The label of the confirming button. */
   action: string;
   isDanger?: boolean | undefined;

@@ -1,19 +1,13 @@
 // Asks the user about the effects for which the node refuses a write, and shows the warnings of one that has succeeded.
 
-import { ask, type Answer } from './api';
-import { confirm } from './confirm.svelte';
+import { ask, type Answer, type Warned } from './api';
+import { confirm, type Worded } from './confirm.svelte';
 import { notices } from './notices.svelte';
 import { t } from './texts';
 import { withReadableDays } from './time';
 
 /** `expected` has the codes of the warnings that say nothing new about this write. */
 type Request = [method: string, path: string, body?: object, headers?: Record<string, string>, expected?: string[] | undefined];
-
-/** The warnings of a write, and the code of each. */
-export interface Warned {
-  warnings?: string[];
-  warning_codes?: string[];
-}
 
 /** The page shows the other warnings about an ordinary event by itself. */
 const REMINDED = ['conflict', 'not_delivered', 'stays_private'];
@@ -35,20 +29,27 @@ const SHOWN_BY_PAGE = ['pending', 'merged'];
 export const readable = (warnings: string[]): string[] =>
   warnings.map((text) => withReadableDays(text).replaceAll(' -> ', ' → ')).map((text) => text.charAt(0).toUpperCase() + text.slice(1));
 
-/** The readable warnings of some kinds. */
-export function warningsOf({ warnings = [], warning_codes: codes = [] }: Warned, isWanted: (code: string) => boolean = () => true): string[] {
+/** Words one of the node's warnings by its code. */
+export function worded(sentence: string, code = ''): Worded {
+  // The node's sentence names commands.
+  if (code === 'four_eyes') return { text: t.review.limitsApprovers(t.needs.read) };
+  return { text: t.effects[code], english: readable([sentence])[0] };
+}
+
+/** The warnings of some kinds. */
+export function warningsOf({ warnings = [], warning_codes: codes = [] }: Warned, isWanted: (code: string) => boolean = () => true): Worded[] {
   const isShown = (code = '') => !SHOWN_BY_PAGE.includes(code) && isWanted(code);
-  return readable(warnings.filter((_, index) => isShown(codes[index])));
+  return warnings.flatMap((sentence, index) => (isShown(codes[index]) ? [worded(sentence, codes[index])] : []));
 }
 
 /** Throws `Declined` unless the user accepts the effects. */
-export async function confirmEffects(effects: string[]): Promise<void> {
-  const answer = await confirm({ title: t.review.surprising, warnings: readable(effects), action: t.review.saveAnyway });
+export async function confirmEffects(warnings: Worded[]): Promise<void> {
+  const answer = await confirm({ title: t.review.surprising, warnings, action: t.review.saveAnyway });
   if (!answer) throw new Declined();
 }
 
-function remind(texts: string[]) {
-  for (const text of texts) notices.show({ text, isReminder: true });
+function remind(warnings: Worded[]) {
+  for (const { text, english } of warnings) notices.show({ text: [text, english].filter(Boolean).join(' '), isReminder: true });
 }
 
 /** Writes to a policy, and shows the warnings. */

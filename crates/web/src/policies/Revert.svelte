@@ -5,9 +5,10 @@
   import Dialog from '../lib/Dialog.svelte';
   import { notices } from '../lib/notices.svelte';
   import ReasonField from '../lib/ReasonField.svelte';
-  import { readable } from '../lib/surprises';
+  import { readable, warningsOf } from '../lib/surprises';
   import { t } from '../lib/texts';
   import type { Policy } from '../lib/types';
+  import Warnings from '../lib/Warnings.svelte';
   import { datesOf } from './dates';
   import { differencesOf, isCancellation } from './differences';
   import Differences from './Differences.svelte';
@@ -48,14 +49,14 @@
 
 {#if approval && versions.length > 0 && !isRevert}<button type="button" class={['screen', { small: isSmall }]} onclick={() => ask().catch(notices.fail)}>{t.review.revert}…</button>{/if}
 {#if preview}
-  {const { effects = [], warnings = [], omitted_effects } = $derived(preview)}
+  {const { effects = [], omitted_effects } = $derived(preview)}
   {const cancels = $derived(effects.some((effect) => effect.policy === policy.policy && isCancellation(effect)))}
   <Dialog title={t.review.revert} close={() => (preview = undefined)}>
     <form class="policy-form" onsubmit={revert}>
       <p class={{ note: cancels, warn: cancels }}>{cancels ? t.review.revertCancels : t.review.reverts}</p>
       <div><Differences changes={differencesOf(effects, policy.policy, datesOf(policy.content).start)} /></div>
       {#if omitted_effects}<p class="note warn">{t.review.omitted(omitted_effects)}</p>{/if}
-      {#if warnings.length > 0}<ul class="surprises" lang="en">{#each readable(warnings) as warning, index (index)}<li>{warning}</li>{/each}</ul>{/if}
+      <Warnings warnings={warningsOf(preview)} />
       <ReasonField bind:reason />
       <div class="buttons">
         <button class="destructive">{t.review.revert}</button>

@@ -5,11 +5,11 @@ import { isOfVersions, isOutdated, summaryOf } from '../conflicts/summary';
 import { wholePolicy } from '../conflicts/unseen';
 import UnseenTerms from '../conflicts/UnseenTerms.svelte';
 import type { TakeOver } from '../lib/answers';
-import { ask, confirmed, inTurn, withQuery } from '../lib/api';
-import { confirm } from '../lib/confirm.svelte';
+import { ask, confirmed, inTurn, withQuery, type Warned } from '../lib/api';
+import { confirm, type Worded } from '../lib/confirm.svelte';
 import { notices } from '../lib/notices.svelte';
 import { difference } from '../lib/patch';
-import { warningsOf, writePolicy, type Warned } from '../lib/surprises';
+import { warningsOf, writePolicy } from '../lib/surprises';
 import type { Conflict, Policy } from '../lib/types';
 import { signer } from '../views/said';
 import { contentOn } from './amendments';
@@ -38,7 +38,7 @@ export async function approve(policy: Policy, only: Proposal | undefined, reason
   if (!Array.isArray(conflicts)) return false;
 
   const clashes = conflicts.filter((conflict) => !isOutdated(conflict) && !isOfVersions(conflict));
-  const warnings = [...new Set(clashes.map(describeClash))];
+  const warnings = [...new Set(clashes.map(describeClash))].map((text) => ({ text }));
   if (warnings.length > 0) {
     const text = only && `${only.title}. ${t.review.othersStay}`;
     if (!(await confirm({ title: policy.title, text, warnings, action: t.policies.sign }))) return false;
@@ -99,7 +99,7 @@ async function proposeAgain(left: Policy, before: Policy): Promise<boolean> {
 }
 
 /** The node's warnings. If the dry run fails, so would the decision: it then shows the error, and returns null. */
-async function dryRun(policy: Policy, path: string): Promise<string[] | null> {
+async function dryRun(policy: Policy, path: string): Promise<Worded[] | null> {
   try {
     // The decision itself asks for a confirmation, so its dry run must not be refused.
     return warningsOf((await ask<Warned>('POST', confirmed(`${path}?dry_run=true`), {}, ifMatch(policy))).body);

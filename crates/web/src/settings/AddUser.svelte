@@ -33,7 +33,7 @@
 </script>
 
 <p>{t.start.personWhy}</p>
-<form class="inline" onsubmit={submission.of(add, explainWith({ exists: t.remedies.userExists(t.users.reset) }))}>
+<form class="inline" onsubmit={submission.of(add, explainWith({ exists: t.remedies.userExists(t.users.reset), full: t.remedies.userLimit(t.systems.remove) }))}>
   <label for="{id}-name">{t.login.name}</label>
   <input id="{id}-name" bind:value={name} required autocomplete="off" />
   <label for="{id}-email">{t.menu.mail}</label>

@@ -36,8 +36,12 @@
         <span class={['badge', { good: status === 'ok', warning: status === 'warning', bad: status === 'error' }]}>{t.health.statuses[status]}</span>
         <div>
           <span lang="en">{@render withCode(summary)}</span>
-          {#if remedy && own}<p class="quiet"><a href={href(own.view)}>{t.menu[own.view]}</a>: {own.text}</p>
-          {:else if remedy}<p class="quiet" lang="en">{@render withCode(remedy)}</p>{/if}
+          {#if remedy}
+            <p class="quiet">
+              {#each own?.views ?? [] as view (view)}<a href={href(view)}>{t.menu[view]}</a>{view === own?.views.at(-1) ? ': ' : ', '}{/each}
+              <span lang={own?.text ? undefined : 'en'}>{@render withCode(own?.text ?? remedy)}</span>
+            </p>
+          {/if}
         </div>
       </li>
     {/each}

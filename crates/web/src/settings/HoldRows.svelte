@@ -11,8 +11,9 @@
 
   let { rule }: { rule: Kept } = $props();
   const title = reading(() => rule.event && `/v1/events/${segment(rule.event)}`, (event: CalendarEvent) => event.title, () => false);
-  /** This user may not be able to read the event. */
-  const name = $derived(rule.calendar ? directory.calendarName(rule.calendar) : title.value || rule.event!);
+  /** This user cannot read a colleague's confidential event. */
+  const eventName = $derived(title.problem ? t.holds.unreadable(rule.event!) : title.value || rule.event!);
+  const name = $derived(rule.calendar ? directory.calendarName(rule.calendar) : eventName);
 
   async function release(reason: string) {
     const others = rule.holds.filter((other) => other !== reason);

@@ -6,22 +6,24 @@
   import EventChoice, { type Chosen } from './EventChoice.svelte';
   import HoldRows from './HoldRows.svelte';
   import Periods from './Periods.svelte';
+  import PrivateEventChoice from './PrivateEventChoice.svelte';
   import { Submission } from './submission.svelte';
   import { t } from './texts';
 
   const id = $props.id();
   const held = $derived((directory.status.value?.kept ?? []).filter(({ holds }) => holds.length > 0));
-  /** Empty for a single policy or event. */
-  let calendar = $state('policies');
+  /** A calendar, or the way to find a single policy or event. */
+  let subject = $state<`calendar:${string}` | 'search' | 'private'>('calendar:policies');
+  const calendar = $derived(subject.startsWith('calendar:') ? subject.slice('calendar:'.length) : undefined);
   let chosen = $state<Chosen | null>(null);
   let reason = $state('');
   const submission = new Submission();
 
   async function place() {
     if (!calendar && !chosen) throw new Error(t.holds.choose);
-    const subject = calendar ? { calendar } : { event: chosen!.uid };
+    const target = calendar ? { calendar } : { event: chosen!.uid };
     const name = calendar ? directory.calendarName(calendar) : chosen!.title;
-    await ask('PUT', '/v1/retention', { ...subject, hold: reason.trim() });
+    await ask('PUT', '/v1/retention', { ...target, hold: reason.trim() });
     notices.tell(t.holds.placed(name));
     reason = '';
   }
@@ -42,12 +44,13 @@
     <section class="card" aria-label={t.holds.place}>
       <form class="setup" onsubmit={submission.of(place)}>
         <label for="{id}-subject">{t.holds.subject}</label>
-        <select id="{id}-subject" bind:value={calendar} onchange={() => (chosen = null)}>
-          <option value="policies">{t.holds.policies}</option>
-          {#each directory.calendars as choice (choice.id)}<option value={choice.id}>{choice.title}</option>{/each}
-          <option value="">{t.holds.one}</option>
+        <select id="{id}-subject" bind:value={subject} onchange={() => (chosen = null)}>
+          <option value="calendar:policies">{t.holds.policies}</option>
+          {#each directory.calendars as choice (choice.id)}<option value="calendar:{choice.id}">{choice.title}</option>{/each}
+          <option value="search">{t.holds.one}</option>
+          <option value="private">{t.holds.private}</option>
         </select>
-        {#if calendar === ''}<EventChoice bind:chosen />{/if}
+        {#if subject === 'search'}<EventChoice bind:chosen />{:else if subject === 'private'}<PrivateEventChoice bind:chosen />{/if}
         <label for="{id}-reason">{t.holds.reason}</label>
         <input id="{id}-reason" bind:value={reason} required maxlength="200" autocomplete="off" />
         <button class="primary">{t.holds.place}</button>

@@ -7,7 +7,7 @@
   import ReasonField from '../lib/ReasonField.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
-  import { confirmEffects, Declined } from '../lib/surprises';
+  import { confirmEffects, Declined, worded } from '../lib/surprises';
   import { t } from './texts';
   import { explainImport, importAdvice } from './advice';
   import ImportSheet from './ImportSheet.svelte';
@@ -109,7 +109,7 @@
     [isImporting, problem] = [true, null];
     try {
       // The preview has found these effects, so the file need not be sent twice, and the question does not use up its time.
-      const effects = (preview?.unconfirmed ?? []).slice(0, MESSAGES_MAX).map(inOneLine);
+      const effects = (preview?.unconfirmed ?? []).slice(0, MESSAGES_MAX).map((message) => worded(inOneLine(message), message.code ?? ''));
       if (effects.length > 0) await confirmEffects(effects);
       imported = await upload(file!, false, AbortSignal.timeout(IMPORT_MS), effects.length > 0);
       [file, preview, importReason] = [null, null, ''];

@@ -2,9 +2,10 @@
 <script lang="ts">
   import type { Invitation } from '../lib/answers';
   import { Problem, ask } from '../lib/api';
-  import { readable } from '../lib/surprises';
+  import { warningsOf } from '../lib/surprises';
   import { atMoment } from '../lib/time';
   import ToCopy from '../lib/ToCopy.svelte';
+  import Warnings from '../lib/Warnings.svelte';
   import { explainWith } from './advice';
   import OfficeRoles, { type OfficeRole } from './OfficeRoles.svelte';
   import { Submission } from './submission.svelte';
@@ -52,9 +53,8 @@
 </form>
 {#if submission.problem}<p class="problem" role="alert">{submission.problem}</p>{/if}
 {#if made}
-  {const warnings = $derived(readable(made.warnings))}
   <div role="status">
-    {#if warnings.length > 0}<ul class="surprises" lang="en">{#each warnings as warning, index (index)}<li>{warning}</li>{/each}</ul>{/if}
+    <Warnings warnings={warningsOf(made)} />
     <p>{t.network.send(made.name, atMoment(made.expires))}</p>
     <ToCopy name={t.network.lines} text={`fasti join ${made.ticket}\nfasti run`} />
   </div>

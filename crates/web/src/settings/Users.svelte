@@ -1,12 +1,12 @@
 <!-- This office's users: add them, edit them, reset their passwords and remove them. -->
 <script lang="ts">
   import type { AddedUser, User, UserList } from '../lib/answers';
-  import { post, segment } from '../lib/api';
+  import { post, segment, type Warned } from '../lib/api';
   import { confirm } from '../lib/confirm.svelte';
   import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { login } from '../lib/session.svelte';
-  import { remindOfAll, type Warned } from '../lib/surprises';
+  import { remindOfAll } from '../lib/surprises';
   import AddUser from './AddUser.svelte';
   import Credentials from './Credentials.svelte';
   import EditUser from './EditUser.svelte';

@@ -45,12 +45,25 @@ export function importAdvice({ reason, advice, path }: ImportMessage): { cause: 
 
 export const explainImport = (error: unknown): string => (error instanceof Problem ? IMPORT_FIELDS[error.path] : undefined) ?? explain(error);
 
-/** The doctor's checks that need no terminal, each with the view that settles it. */
-export const CHECK_REMEDIES: Record<string, { view: 'systems' | 'tokens' | 'offices' | 'users'; text: string }> = {
-  integrations: { view: 'systems', text: remedies.integrations(t.systems.resume, t.systems.test) },
-  flagged_deliveries: { view: 'systems', text: remedies.flagged(t.systems.again) },
-  remote_integrations: { view: 'systems', text: t.systems.theirs },
-  tokens: { view: 'tokens', text: remedies.tokens },
-  single_admin: { view: 'offices', text: remedies.secondAdmin(t.network.roles.admin) },
-  ambiguous_users: { view: 'users', text: remedies.ownAddress },
+interface CheckRemedy {
+  /** The views with its controls. */
+  views: ('systems' | 'tokens' | 'offices' | 'users' | 'rules' | 'holds')[];
+  /** Without it, the node's remedy is shown. Backticks enclose a command. */
+  text?: string;
+}
+
+/** The doctor's checks for which this page has a control. The others need a terminal, so they keep the node's commands. */
+export const CHECK_REMEDIES: Record<string, CheckRemedy> = {
+  integrations: { views: ['systems'], text: remedies.integrations(t.systems.resume, t.systems.test) },
+  flagged_deliveries: { views: ['systems'], text: remedies.flagged(t.systems.again) },
+  remote_integrations: { views: ['systems'], text: t.systems.theirs },
+  sync_loops: { views: ['systems'], text: remedies.syncLoop('`fasti subscription edit NAME --option two_way=true`', t.systems.again) },
+  tokens: { views: ['tokens'], text: remedies.tokens },
+  single_admin: { views: ['offices'], text: remedies.secondAdmin(t.network.roles.admin) },
+  duplicate_names: { views: ['offices'], text: remedies.renameOffice(t.event.edit) },
+  erasures: { views: ['offices'] },
+  ambiguous_users: { views: ['users'], text: remedies.ownAddress },
+  restored_access: { views: ['users', 'systems'], text: remedies.restoredAccess(t.systems.remove, t.event.edit) },
+  required_approval: { views: ['rules'], text: remedies.requireApproval(t.rules.approval) },
+  unmatched_names: { views: ['systems', 'holds'], text: remedies.unmatched(t.event.edit, t.holds.release) },
 };

@@ -1,9 +1,8 @@
 // Removes a user, an office, an integration or a credential after a confirmation.
 
-import { ask } from '../lib/api';
+import { ask, type Warned } from '../lib/api';
 import { confirm } from '../lib/confirm.svelte';
 import { undoably } from '../lib/notices.svelte';
-import type { Warned } from '../lib/surprises';
 import { t } from '../lib/texts';
 
 interface Options {

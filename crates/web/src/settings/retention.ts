@@ -3,7 +3,7 @@
 import type { EventSample, KeepBody, RetentionPreview } from '../lib/answers';
 import { Problem, ask, confirmed } from '../lib/api';
 import { confirm } from '../lib/confirm.svelte';
-import { readable } from '../lib/surprises';
+import { warningsOf } from '../lib/surprises';
 import { t } from './texts';
 
 const PATH = '/v1/retention';
@@ -35,7 +35,7 @@ export async function changeRetention(change: Partial<KeepBody>, { title, action
   for (let isAgain = false; ; isAgain = true) {
     const { body: plan } = await ask<RetentionPreview>('PUT', PATH, { ...change, dry_run: true }, {}, AbortSignal.timeout(PREVIEW_MS));
     const text = [isAgain ? t.retention.changed : note, ...summaryOf(plan)].join(' ').trim();
-    const question = { title, text, items: titlesOf(plan.erased), warnings: readable(plan.warnings), action, isDanger: plan.erased.count > 0 };
+    const question = { title, text, items: titlesOf(plan.erased), warnings: warningsOf(plan), action, isDanger: plan.erased.count > 0 };
     if (!(await confirm(question))) return false;
 
     try {

@@ -82,6 +82,10 @@ const en = {
     'unknown-user': 'This user has been removed.',
     'unknown-token': 'This token has been removed.',
     'unknown-ticket': 'This invite code has been used or revoked, or has expired.',
+    'unknown-password': 'This app password has been removed.',
+    'unknown-feed': 'This link has been removed.',
+    'unknown-duty': 'This item no longer needs your attention.',
+    disabled: 'This account is disabled or has expired. An administrator can enable it under “Users”.',
     'approver-only': 'Only approvers can do this. Contact your administrator.',
     'editor-only': 'Your role does not allow this. Contact your administrator.',
     'operator-only': 'Only administrators can do this.',
@@ -91,6 +95,12 @@ const en = {
     clock: 'Editing is turned off because this office’s clock is wrong. Contact your administrator.',
     storage: 'The server has a disk problem. Contact your administrator, and check whether your last change was saved.',
   } as Record<string, string>,
+  /** By the field for which the node refuses an event. English keeps the node's sentence, unless that names a parameter. */
+  refusals: {
+    zone: 'The room’s office has no time zone, so it can’t be booked for whole days. Choose a start and end time, or have that office set its zone with “fasti run --time-zone”.',
+  } as Record<string, string>,
+  /** By the code of an effect that needs a confirmation. English has only the node's sentence, which other languages show below theirs. */
+  effects: {} as Record<string, string>,
   today: {
     needsYou: 'Needs your attention',
     nothing: 'You’re all caught up.',
@@ -724,6 +734,7 @@ const en = {
     omitted: (count: number) => `Further changes that are not listed: ${count}.`,
     surprising: 'Check these effects',
     saveAnyway: 'Continue anyway',
+    limitsApprovers: (review: string) => `The four-eyes rule limits who can approve this version. “${review}” on the policy’s page shows the next step.`,
     declined: 'The change was not saved.',
     compare: 'Compare versions',
     older: 'Older',

@@ -327,7 +327,7 @@ fn describe(found: &Found) -> Vec<String> {
 fn bounded(mut warnings: Vec<String>) -> Vec<String> {
     if warnings.len() > WARNINGS_MAX {
         warnings.truncate(WARNINGS_MAX);
-        warnings.push("more collisions are not listed; see `fasti agenda`".into());
+        warnings.push("more collisions are not listed".into());
     }
     warnings
 }
