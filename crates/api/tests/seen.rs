@@ -26,11 +26,14 @@ fn an_edit_is_refused_only_if_a_field_that_it_saw_has_changed() {
     let member = office.get("/v1/members")["members"][0].take();
     let member_path = format!("/v1/members/{}", member["office"].as_str().unwrap());
 
+    let approves = member["roles"].as_array().unwrap().contains(&json!("approver"));
+
     // The user, the path, a field, its first value, a colleague's, and the user's.
     let cases = [
         (&office, "/v1/users/ann", "role", json!(["staff", "editor", "reader"])),
         (&office, "/v1/users/ann", "addresses", json!([[], ["a@example.org"], ["b@example.org"]])),
         (&office, member_path.as_str(), "name", json!([member["name"], "Boulder", "Golden"])),
+        (&office, member_path.as_str(), "approver", json!([approves, !approves, approves])),
         (&office, "/v1/calendars/team", "title", json!(["Team", "Crew", "Band"])),
         (&office, "/v1/calendars/new", "title", json!(["new", "News", "New"])),
         (&office, "/v1/calendars/team", "color", json!([null, "#111111", "#222222"])),
@@ -52,12 +55,6 @@ fn an_edit_is_refused_only_if_a_field_that_it_saw_has_changed() {
         let own = edit(2, 1);
         assert_eq!(own.status, 200, "{path} {field}: {}", own.text);
     }
-
-    let approves = member["roles"].as_array().unwrap().contains(&json!("approver"));
-    let request = format!("PATCH {member_path}");
-    let toggle = |to: bool| json!({ "approver": to, "seen": { "roles": member["roles"] } });
-    office.ok(&request, toggle(!approves));
-    assert_eq!(office.send(&request, toggle(approves)).status, 412);
 }
 
 #[test]

@@ -57,6 +57,12 @@ fn undo(user: &User<'_>, edited: &Value) -> Got {
     user.send(&format!("POST /v1/edits/{}/undo", edited["undo"].as_str().unwrap()), Value::Null)
 }
 
+/// The member `parts` of a request whose author has just read one other part, and saw no room there.
+fn seen_part(user: &User<'_>, uid: &str) -> Value {
+    let response = user.send(&format!("GET /v1/events/{uid}"), Value::Null);
+    json!({ uid: { "etag": response.header("etag").trim_matches('"') } })
+}
+
 /// Each occurrence that takes place, with its local start.
 fn occurrences(user: &User<'_>) -> Vec<(String, Value)> {
     let agenda = user.get("/v1/events?expand=true&from=2090-01-01&to=2090-04-30&zone=UTC");
@@ -239,12 +245,12 @@ fn rooms_change_with_their_occurrences_and_return_with_an_undo() {
         assert_eq!(rooms(&user), "Gym Gym Gym Gym", "{request}: {}", undone.text);
     }
 
-    edit(&user, "talk", to("Lawn", "following"));
-    edit(
-        &user,
-        "talk",
-        json!({ "recurrence_id": in_days(1, "10:00"), "scope": "all", "release": "Gym", "book": "Hall" }),
-    );
+    let later = edit(&user, "talk", to("Lawn", "following"))["uid"].take();
+    let to_hall = json!({ "recurrence_id": in_days(1, "10:00"), "scope": "all", "release": "Gym", "book": "Hall" });
+    let mut unaware = to_hall.clone();
+    unaware["parts"] = seen_part(&user, later.as_str().unwrap());
+    assert_eq!(user.send("POST /v1/events/talk/edit", unaware).status, 412);
+    edit(&user, "talk", to_hall);
     assert_eq!(rooms(&user), "Hall Hall Hall Hall");
 
     // A room that a colleague has released since stays free.
@@ -309,11 +315,7 @@ fn an_edit_of_several_parts_is_conditional_on_each() {
     user.ok("PUT /v1/events/talk", weekly());
     let edited = edit(&user, "talk", from(THIRD, "following", json!({ "title": "Walk" })));
     let later = edited["uid"].as_str().unwrap();
-    let etag = |uid: &str| {
-        let response = user.send(&format!("GET /v1/events/{uid}"), Value::Null);
-        response.header("etag").trim_matches('"').to_owned()
-    };
-    let outdated = json!({ later: etag(later) });
+    let outdated = seen_part(&user, later);
     user.ok(&format!("PATCH /v1/events/{later}"), json!({ "title": "Hike" }));
 
     let send = |uid: &str, mut body: Value, parts: &Value| {
@@ -330,7 +332,7 @@ fn an_edit_of_several_parts_is_conditional_on_each() {
 
     // A part outside the scope does not count.
     assert_eq!(send(later, rename(THIRD, "following"), &json!({})), 200);
-    assert_eq!(send("talk", rename(START, "all"), &json!({ later: etag(later) })), 200);
+    assert_eq!(send("talk", rename(START, "all"), &seen_part(&user, later)), 200);
     assert_eq!(values(&user, "/title"), "Run Run Run Run");
 }
 

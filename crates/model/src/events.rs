@@ -1,9 +1,9 @@
 //! Requests that read and edit events, and their responses.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::error::{Condition, Object};
-use fasti_base::ids::OfficeId;
+use fasti_base::ids::{OfficeId, ResourceId};
 use fasti_events::participant::Response;
 use fasti_events::room_label;
 use fasti_policy::readable;
@@ -104,8 +104,8 @@ requests! {
         new_uid: String,
         /// The precondition on the event.
         condition: Condition,
-        /// The ETags of the series' other parts, by UID. If given, it must have the current one of each part in the scope.
-        parts: Option<BTreeMap<String, String>>,
+        /// A precondition on the series' other parts, by UID. If given, it must have each part in the scope.
+        parts: Option<BTreeMap<String, SeenPart>>,
     } for Office;
     /// Bring back a canceled event, and the parts of its series that the same request canceled, with their rooms.
     Undelete {
@@ -140,6 +140,17 @@ requests! {
         /// The new setting.
         visibility: PrivateVisibility,
     } for Anyone;
+}
+
+/// A part of a split series, as a request's author saw it.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct SeenPart {
+    /// Its ETag, without quotes.
+    pub etag: String,
+    /// The IDs of its booked resources. The request replaces no other.
+    #[serde(default)]
+    pub resources: BTreeSet<ResourceId>,
 }
 
 /// The occurrences that an edit covers, in all parts of a split series.

@@ -82,7 +82,7 @@ pub(crate) struct MemberChange {
     role: Option<Role>,
     /// Whether the office approves policies.
     approver: Option<bool>,
-    /// A precondition on the office's `name` and `roles`.
+    /// A precondition on these fields. The current `role` is `admin`, `office` or `auditor`.
     #[serde(default)]
     seen: SeenFields,
 }

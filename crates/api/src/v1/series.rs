@@ -6,7 +6,7 @@ use axum::Json;
 use fasti_base::error::Object;
 use fasti_base::warning::{Warning, WarningListsIfAny};
 use fasti_model::command::{
-    EditEvent, EditScope, EditedEvent, Outcome, Undelete, UndoEdit, WriteOptions,
+    EditEvent, EditScope, EditedEvent, Outcome, SeenPart, Undelete, UndoEdit, WriteOptions,
 };
 use fasti_policy::Effects;
 use schemars::JsonSchema;
@@ -40,8 +40,8 @@ pub(crate) struct EditEventBody {
     /// Bring back this canceled event instead, with the parts of its series that were deleted with it, and their rooms.
     #[serde(default)]
     restore: bool,
-    /// The ETags of the other parts of a split series, by UID. The response is 412 if one in the scope is missing or outdated.
-    parts: Option<BTreeMap<String, String>>,
+    /// The other parts of a split series as you saw them, by UID. The response is 412 if one in the scope is missing or outdated.
+    parts: Option<BTreeMap<String, SeenPart>>,
     /// The name or ID of a resource to book.
     book: Option<String>,
     /// The name or ID of a resource to release. The response is 412 if the chosen occurrence does not have it.

@@ -1,10 +1,11 @@
-//! Checks that the fields that a request's author saw are unchanged. They have the names and forms that reads return.
+//! Checks that the fields that a request's author saw are unchanged. They have the names that the request uses.
 
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_events::place::{CALENDAR_UIDS, REMOVED};
 use fasti_events::privacy::Privacy;
 use fasti_model::command::{Command, EditMember, Resolve, SeenFields};
 use fasti_query::views;
+use fasti_replication::statement::Role;
 use fasti_state::rules::names::calendar_title;
 use serde_json::{Value, json};
 
@@ -43,7 +44,13 @@ fn of_calendar(tx: &Transaction<'_>, id: &str) -> Value {
 fn of_member(tx: &Transaction<'_>, edit: &EditMember) -> Result<Value, CommandError> {
     let member = tx.log().roster().member(&edit.office);
     let member = member.ok_or_else(|| CommandError::UnknownMember(edit.office.to_string()))?;
-    Ok(json!({ "name": member.name, "roles": member.roles }))
+    let role = match &member.roles[..] {
+        [Role::Auditor] => Role::Auditor,
+        roles if roles.contains(&Role::Admin) => Role::Admin,
+        _ => Role::Office,
+    };
+    let approver = member.roles.contains(&Role::Approver);
+    Ok(json!({ "name": member.name, "role": role, "approver": approver }))
 }
 
 /// The number of choices on the conflict's card, and the `value` of each choice with the request's `keep`.

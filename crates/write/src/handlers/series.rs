@@ -28,7 +28,7 @@ use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_events::overrides::{self, OVERRIDES};
 use fasti_events::status::Status;
 use fasti_events::time_fields::{EXCLUDED_RULES, RULES};
-use fasti_model::command::{EditEvent, EditScope, EditedEvent};
+use fasti_model::command::{EditEvent, EditScope, EditedEvent, SeenPart};
 use fasti_policy::parts;
 use fasti_state::rules::{meetings, series_parts};
 use jiff::civil::DateTime;
@@ -58,14 +58,14 @@ pub fn edit(tx: &mut Transaction<'_>, request: EditEvent) -> Result<EditedEvent,
         return policy_meeting::edit(tx, &seen, request);
     }
 
-    if let Some(etags) = &request.parts
-        && request.recurrence_id.is_some()
-    {
-        check_other_parts(tx, &seen, request.scope, etags)?;
-    }
-
     tx.refresh_bookings();
     let rooms = RoomChange::of(tx, &request)?;
+    if let Some(parts) = &request.parts
+        && request.recurrence_id.is_some()
+    {
+        check_other_parts(tx, &seen, request.scope, &rooms, parts)?;
+    }
+
     let EditEvent { uid, recurrence_id, scope, patch, new_uid, .. } = request;
     let named = Chosen { uid, recurrence_id };
 
@@ -199,12 +199,13 @@ impl ScopedEdit<'_, '_, '_> {
     }
 }
 
-/// Fails unless the request's author has seen the current version of each other part in its scope.
+/// Fails unless the request's author has seen the current version of each other part in its scope, and the rooms that it loses.
 fn check_other_parts(
     tx: &Transaction<'_>,
     own: &Part,
     scope: EditScope,
-    etags: &BTreeMap<String, String>,
+    rooms: &RoomChange,
+    seen_parts: &BTreeMap<String, SeenPart>,
 ) -> Result<(), CommandError> {
     let parts = match scope {
         EditScope::One => return Ok(()),
@@ -212,8 +213,13 @@ fn check_other_parts(
         EditScope::All => live_parts(tx, own.clone())?,
     };
     for part in parts.iter().filter(|part| part.uid != own.uid) {
-        let seen = Condition::Matches(etags.get(&part.uid).cloned().into_iter().collect());
-        if Part::load(tx, &part.uid, &seen).is_err() {
+        let is_as_seen = |seen: &SeenPart| {
+            let condition = Condition::Matches(vec![seen.etag.clone()]);
+            let lost_rooms = rooms.replaced(tx, &part.uid);
+            Part::load(tx, &part.uid, &condition).is_ok()
+                && lost_rooms.iter().all(|room| seen.resources.contains(room))
+        };
+        if !seen_parts.get(&part.uid).is_some_and(is_as_seen) {
             return Err(CommandError::Precondition { now: Some(tx.event(&own.uid)?.etag) });
         }
     }

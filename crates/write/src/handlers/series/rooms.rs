@@ -107,7 +107,7 @@ impl RoomChange {
     }
 
     /// An event's other resources of the kind that changes. A new room replaces a room, and no vehicle.
-    fn replaced(&self, tx: &Transaction<'_>, uid: &str) -> Vec<ResourceId> {
+    pub(super) fn replaced(&self, tx: &Transaction<'_>, uid: &str) -> Vec<ResourceId> {
         let bookings = tx.calendars().bookings();
         let others = bookings.of_event(uid).filter(|room| Some(*room) != self.new);
         others
