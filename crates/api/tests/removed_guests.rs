@@ -128,6 +128,27 @@ fn a_change_that_leaves_no_guest_expecting_a_meeting_names_none() {
 }
 
 #[test]
+fn a_guest_of_one_occurrence_reads_a_private_series_only_after_a_confirmation() {
+    let node = TestNode::start();
+    let ann = organizer(&node);
+    let mut series = meeting();
+    let bob = series["participants"].as_object_mut().unwrap().shift_remove("bob");
+    let invitation = json!({ "recurrenceOverrides": { THIRD_DAY: { "participants/bob": bob } } });
+    ann.ok("PUT /v1/events/open", series.clone());
+    series["privacy"] = json!("private");
+    ann.ok("PUT /v1/events/closed", series);
+
+    ann.ok("PATCH /v1/events/open", invitation.clone());
+    let refused = ann.send("PATCH /v1/events/closed", invitation.clone());
+    assert_eq!(refused.json()["warning_codes"], json!(["disclosed"]), "{}", refused.text);
+    assert_eq!(ann.get("/v1/events/closed")["recurrenceOverrides"], Value::Null);
+
+    ann.ok("PATCH /v1/events/closed?confirm=true", invitation);
+    // Later edits disclose nothing more.
+    ann.ok("PATCH /v1/events/closed", json!({ "title": "Walk" }));
+}
+
+#[test]
 fn an_app_that_continues_a_series_without_a_guest_gets_a_note() {
     let node = TestNode::start();
     let ann = organizer(&node);

@@ -266,7 +266,7 @@ kinds! {
     DocumentMissing = "document_missing", Warn;
     /// One private occurrence would hide a whole series that others see.
     SeriesHidden = "series_hidden", Confirm;
-    /// An import would disclose a private event only because it overwrites later edits.
+    /// An import that overwrites later edits would disclose a private event, or an invitation to one occurrence its whole series.
     Disclosed = "disclosed", Confirm;
     /// The event is stored, and is more private than its author may expect. That discloses nothing.
     StaysPrivate = "stays_private", Warn;

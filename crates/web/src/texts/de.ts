@@ -129,7 +129,7 @@ const de: Texts = {
     holds_released: 'Mehrere Löschsperren würden aufgehoben.',
     missed_requests: 'Frühere versäumte Bescheinigungen würden als verspätet gelten.',
     series_hidden: 'Die ganze Serie würde für andere verborgen.',
-    disclosed: 'Der Import würde einen privaten Termin offenlegen.',
+    disclosed: 'Das würde einen privaten Termin offenlegen.',
   },
   today: {
     needsYou: 'Zu erledigen',

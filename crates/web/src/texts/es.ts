@@ -129,7 +129,7 @@ const es: Texts = {
     holds_released: 'Se levantarían varias retenciones legales.',
     missed_requests: 'Las certificaciones omitidas anteriormente contarían como tardías.',
     series_hidden: 'Toda la serie quedaría oculta para los demás.',
-    disclosed: 'La importación revelaría un evento privado.',
+    disclosed: 'Esto revelaría un evento privado.',
   },
   today: {
     needsYou: 'Requiere su atención',

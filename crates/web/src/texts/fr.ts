@@ -129,7 +129,7 @@ const fr: Texts = {
     holds_released: 'Plusieurs gels juridiques seraient levés.',
     missed_requests: 'Les attestations manquées auparavant compteraient comme tardives.',
     series_hidden: 'Toute la série serait masquée pour les autres.',
-    disclosed: 'L’import divulguerait un événement privé.',
+    disclosed: 'Cela divulguerait un événement privé.',
   },
   today: {
     needsYou: 'À traiter',

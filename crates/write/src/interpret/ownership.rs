@@ -12,6 +12,7 @@ use fasti_events::address;
 use fasti_events::event::{self, FieldEdits, Leaf};
 use fasti_events::meeting::Meeting;
 use fasti_events::origin::{INVITE, is_invited_elsewhere};
+use fasti_events::participant::Participant;
 use fasti_events::place::{CALENDAR, CALENDAR_UIDS, KNOWN_AS, Place, is_calendar};
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
@@ -157,6 +158,34 @@ pub(super) fn check_new_invitees(
         listed(&added)
     );
     Err(invalid("participants", problem))
+}
+
+/// Asks for a confirmation if an edit invites a user to only some occurrences of a private series. Every guest can read all of it.
+pub(super) fn confirm_occurrence_guests(
+    state: State<'_>,
+    target: &EditTarget<'_>,
+    after: &Object,
+) -> Option<Warning> {
+    let meeting = Meeting::of(after);
+    let before = target.current().map(|copy| Meeting::of(copy.event.object()));
+    let of_series = Participant::all(after);
+
+    let mut readers: BTreeSet<&str> = of_series.iter().filter_map(Participant::address).collect();
+    readers.extend(meeting.organizer());
+    readers.extend(before.iter().flat_map(Meeting::attendees));
+
+    let is_new_reader =
+        |address: &&str| !readers.contains(address) && meetings::is_user(state, address);
+    let added: BTreeSet<String> =
+        meeting.attendees().filter(is_new_reader).map(str::to_owned).collect();
+    if added.is_empty() {
+        return None;
+    }
+    let text = format!(
+        "the guest of one occurrence can read the whole private series: {}; to avoid that, add a separate event",
+        listed(&added)
+    );
+    Some(Warning::new(WarningKind::Disclosed, text))
 }
 
 /// Tells the organizer of a private meeting which invitees will not see its details.
