@@ -375,6 +375,12 @@ fn tasks_in_the_calendar() {
 
 #[test]
 #[ignore = "needs Node.js and Chromium: .ci/test installs them"]
+fn a_save_spares_a_colleagues_change() {
+    run_fast_tests("overtaken", &["Core"]);
+}
+
+#[test]
+#[ignore = "needs Node.js and Chromium: .ci/test installs them"]
 fn a_series_is_edited_in_one_request() {
     run_fast_tests("series", &["Core", "Denver"]);
 }

@@ -71,6 +71,40 @@ test('a moved date gives its series the typed time, and All events covers both p
   expect(writes).toEqual([...Array(4).fill('POST edit if-match'), 'POST undo']);
 });
 
+test('All events spares a colleague’s change to another part, and Restore brings back every part', async () => {
+  await core.post('/v1/events', weekly('Choir', '2031-08-01'));
+  const { uid: later } = await core.post('/v1/events/Choir/edit', { recurrence_id: '2031-08-15T10:00:00', scope: 'following', patch: { start: '2031-08-15T11:00:00' } });
+  const isRead = core.page.waitForResponse(`**/v1/events/${later}`);
+  await open(core, 'Choir', '2031-08-01', 'All events');
+  await isRead;
+  await core.patch(later, { title: 'Choir and band' });
+  await core.enter('Title', 'Choir practice');
+  await expect(core.panel.getByRole('alert')).toContainText('Other events of this series were changed to “Choir and band”');
+  await expect(core.panel.getByLabel('Title')).toHaveValue('Choir practice');
+  expect(await core.get('/v1/events/Choir')).toMatchObject({ title: 'Choir' });
+  await look(core.page, 'series-other-part', true);
+
+  // A change to another field is no obstacle.
+  await core.patch(later, { description: 'Bring a stand' });
+  await core.save();
+  await core.dismiss('was updated');
+  expect(await core.get(`/v1/events/${later}`)).toMatchObject({ title: 'Choir practice', description: 'Bring a stand' });
+
+  await core.button('Delete').click();
+  await core.choose('All events');
+  await core.dismiss('was deleted');
+  await core.page.getByLabel('Deleted events').check();
+  await core.event('Choir').click();
+  line.is('down');
+  await core.button('Restore').click();
+  await expect(core.page.getByText('Can’t connect to Fasti').first()).toBeVisible();
+  await starts('2031-08').toBe('');
+  line.is('up');
+  await core.button('Restore').click();
+  await starts('2031-08').toBe('01T10 08T10 15T11 22T11');
+  expect(new Set(writes)).toEqual(new Set(['POST edit if-match']));
+});
+
 test('moving the Wednesdays leaves the Mondays alone', { tag: '@slow' }, async () => {
   await core.post('/v1/events', weekly('Twice', '2031-04-07', { byDay: [{ day: 'mo' }, { day: 'we' }] }));
   await open(core, 'Twice', '2031-04-16', FOLLOWING);

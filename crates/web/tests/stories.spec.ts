@@ -599,7 +599,7 @@ test('a system that was down is delivered to again when somebody asks for it', a
     await crm.getByRole('button', { name: 'Show all' }).click();
     await expect(crm.getByRole('listitem').filter({ hasText: 'Owed' })).toBeVisible();
     // Not before the click: the node tries again by itself too, and the button would be gone.
-    await page.route('**/v1/subscriptions/CRM', (route) => ((isDown = false), route.continue()));
+    await page.route('**/v1/subscriptions/*', (route) => ((isDown = false), route.continue()));
     await crm.getByRole('button', { name: 'Retry now' }).click();
     await expect(crm).toContainText('Up to date');
     await expect(crm.getByRole('button', { name: 'Retry now' })).toBeHidden();

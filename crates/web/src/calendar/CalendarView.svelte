@@ -183,6 +183,7 @@
         if (!(await confirm({ title: entry.title, text, action: t.meeting.move }))) return;
       }
       const note = isPolicyMeeting(entry.occurrence.uid) ? t.review.movesForAll : undefined;
+      if (!isOne && !isPolicyMeeting(entry.occurrence.uid)) edits.of(entry, schedule?.askedAt ?? 0).readParts();
       const scope = isOne ? 'all' : await new Promise<Scope | null>((choose) => (asked = { title: entry.title, canSplit: !hasVersions(entry.occurrence), note, choose }));
       asked = null;
       if (scope && isPolicyMeeting(entry.occurrence.uid)) await inTurn(() => moveMeeting(entry.occurrence, span, scope)).catch(notices.fail);

@@ -1,6 +1,6 @@
 <!-- A small month to go to any day, and which calendars and offices are shown. Where there is no room for it, it opens by a button. -->
 <script lang="ts">
-  import { ask, get, segment } from '../lib/api';
+  import { Problem, ask, segment } from '../lib/api';
   import { directory } from '../lib/directory.svelte';
   import { undoably } from '../lib/notices.svelte';
   import { login } from '../lib/session.svelte';
@@ -18,10 +18,14 @@
   const write = (id: string, patch: object) => ask('PATCH', `/v1/calendars/${segment(id)}`, patch);
 
   function recolour({ id, title, color: before }: Pick<CalendarInfo, 'id' | 'title' | 'color'>, color: string) {
-    void undoably(() => write(id, { color }), t.calendar.recoloured(title), async () => {
-      const { calendars } = await get<{ calendars: CalendarInfo[] }>('/v1/calendars');
-      return calendars.some((it) => it.id === id && it.color === color) && write(id, { color: before });
-    });
+    // A user's color is her own, so it replaces no colleague's.
+    const seen = login.isUser ? {} : { color: before };
+    const undo = () =>
+      write(id, { color: before, seen: { color } }).catch((error: unknown) => {
+        if (error instanceof Problem && error.isStale) return false;
+        throw error;
+      });
+    void undoably(() => write(id, { color, seen }), t.calendar.recoloured(title), undo);
   }
 
   async function add(event: SubmitEvent) {
@@ -31,7 +35,8 @@
     name.now = '';
     const same = directory.calendars.find((it) => it.id.toLowerCase() === id || it.title.toLowerCase() === id);
     if (same) filter.set(same.id, true);
-    else if (!(await undoably(() => write(id, { title }), t.add.added(title)))) name.now ||= title;
+    // A calendar that does not exist has its ID as its title.
+    else if (!(await undoably(() => write(id, { title, seen: { title: id } }), t.add.added(title)))) name.now ||= title;
   }
 </script>
 

@@ -1,7 +1,7 @@
 // Edits of events, from the first keystroke until the node has them. They outlive the editor, a reload and a lost connection.
 // Nothing is sent before Save.
 
-import { announceWrite, inTurn, isPassing } from '../lib/api';
+import { announceWrite, inTurn, isPassing, writeCount } from '../lib/api';
 import { directory } from '../lib/directory.svelte';
 import { notices } from '../lib/notices.svelte';
 import { isSame } from '../lib/patch';
@@ -15,6 +15,7 @@ import { hasVersions, isApproved } from './effective';
 import { idOf, type Expected, type SavedEntry } from './entries';
 import { changes, completed, entryOf, formOf, rebased, spanOf, withSpan, wrongWith, type Form } from './form';
 import type { Scope, Span } from './moving';
+import { conditionOn, contestedInParts, readOtherParts, type Parts } from './parts';
 import { occurrenceAt, repeatOf } from './recurrence';
 import { isStale, rebase, requestFor, roomChange, seenOver, sendEdit, undoOf, type EditRequest } from './scoped';
 import { Contested, explainRefusal, lacksRoom, look, lookEffective, type Seen } from './writes';
@@ -29,7 +30,7 @@ interface Sent {
   form: Form;
 }
 
-type Stored = Pick<Edit, 'occurrence' | 'before' | 'form' | 'scope' | 'submitted'> & { sent?: Sent | null };
+type Stored = Pick<Edit, 'occurrence' | 'before' | 'form' | 'scope' | 'submitted'> & { sent?: Sent | null; parts?: Parts };
 
 const formOfEntry = (it: SavedEntry): Form => ({ ...formOf(it, it.occurrence.event, it.bookings[0]?.resource), repeat: repeatOf(it.occurrence.master) });
 
@@ -45,6 +46,11 @@ export class Edit {
   submitted = $state.raw<Form | null>(null);
   /** The request that has no answer yet. It is repeated as it is, so that the node makes it only once. */
   #sent = $state.raw<Sent | null>(null);
+  /** The other parts of a split series, as they were when the user began. */
+  #parts: Parts;
+  #readingParts: Promise<unknown> = Promise.resolve();
+  /** The page's number of writes at that time. */
+  #writesBeforeParts = writeCount;
   bookings = $state.raw<Booking[]>([]);
   problem = $state<string | null>(null);
   #contested = $state.raw<Contested | null>(null);
@@ -73,16 +79,23 @@ export class Edit {
   get #isGuest() { return ownResponse(this.occurrence.event) !== undefined; }
   get mayChange() { return login.mayBook && !this.occurrence.isLocked && !this.isDeleted && !this.#isGuest && this.occurrence.event['@type'] !== 'Task'; }
 
-  constructor({ occurrence, before, form, scope, submitted, sent }: Stored) {
+  constructor({ occurrence, before, form, scope, submitted, sent, parts }: Stored) {
     if (submitted) [this.submitted, this.isWaiting, this.problem] = [submitted, true, t.event.waits];
     this.#sent = sent ?? null;
+    this.#parts = parts ?? {};
     this.occurrence = $state.raw(occurrence);
     this.before = $state.raw(completed(before));
     this.form = $state(completed(form));
     this.scope = $state(scope);
   }
 
-  toJSON = (): Stored => ({ occurrence: this.occurrence, before: this.before, form: this.form, scope: this.scope, submitted: this.submitted, sent: this.#sent });
+  toJSON = (): Stored => ({ occurrence: this.occurrence, before: this.before, form: this.form, scope: this.scope, submitted: this.submitted, sent: this.#sent, parts: this.#parts });
+
+  /** Notes the state of the series' other parts. If that fails, a save compares them with the chosen one instead. */
+  readParts() {
+    this.#writesBeforeParts = writeCount;
+    this.#readingParts = readOtherParts(this.occurrence).then((parts) => (this.#parts = parts), () => {});
+  }
 
   /** Takes in what the node said when it was asked at that moment: in all fields but those that are being changed. */
   hear(entry: SavedEntry, askedAt: number) {
@@ -95,7 +108,10 @@ export class Edit {
     if (!isSame(form, this.form)) this.form = form;
     this.submitted &&= rebased(this.submitted, this.before, before).form;
     this.before = before;
-    if (!this.isDirty) this.occurrence = entry.occurrence;
+    if (this.isDirty) return;
+    this.occurrence = entry.occurrence;
+    // The user's own undo or restore is no colleague's change.
+    if (this.#writesBeforeParts !== writeCount) this.readParts();
   }
 
   /** Whether a save that is still in progress has moved it from this ID to another. */
@@ -175,16 +191,27 @@ export class Edit {
     // Another room would copy the occurrence to an event that has no approval.
     if (form.room !== before.room && scope === 'one' && hasVersions(this.occurrence)) throw new Error(t.event.wrong.wholeSeries);
 
+    await this.#readingParts;
     let seen = seenOver(this.occurrence, over);
     for (;;) {
       const patch = changes(form, before, seen, scope);
-      const request = requestFor(seen, scope, { patch, ...roomChange(before.room, form.room) });
+      const request = requestFor(seen, scope, { patch, parts: conditionOn(this.#parts), ...roomChange(before.room, form.room) });
       try {
         return await this.#deliver({ request, before, form });
       } catch (error) {
         if (!isStale(error)) throw error;
-        seen = await rebase(seen, scope, patch);
       }
+
+      const chosen = await rebase(seen, scope, patch);
+      const seenParts = this.#parts;
+      if (scope !== 'one') this.#parts = await readOtherParts(chosen);
+      const havePartsChanged = !isSame(conditionOn(this.#parts), conditionOn(seenParts));
+      // Only its rooms have changed.
+      if (chosen.etag === seen.etag && !havePartsChanged) throw new Error(t.policies.stale);
+
+      const theirs = havePartsChanged ? contestedInParts(seenParts, this.#parts, { chosen, scope, patch, rooms: [before.room, form.room] }) : [];
+      if (theirs.length > 0) throw new Error(t.event.otherParts([...new Set(theirs.map(said))].join('; ')));
+      seen = chosen;
     }
   }
 
@@ -212,6 +239,7 @@ export class Edit {
       this.occurrence = occurrenceAt(seen, { ...this.occurrence, uid }, result.recurrence_id ?? null);
     }
 
+    this.readParts();
     this.savedAt = performance.now();
     announceWrite();
     const isMoved = spanOf(form).start !== spanOf(before).start;
@@ -256,7 +284,8 @@ export class Edit {
       this.isBusy = true;
       this.#isRemoved = !needsApproval;
       try {
-        const result = await sendEdit(requestFor(seen, this.scope, { delete: true }));
+        await this.#readingParts;
+        const result = await sendEdit(requestFor(seen, this.scope, { delete: true, parts: conditionOn(this.#parts) }));
         notices.tell((result.pending ? t.event.cancellationPending : t.event.deleted)(this.before.title), undoOf(result));
         this.#sent = null;
         this.savedAt = performance.now();
@@ -308,7 +337,10 @@ class Edits {
     if (this.open?.isLeaving(id)) return;
     const next = entry ? this.of(entry, askedAt) : (this.#all.find((it) => it.id === id) ?? null);
     if (next === this.open) return;
-    if (next && !next.isDirty) next.scope = next.occurrence.recurrence_id === null ? 'all' : 'one';
+    if (next && !next.isDirty) {
+      next.scope = next.occurrence.recurrence_id === null ? 'all' : 'one';
+      next.readParts();
+    }
     this.open = next;
   }
 

@@ -4,17 +4,34 @@ import { ask, segment } from '../lib/api';
 import { undoably } from '../lib/notices.svelte';
 import { isSame } from '../lib/patch';
 import { t } from '../lib/texts';
-import type { Occurrence } from '../lib/types';
+import type { CalendarEvent, Occurrence } from '../lib/types';
 import { ownResponse, type Response } from './attendees';
 import { hasVersions } from './effective';
+import { isStale } from './scoped';
 import { TIMES, look, lookEffective } from './writes';
 
-/** Refuses if the meeting was rescheduled since the user saw it. Other attendees' responses do not matter. */
+/** The times that a response answers. One for the series also answers those of its moved occurrences. */
+function answeredTimes(event: CalendarEvent, id: string | undefined): unknown[] {
+  const timesOf = (object: Record<string, unknown>) => [...TIMES, 'duration'].map((name) => object[name] ?? null);
+  const overrides = Object.entries(event.recurrenceOverrides ?? {}).filter(([other]) => id === undefined || other === id);
+  const moved = overrides.map(([other, patch]) => [other, timesOf(patch)] as const).filter(([, times]) => times.some(Boolean));
+  return [timesOf(event), Object.fromEntries(moved)];
+}
+
+/** Refuses if the meeting was rescheduled since the user saw it. Other changes, such as other attendees' responses, do not matter. */
 async function send(seen: Occurrence, response: Response, recurrence_id: string | undefined) {
-  const { event, etag } = await (hasVersions(seen) ? lookEffective(seen.uid) : look(seen.uid));
-  const ownStart = (series: Occurrence['master']) => series.recurrenceOverrides?.[recurrence_id ?? '']?.start;
-  if ([...TIMES, 'duration'].some((name) => !isSame(event[name], seen.master[name])) || ownStart(event) !== ownStart(seen.master)) throw new Error(t.policies.stale);
-  await ask('POST', `/v1/events/${segment(seen.uid)}/rsvp`, { response, recurrence_id }, hasVersions(seen) ? {} : { 'if-match': `"${etag}"` });
+  for (let { etag } = seen; ; ) {
+    try {
+      return await ask('POST', `/v1/events/${segment(seen.uid)}/rsvp`, { response, recurrence_id }, { 'if-match': `"${etag}"` });
+    } catch (error) {
+      if (!isStale(error)) throw error;
+    }
+
+    const now = await (hasVersions(seen) ? lookEffective(seen.uid) : look(seen.uid));
+    const isRescheduled = !isSame(answeredTimes(now.event, recurrence_id), answeredTimes(seen.master, recurrence_id));
+    if (isRescheduled || now.etag === etag) throw new Error(t.policies.stale);
+    ({ etag } = now);
+  }
 }
 
 export function respond(occurrence: Occurrence, response: Response, isOneOnly = false): Promise<boolean> {

@@ -4,15 +4,12 @@ import type { EditEventBody, EditResult } from '../lib/answers';
 import { Problem, ask, segment } from '../lib/api';
 import type { Undo } from '../lib/notices.svelte';
 import { contested, isSame } from '../lib/patch';
-import { dayZone } from '../lib/rooms';
 import { affectsPolicy, writeAndWarn, writePolicy } from '../lib/surprises';
-import { t } from '../lib/texts';
-import { localAt, momentIn } from '../lib/time';
 import type { JsonObject, Occurrence } from '../lib/types';
 import type { Scope } from './moving';
 import { occurrenceIn } from './recurrence';
 import { sameNow } from './where';
-import { Contested, bookingsOf, newUid, seenOf, type Seen } from './writes';
+import { Contested, newUid, seenOf, type Seen } from './writes';
 
 /** The statuses with which the node refuses an undo: a later change would be lost, or the edit is too old. */
 const NOT_UNDONE = [412, 422];
@@ -58,8 +55,7 @@ export function undoOf({ undo: id }: EditResult): Undo | undefined {
 /** The occurrence as it is after a colleague's change. Throws `Contested` if that changed a field of the patch. */
 export async function rebase(seen: Occurrence, scope: Scope, patch: JsonObject): Promise<Occurrence> {
   const now = await sameNow(seen);
-  // Only its rooms have changed.
-  if (now.etag === seen.etag) throw new Error(t.policies.stale);
+  if (now.etag === seen.etag) return seen;
 
   const ofOccurrence = contested(occurrenceIn(seenOf(seen), seen).event, now.event, patch);
   // The patch's start is the occurrence's, and not the series'.
@@ -78,16 +74,10 @@ export const seenOver = (occurrence: Occurrence, over?: Seen): Occurrence => (ov
 export const unskip = (occurrence: Occurrence, id: string): Promise<EditResult> =>
   sendEdit(requestFor(occurrence, null, { patch: { recurrenceOverrides: { [id]: null } } }));
 
-/** Lets a canceled event take place after all, in the room that it had at that time. */
-export async function restore(occurrence: Occurrence): Promise<EditResult> {
-  const patch = { status: 'confirmed' };
-  const { uid, event, master, starts_at: start } = occurrence;
-  // The series still has its room, which follows its dates.
-  if (master.status !== 'cancelled') return sendEdit(requestFor(occurrence, 'one', { patch }));
-
-  const startsAt = event.timeZone ? Date.parse(start) : momentIn(dayZone(undefined, master), localAt(start));
-  const had = (await bookingsOf(uid)).findLast((booking) => Date.parse(booking.start) === startsAt);
-  return sendEdit(requestFor(occurrence, null, { patch, ...(had?.state === 'cancelled' && { book: had.resource }) }));
+/** Lets a canceled date take place after all, or brings back all that was deleted with a canceled event. */
+export function restore(occurrence: Occurrence): Promise<EditResult> {
+  const isOneDate = occurrence.master.status !== 'cancelled';
+  return sendEdit(isOneDate ? requestFor(occurrence, 'one', { patch: { status: 'confirmed' } }) : requestFor(occurrence, null, { restore: true }));
 }
 
 /** The members of a request that exchange one room for another. An empty ID stands for none. */

@@ -1482,6 +1482,15 @@ export interface components {
              * @default false
              */
             delete: boolean;
+            /**
+             * @description Bring back this canceled event instead, with the parts of its series that were deleted with it, and their rooms.
+             * @default false
+             */
+            restore: boolean;
+            /** @description The other parts of a split series as you saw them, by UID. The response is 412 if one in the scope is missing or outdated. */
+            parts?: {
+                [key: string]: { etag: string; resources?: string[] };
+            } | null;
             /** @description The name or ID of a resource to book. */
             book?: string | null;
             /** @description The name or ID of a resource to release. The response is 412 if the chosen occurrence does not have it. */
@@ -2293,6 +2302,8 @@ export interface components {
             to: string;
             /** @description Sorted by UID. */
             events: components["schemas"]["HandedEvent"][];
+            /** @description After a dry run: the `If-Match` value with which the request hands over exactly these events, or none. */
+            etag: string;
             /** @description Remarks for people about the request, which did what it says. Their wording may change. */
             warnings: string[];
             /** @description The code of each warning, in the same order. */

@@ -1,12 +1,13 @@
 <!-- Edits an integration. Its signing secret, its queue and all settings that the form does not change are kept. -->
 <script lang="ts">
   import { untrack } from 'svelte';
-  import { ask, explain } from '../lib/api';
+  import { ask, explain, get } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
   import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
   import type { Subscription } from '../lib/types';
-  import { changesOf, isSynced, needsKind, parseGoogleKey, serviceOf, setupOf } from './integration';
+  import { changesOf, fieldsAfter, isSynced, needsKind, parseGoogleKey, serviceOf, setupOf } from './integration';
+  import { SeenFields } from './seen';
   import { t } from './texts';
 
   /** `saved` learns whether the address or the credentials changed. */
@@ -19,6 +20,9 @@
   const isOffered = $derived(['', 'policies', ...directory.calendars.map((calendar) => calendar.id)].includes(before.calendar));
   let problem = $state<string | null>(null);
   let isBusy = $state(false);
+  const path = `/v1/subscriptions/${system.id}`;
+  const nameOf = (value: string) => t.setup.directions[value as Subscription['direction']] ?? directory.calendars.find(({ id }) => id === value)?.title;
+  const fields = new SeenFields(system, () => get<Subscription>(path), nameOf);
 
   async function readKey(file: File | undefined) {
     setup.key = file ? await parseGoogleKey(file) : null;
@@ -28,11 +32,11 @@
   async function save(event: SubmitEvent) {
     event.preventDefault();
     if (problem === t.setup.wrongKey) return;
-    const changes = changesOf(system, $state.snapshot(setup));
+    const changes = changesOf(fields.values, $state.snapshot(setup));
     if (Object.keys(changes).length === 0) return close();
     [problem, isBusy] = [null, true];
     try {
-      const { body } = await ask<Subscription>('PATCH', `/v1/subscriptions/${system.id}`, changes);
+      const { body } = await fields.save(fieldsAfter(fields.values, changes), (seen) => ask<Subscription>('PATCH', path, { ...changes, seen }));
       notices.tell([t.event.saved(body.name), ...(body.warnings ?? [])].join(' '));
       saved(body, 'callback_url' in changes || 'set_options' in changes);
       close();

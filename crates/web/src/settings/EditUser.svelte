@@ -1,14 +1,15 @@
 <!-- Edits a user's role, email addresses and responsibility for sign-offs. -->
 <script lang="ts">
   import { untrack } from 'svelte';
-  import type { EditedUser, User } from '../lib/answers';
-  import { ask, segment } from '../lib/api';
+  import type { EditedUser, User, UserList } from '../lib/answers';
+  import { ask, get, segment } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
   import { notices } from '../lib/notices.svelte';
   import { isSame } from '../lib/patch';
   import { withAddresses } from './addresses';
   import { ROLES } from './AddUser.svelte';
   import RoleWarning from './RoleWarning.svelte';
+  import { SeenFields } from './seen';
   import { Submission } from './submission.svelte';
   import { t } from './texts';
 
@@ -18,13 +19,15 @@
   const form = $state({ role: user.role, addresses: user.addresses.join(', '), responsible: user.responsible, disabled: user.disabled });
   const maySignOff = $derived(form.role !== 'reader' && form.role !== 'staff');
   const submission = new Submission();
+  const read = async () => (await get<UserList>('/v1/users')).users.find((other) => other.id === user.id);
+  const fields = new SeenFields(user, read, (value) => t.start.roles[value as User['role']]);
 
   async function save() {
     const wanted = { ...form, addresses: form.addresses.split(/[\s,;]+/).filter(Boolean), responsible: form.responsible && maySignOff };
-    const changes = Object.entries(wanted).filter(([field, value]) => !isSame(value, user[field as keyof User]));
-    if (changes.length === 0) return close();
+    const changes = Object.fromEntries(Object.entries(wanted).filter(([field, value]) => !isSame(value, fields.values[field as keyof User])));
+    if (Object.keys(changes).length === 0) return close();
 
-    const { body } = await withAddresses((choice) => ask<EditedUser>('PATCH', `/v1/users/${segment(user.id)}`, { ...Object.fromEntries(changes), ...choice }));
+    const { body } = await fields.save(changes, (seen) => withAddresses((choice) => ask<EditedUser>('PATCH', `/v1/users/${segment(user.id)}`, { ...changes, ...choice, seen })));
     notices.tell(t.event.saved(user.name));
     close();
     saved(user, body);

@@ -2,7 +2,7 @@
 <script lang="ts">
   import { untrack } from 'svelte';
   import type { HandedOver, PrivateHandOver, User } from '../lib/answers';
-  import { Problem, explain, post, segment } from '../lib/api';
+  import { Problem, ask, explain, post, segment } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
   import { notices } from '../lib/notices.svelte';
   import { remindOfAll } from '../lib/surprises';
@@ -18,16 +18,32 @@
 
   const form = $state({ to: '', private: 'keep' as PrivateHandOver });
   /** A preview counts only for the choices that it was made for. */
-  let previewed = $state.raw<{ choices: string; events: HandedOver['events'] } | null>(null);
+  let previewed = $state.raw<{ choices: string; events: HandedOver['events']; etag: string } | null>(null);
   const events = $derived(previewed?.choices === JSON.stringify(form) ? previewed.events : null);
   const submission = new Submission();
 
-  async function submit() {
-    const choices = JSON.stringify(form);
-    const dry_run = events === null;
-    const result = await post<HandedOver>(`/v1/users/${segment(user.id)}/hand-over`, { ...form, to: form.to.trim(), dry_run });
-    if (dry_run) return void (previewed = { choices, events: result.events });
+  const path = `/v1/users/${segment(user.id)}/hand-over`;
+  const request = () => ({ ...form, to: form.to.trim() });
 
+  async function preview() {
+    const choices = JSON.stringify(form);
+    const { events, etag } = await post<HandedOver>(path, { ...request(), dry_run: true });
+    previewed = { choices, events, etag };
+  }
+
+  async function handOver(etag: string): Promise<HandedOver> {
+    try {
+      return (await ask<HandedOver>('POST', path, request(), { 'if-match': `"${etag}"` })).body;
+    } catch (error) {
+      if (!(error instanceof Problem && error.isStale)) throw error;
+      await preview();
+      throw new Error(t.handOver.changed, { cause: error });
+    }
+  }
+
+  async function submit() {
+    if (events === null) return preview();
+    const result = await handOver(previewed!.etag);
     notices.tell(t.handOver.done(result.events.filter(({ outcome }) => outcome === 'transferred').length, form.to));
     remindOfAll(result);
     close();

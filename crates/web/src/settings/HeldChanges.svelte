@@ -10,18 +10,21 @@
   let { system }: { system: Subscription } = $props();
   const path = $derived(`/v1/subscriptions/${segment(system.id)}/resolve`);
   const problem = $derived(system.problem);
-  let count = $state(0);
+  let held = $state.raw<string[]>([]);
+  const count = $derived(held.length);
 
-  const countHeld = async () => (count = (await post<HeldChanges>(path, { keep: 'fasti', dry_run: true })).uids.length);
+  const listHeld = async () => (held = (await post<HeldChanges>(path, { keep: 'fasti', dry_run: true })).uids);
   $effect(() => {
     void problem;
-    countHeld().catch(() => (count = 0));
+    listHeld().catch(() => (held = []));
   });
 
   async function keep(side: 'fasti' | 'remote') {
+    // A change that is held while the dialog is open stays held.
+    const uids = held;
     const action = t.held[side](system.name);
     if (!(await confirm({ title: action, text: `${t.held.about(count, system.name)} ${t.frame.isFinal}`, action, isDanger: side === 'remote' }))) return;
-    await undoably(() => post(path, { keep: side }), t.event.saved(system.name));
+    await undoably(() => post(path, { keep: side, uids }), t.event.saved(system.name));
   }
 </script>
 

@@ -1,11 +1,13 @@
 <!-- Adds or edits one mail server, and tests it. -->
 <script lang="ts">
-  import { ask, explain, post, segment } from '../lib/api';
+  import { ask, explain, get, post, segment } from '../lib/api';
   import { notices } from '../lib/notices.svelte';
   import State from '../lib/State.svelte';
   import { t } from './texts';
   import type { Subscription } from '../lib/types';
+  import { fieldsAfter } from './integration';
   import { confirmRemoval } from './removal';
+  import { SeenFields } from './seen';
 
   interface Options {
     from?: string;
@@ -25,13 +27,23 @@
   let problem = $state<string | null>(null);
   let isSaving = false;
 
-  const pathOf = ({ name }: Subscription) => `/v1/subscriptions/${segment(name)}`;
+  const pathOf = ({ id }: Subscription) => `/v1/subscriptions/${segment(id)}`;
+
+  /** The server as it was at the user's first unsaved input. */
+  let fields: SeenFields<Subscription> | undefined;
+  function noteSeen() {
+    if (server) fields ??= new SeenFields(server, () => get<Subscription>(pathOf(server)));
+  }
 
   async function write(): Promise<Subscription> {
     const credentials = account.user.trim() && `${segment(account.user.trim())}${account.password && `:${segment(account.password)}`}@`;
     const callback_url = `${account.scheme}://${credentials}${account.host.trim()}`;
     if (!server) return post('/v1/subscriptions', { name: t.menu.mail, callback_url, options: shown });
-    if (replacesAccount || Object.keys(edited).length > 0) await ask('PATCH', pathOf(server), { set_options: edited, ...(replacesAccount && { callback_url }) });
+    if (!replacesAccount && Object.keys(edited).length === 0) return server;
+
+    noteSeen();
+    const changes = { set_options: edited, ...(replacesAccount && { callback_url }) };
+    await fields!.save(fieldsAfter(server, changes), (seen) => ask('PATCH', pathOf(server), { ...changes, seen }));
     return server;
   }
 
@@ -43,6 +55,7 @@
       const path = pathOf(await write());
       await saved();
       edited = {};
+      fields = undefined;
       const result = await post<{ problem?: string }>(`${path}/test`);
       if (result.problem) throw new Error(t.mail.failed(result.problem));
       [replacesAccount, account.password] = [false, ''];
@@ -54,7 +67,7 @@
   }
 </script>
 
-<form class="card" aria-label={server?.name ?? t.menu.mail} onsubmit={save}>
+<form class="card" aria-label={server?.name ?? t.menu.mail} oninput={noteSeen} onsubmit={save}>
   {#if server}
     <header class="bar"><h2>{server.name}</h2>{#if server.state !== 'active'}<State state={server.state} />{/if}</header>
     <p class="quiet url">{server.url}</p>

@@ -49,7 +49,7 @@
     }
   }
 
-  const to = (system: Subscription) => `/v1/subscriptions/${segment(system.name)}`;
+  const to = (system: Subscription) => `/v1/subscriptions/${segment(system.id)}`;
   /** Without the add-ons, the node cannot change the target of a calendar or a feed. */
   const isEditable = (system: Subscription) => hasAddOns || [null, 'webhook'].includes(serviceOf(system));
   const isOff = ({ state }: Subscription) => state === 'paused' || state === 'gone';
@@ -58,8 +58,10 @@
   const setPaused = (system: Subscription, paused: boolean) => () => ask('PATCH', to(system), { paused });
   const pause = (system: Subscription) => undoably(setPaused(system, true), t.systems.paused(system.name), setPaused(system, false));
   function resume(system: Subscription) {
-    const [go, done] = [setPaused(system, false), t.systems.tried(system.name)];
-    void (isOff(system) ? undoably(go, done, setPaused(system, true)) : act(go, done));
+    const done = t.systems.tried(system.name);
+    if (isOff(system)) return void undoably(setPaused(system, false), done, setPaused(system, true));
+    // A retry must not end a pause that a colleague has just begun.
+    void act(() => ask('PATCH', to(system), { paused: false, seen: { paused: false } }), done);
   }
 
   const test = (system: Subscription) =>

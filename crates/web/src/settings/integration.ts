@@ -117,6 +117,17 @@ export function changesOf(system: Subscription, setup: Setup): JsonObject {
   return changes;
 }
 
+/** The fields that an edit decides on, as the node returns them. It returns no credentials, so the URL that they are for stands in. */
+export function fieldsAfter(system: Subscription, changes: JsonObject): JsonObject {
+  const { callback_url: url, set_options: options, ...plain } = changes;
+  const entries = Object.entries(isObject(options) ? options : {});
+  const shown = entries.filter(([name]) => !name.startsWith('oauth'));
+
+  const fields: JsonObject = { ...plain, options: Object.fromEntries(shown) };
+  if (url !== undefined || shown.length < entries.length) fields.url = url ?? system.url;
+  return fields;
+}
+
 /** Gives the application access to one mailbox only, as docs/calendar-sync.md describes. */
 export function exchangeCommands({ clientId, objectId, account }: Setup): string {
   // PowerShell also ends a string at a typographic quote.

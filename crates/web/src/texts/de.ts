@@ -77,6 +77,7 @@ const de: Texts = {
   },
   problems: {
     unreachable: 'Fasti ist nicht zu erreichen. Versuchen Sie es gleich noch einmal.',
+    'precondition-failed': 'Das wurde gerade geändert. Prüfen Sie es noch einmal, bevor Sie fortfahren.',
     'link-not-valid': 'Dieser Anmeldelink ist abgelaufen oder wurde schon benutzt. Jeder Link gilt einmal.',
     'unknown-user': 'Dieser Benutzer wurde entfernt.',
     'unknown-token': 'Dieses Token wurde entfernt.',
@@ -365,6 +366,7 @@ const de: Texts = {
       wholeSeries: 'Das lässt sich nur für die ganze Serie ändern.',
       gone: 'Jemand hat die Serie geändert; dieser Tag gehört nicht mehr dazu.',
     },
+    otherParts: (value) => `Andere Termine dieser Serie wurden auf „${value}“ geändert, daher wurde nichts gespeichert. Wiederholen Sie Ihre Änderung, um das zu ersetzen.`,
     notDeleted: (title) => `„${title}“ wurde nicht gelöscht, weil jemand den Termin gerade geändert hat.`,
     which: 'Serientermin verschieben',
     isSeries: (title) => `„${title}“ ist eine Serie.`,
@@ -1257,6 +1259,7 @@ const de: Texts = {
     about: 'Ein anderer Benutzer übernimmt die kommenden Termine. Antworten und Räume bleiben.',
     to: 'Übergeben an',
     hint: 'Ein Benutzername, oder die E-Mail-Adresse eines Benutzers in einem anderen Amt.',
+    changed: 'Die Termine dieses Benutzers haben sich geändert, daher wurde nichts übergeben. Prüfen Sie die neue Liste.',
     wrongUser: 'Wählen Sie einen anderen aktiven Benutzer, der nicht nur lesen darf.',
     private: 'Private Termine',
     keep: 'Unverändert lassen',
@@ -1347,6 +1350,9 @@ const de: Texts = {
     replaced: (name) => `${name}, mit neuem Inhalt`,
   },
   editing: {
+    overtaken: (value) => `Jemand hat dieselbe Einstellung gerade auf „${value}“ geändert, daher wurde nichts gespeichert. Speichern Sie erneut, um das zu ersetzen.`,
+    on: 'ein',
+    off: 'aus',
     hidden: 'Passwörter und URL-Parameter sind ausgeblendet. Wenn Sie die URL ändern, geben Sie sie erneut ein.',
     keep: 'Leer lassen, um den bisherigen Wert zu behalten.',
     enterAgain: 'Geben Sie das Passwort für die neue Adresse oder den neuen Benutzer erneut ein.',

@@ -135,6 +135,7 @@ export default {
     about: 'Another user becomes the organizer of this user’s upcoming events. Responses and rooms stay.',
     to: 'New organizer',
     hint: 'A username, or the email address of a user at another office.',
+    changed: 'This user’s events have changed, so nothing was handed over. Check the new list.',
     wrongUser: 'Choose another user who is enabled and is not a viewer.',
     private: 'Private events',
     keep: 'Leave them unchanged',
@@ -201,6 +202,9 @@ export default {
     },
   },
   editing: {
+    overtaken: (value: string) => `Someone just changed the same setting to “${value}”, so nothing was saved. Save again to replace that.`,
+    on: 'on',
+    off: 'off',
     hidden: 'Passwords and query parameters are hidden. If you change the URL, enter them again.',
     keep: 'Leave this empty to keep the current one.',
     enterAgain: 'Enter the password again for the new address or user.',

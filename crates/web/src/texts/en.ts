@@ -78,6 +78,7 @@ const en = {
   },
   problems: {
     unreachable: 'Can’t connect to Fasti. Try again in a moment.',
+    'precondition-failed': 'This was just updated. Review it again before you continue.',
     'link-not-valid': 'This sign-in link has expired or was already used. Each link works once.',
     'unknown-user': 'This user has been removed.',
     'unknown-token': 'This token has been removed.',
@@ -341,6 +342,7 @@ const en = {
       wholeSeries: 'You can change this only for all events in the series.',
       gone: 'Someone changed the series, and it no longer includes this date.',
     },
+    otherParts: (value: string) => `Other events of this series were changed to “${value}”, so nothing was saved. Repeat your change to replace that.`,
     notDeleted: (title: string) => `“${title}” wasn’t deleted, because someone just changed it.`,
     which: 'Move recurring event',
     isSeries: (title: string) => `“${title}” is a recurring event.`,

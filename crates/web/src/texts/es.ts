@@ -77,6 +77,7 @@ const es: Texts = {
   },
   problems: {
     unreachable: 'No se puede conectar con Fasti. Inténtelo de nuevo en un momento.',
+    'precondition-failed': 'Esto acaba de cambiar. Revíselo de nuevo antes de continuar.',
     'link-not-valid': 'Este enlace de acceso ha caducado o ya se usó. Cada enlace funciona una vez.',
     'unknown-user': 'Este usuario ha sido eliminado.',
     'unknown-token': 'Este token ha sido eliminado.',
@@ -365,6 +366,7 @@ const es: Texts = {
       wholeSeries: 'Eso solo se puede cambiar para toda la serie.',
       gone: 'Alguien ha cambiado la serie y esta fecha ya no forma parte de ella.',
     },
+    otherParts: (value) => `Otros eventos de esta serie se cambiaron a «${value}», así que no se guardó nada. Repita su cambio para reemplazarlo.`,
     notDeleted: (title) => `«${title}» no se eliminó, porque alguien acaba de cambiarlo.`,
     which: 'Mover evento periódico',
     isSeries: (title) => `«${title}» es una serie.`,
@@ -1257,6 +1259,7 @@ const es: Texts = {
     about: 'Otro usuario pasa a organizar sus próximos eventos. Las respuestas y las salas se mantienen.',
     to: 'Nuevo organizador',
     hint: 'Un nombre de usuario, o el correo de un usuario de otra oficina.',
+    changed: 'Los eventos de este usuario han cambiado, así que no se traspasó nada. Revise la nueva lista.',
     wrongUser: 'Elija otro usuario que esté activo y no sea solo lector.',
     private: 'Eventos privados',
     keep: 'Dejarlos como están',
@@ -1347,6 +1350,9 @@ const es: Texts = {
     replaced: (name) => `${name}, con contenido nuevo`,
   },
   editing: {
+    overtaken: (value) => `Alguien acaba de cambiar el mismo ajuste a «${value}», así que no se guardó nada. Guarde de nuevo para reemplazarlo.`,
+    on: 'activado',
+    off: 'desactivado',
     hidden: 'Las contraseñas y los parámetros de la URL están ocultos. Si cambia la URL, vuelva a escribirlos.',
     keep: 'Déjelo vacío para conservar el valor actual.',
     enterAgain: 'Vuelva a escribir la contraseña para la nueva dirección o el nuevo usuario.',

@@ -77,6 +77,7 @@ const fr: Texts = {
   },
   problems: {
     unreachable: 'Fasti est injoignable. Réessayez dans un instant.',
+    'precondition-failed': 'Cela vient de changer. Vérifiez à nouveau avant de continuer.',
     'link-not-valid': 'Ce lien de connexion a expiré ou a déjà servi. Chaque lien ne fonctionne qu’une fois.',
     'unknown-user': 'Cet utilisateur a été supprimé.',
     'unknown-token': 'Ce jeton a été supprimé.',
@@ -365,6 +366,7 @@ const fr: Texts = {
       wholeSeries: 'Cela ne peut être changé que pour toute la série.',
       gone: 'Quelqu’un a changé la série ; cette date n’en fait plus partie.',
     },
+    otherParts: (value) => `D’autres événements de cette série ont été changés en « ${value} », donc rien n’a été enregistré. Refaites votre modification pour remplacer cela.`,
     notDeleted: (title) => `« ${title} » n’a pas été supprimé, car quelqu’un vient de le modifier.`,
     which: 'Déplacer l’événement récurrent',
     isSeries: (title) => `« ${title} » est une série.`,
@@ -1257,6 +1259,7 @@ const fr: Texts = {
     about: 'Un autre utilisateur devient l’organisateur de ses prochains événements. Les réponses et les salles sont conservées.',
     to: 'Nouvel organisateur',
     hint: 'Un nom d’utilisateur, ou l’adresse e-mail d’un utilisateur d’un autre bureau.',
+    changed: 'Les événements de cet utilisateur ont changé, donc rien n’a été transféré. Vérifiez la nouvelle liste.',
     wrongUser: 'Choisissez un autre utilisateur actif, qui ne soit pas simple lecteur.',
     private: 'Événements privés',
     keep: 'Les laisser tels quels',
@@ -1347,6 +1350,9 @@ const fr: Texts = {
     replaced: (name) => `${name}, avec un nouveau contenu`,
   },
   editing: {
+    overtaken: (value) => `Quelqu’un vient de changer le même réglage en « ${value} », donc rien n’a été enregistré. Enregistrez à nouveau pour le remplacer.`,
+    on: 'activé',
+    off: 'désactivé',
     hidden: 'Les mots de passe et les paramètres de l’URL sont masqués. Si vous modifiez l’URL, saisissez-les à nouveau.',
     keep: 'Laissez vide pour conserver la valeur actuelle.',
     enterAgain: 'Saisissez à nouveau le mot de passe pour la nouvelle adresse ou le nouvel utilisateur.',

@@ -60,7 +60,7 @@ export function needOfDuty(duty: UserDuty): Need {
         return { id, title, isUrgent, text: (isUrgent ? t.needs.tokenExpired : t.needs.tokenExpires)(title, atWall(localAt(duty.expires), true)), choices: [open(t.needs.details)] };
       }
       // Resuming retries pending deliveries at once. It does not help with other failures.
-      const run = () => undoably(() => ask('PATCH', `/v1/subscriptions/${segment(subject)}`, { paused: false }), t.systems.tried(title));
+      const run = () => undoably(() => ask('PATCH', `/v1/subscriptions/${segment(subject)}`, { paused: false, seen: { paused: false } }), t.systems.tried(title));
       const retry = duty.retrying ? [{ label: t.needs.deliver, run }] : [];
       return { id, title, text: duty.retrying ? t.needs.system(title, duty.retrying) : t.needs.broken(title), choices: [...retry, open(t.needs.details)] };
     }
