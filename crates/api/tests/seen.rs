@@ -119,3 +119,27 @@ fn a_response_to_an_approved_meeting_counts_for_the_time_that_its_guest_saw() {
         assert_eq!(response.as_str().unwrap_or("needs-action"), expected, "{change} {decision}");
     }
 }
+
+#[test]
+fn a_conflict_is_resolved_only_as_its_card_showed_it() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    office.ok("PUT /v1/events/talk", meeting("One"));
+    let mut boston = node.boston();
+    office.ok("PATCH /v1/events/talk", json!({ "title": "Two" }));
+    boston.patch("talk", &json!({ "title": "Three" }));
+
+    let read = || office.get("/v1/conflicts")["conflicts"][0].take();
+    let keep = |conflict: &Value, title: &str| {
+        let choices = conflict["card"]["choices"].as_array().unwrap();
+        let choice = choices.iter().find(|choice| choice["keep"] == title).unwrap();
+        let seen = json!({ "choices": choices.len(), "values": [choice["value"]] });
+        let request = format!("POST /v1/conflicts/{}/resolve", conflict["id"].as_str().unwrap());
+        office.send(&request, json!({ "keep": title, "seen": seen })).status
+    };
+    let outdated = read();
+    boston.patch("talk", &json!({ "title": "Four" }));
+    assert_eq!(keep(&outdated, "Three"), 412);
+    assert_eq!(keep(&read(), "Four"), 200);
+    assert_eq!(office.get("/v1/events/talk")["title"], "Four");
+}

@@ -409,6 +409,11 @@ impl World {
 #[ignore = "needs Radicale from PyPI: .ci/test has it"]
 fn a_rollback_is_held_and_can_be_rejected() {
     let world = World::rolled_back();
+    // A decision on listed events leaves the other changes held.
+    let only_others = json!({ "keep": "remote", "uids": ["policy-P3"] });
+    let path = "/v1/subscriptions/Calendar/resolve";
+    assert_eq!(world.denver().api().send("POST", path, &only_others).unwrap()["uids"], json!([]));
+
     world.resolve("fasti");
     for (at, line) in [(0, "SUMMARY:New"), (2, "STATUS:CANCELLED"), (4, "SUMMARY:New")] {
         assert!(world.there(&format!("policy-P{at}.ics")).contains(line), "P{at}");
