@@ -56,6 +56,37 @@ fn a_correction_is_overruled_only_by_an_edit_that_undoes_it() {
 }
 
 #[test]
+fn a_corrected_word_stays_when_a_colleague_corrects_another_in_its_sentence() {
+    for text in [
+        "Meals are $50 a day; for hotels, ask HR.",
+        "Meals are $50 in the U.S. For hotels, ask HR.",
+        "Meals are **$50.** For hotels, ask HR.",
+        "| Meals | Hotels |\n|---|---|\n| $50 | Ask HR |",
+    ] {
+        let mut offices = approved(text);
+        let anas = text.replace("$50", "$60");
+        correct(&mut offices, 1, "ana", &anas);
+        let bos = anas.replace("HR", "Legal");
+        correct(&mut offices, 2, "bo", &bos);
+        assert_eq!(overruled_authors(&mut offices), [""; 0], "{text}");
+
+        correct(&mut offices, 0, "cy", &bos.replace("$60", "$70"));
+        assert_eq!(overruled_authors(&mut offices), ["ana"], "{text}");
+    }
+}
+
+#[test]
+fn undoing_one_correction_overrules_only_its_author() {
+    let without_tips = |text: &str| text.replace("Tips are covered. ", "");
+    let anas = TEXT.replace("Ask HR.", "Ask Legal.");
+    let mut offices = approved(TEXT);
+    correct(&mut offices, 1, "ana", &anas);
+    correct(&mut offices, 2, "bo", &without_tips(&anas));
+    correct(&mut offices, 0, "cy", &without_tips(TEXT));
+    assert_eq!(overruled_authors(&mut offices), ["ana"]);
+}
+
+#[test]
 fn a_notice_ends_when_the_correction_returns_beside_another() {
     let anas = TEXT.replace("Alcohol is covered.", "Alcohol is not covered.");
     let mut offices = approved(TEXT);

@@ -2,7 +2,7 @@
 //! without its author's act or a notice.
 //!
 //! It follows titles, limits and days, which are replaced whole, and the sentences that an edit adds to a text. Such a
-//! request lasts while any of its sentences does.
+//! request lasts while any of its sentences does, or while the words that it changed in one of them stay.
 
 use std::collections::BTreeSet;
 
@@ -11,6 +11,7 @@ use serde_json::Value;
 use super::dead_ends::is_barred;
 use super::{Fault, Findings, Rule};
 use crate::histories::passages::{self, TEXT};
+use crate::histories::prose;
 use crate::histories::step::{Actor, Office, User, policy_uid};
 use crate::histories::world::{World, items, text};
 
@@ -36,6 +37,15 @@ pub(crate) struct Request {
     /// Its place in the policy's event.
     pointer: String,
     wanted: Wanted,
+    /// The sentences of a generated document in which it changed words.
+    rewordings: Vec<Rewording>,
+}
+
+/// Two versions of the sentence with one marker.
+#[derive(Clone, Debug)]
+struct Rewording {
+    old: String,
+    new: String,
 }
 
 #[derive(Clone, Debug)]
@@ -75,6 +85,7 @@ impl Requests {
             let pointer = format!("/{}", text(path));
             let Some(value) = view["content"].pointer(&pointer) else { continue };
             let added = &sentences_in(value) - known;
+            let rewordings = Rewording::between(known, &added);
 
             let wanted = if FOLLOWED.iter().any(|end| pointer.ends_with(end)) {
                 Wanted::Value(value.clone())
@@ -89,6 +100,7 @@ impl Requests {
                 entry: entry.clone(),
                 pointer,
                 wanted,
+                rewordings,
             });
         }
     }
@@ -99,7 +111,10 @@ impl Requests {
             Place::WorkingCopy | Place::Conflict(_) => true,
             Place::Adopted => false,
             Place::Nowhere => {
-                if !request.has_notice(world) && !request.is_explained_by_history(world) {
+                let is_explained = request.has_notice(world)
+                    || request.is_explained_by_history(world)
+                    || request.keeps_its_words(world);
+                if !is_explained {
                     findings.add(UNTOLD, format!("{request:?}"));
                 }
                 false
@@ -186,6 +201,13 @@ impl Request {
         })
     }
 
+    /// Whether another user has only changed other words of its sentence.
+    fn keeps_its_words(&self, world: &mut World) -> bool {
+        let current = sentences(world, self.by.0, &self.policy);
+        let is_kept = |rewording: &Rewording| current.iter().any(|later| rewording.is_in(later));
+        self.rewordings.iter().any(is_kept)
+    }
+
     fn has_notice(&self, world: &mut World) -> bool {
         let all = duties(world, self.by);
         all.iter().any(|duty| duty["kind"] == "revise" && duty["subject"] == self.policy)
@@ -208,6 +230,27 @@ impl Request {
             Some("approved") => items(&later["effects"]).iter().any(adopts),
             _ => false,
         })
+    }
+}
+
+impl Rewording {
+    fn between(known: &BTreeSet<String>, added: &BTreeSet<String>) -> Vec<Self> {
+        let mut found = Vec::new();
+        for new in added {
+            let Some(marker) = prose::identity(new) else { continue };
+            let earlier = known.iter().filter(|old| prose::identity(old) == Some(marker));
+            found.extend(earlier.map(|old| Self { old: old.clone(), new: new.clone() }));
+        }
+        found
+    }
+
+    /// Whether a later version of the sentence has each added or removed word as often as the new one.
+    fn is_in(&self, later: &str) -> bool {
+        let count = |text: &str, word: &str| text.split(' ').filter(|other| *other == word).count();
+        let words = self.old.split(' ').chain(self.new.split(' '));
+        let mut changed = words.filter(|word| count(&self.old, word) != count(&self.new, word));
+        prose::identity(later) == prose::identity(&self.new)
+            && changed.all(|word| count(later, word) == count(&self.new, word))
     }
 }
 

@@ -47,19 +47,18 @@ pub struct Loser {
     pub value: Value,
     /// The value that took its place.
     pub kept: Value,
-    /// The adopted value that it would have changed, if it lost while it awaited approval.
-    adopted: Option<Value>,
+    /// The values that it would have changed, if it lost while it awaited approval: the adopted one, and the one that its
+    /// author found.
+    bases: Vec<Value>,
 }
 
 impl Loser {
     /// Whether a value of its field is the lost one, or has some of the pending change that it made.
     pub fn survives_in(&self, level: Level, other: &Value) -> bool {
-        if *other == self.value {
-            return true;
-        }
-        let Some(adopted) = &self.adopted else { return false };
-        let change = FieldChange { level, path: &self.path, adopted, proposed: &self.value };
-        change.is_partly_in(other)
+        let keeps_change = |base: &Value| {
+            FieldChange { level, path: &self.path, base, proposed: &self.value }.is_partly_in(other)
+        };
+        *other == self.value || self.bases.iter().any(keeps_change)
     }
 }
 

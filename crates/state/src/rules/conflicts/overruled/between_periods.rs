@@ -28,7 +28,7 @@ pub(super) fn losers(comparison: &Comparison<'_>) -> Vec<Loser> {
             path: found.path(),
             value,
             kept: kept.clone(),
-            adopted: None,
+            bases: Vec::new(),
         };
 
         if !found.is_won_by_amendment(&kept) {

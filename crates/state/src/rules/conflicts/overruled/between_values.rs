@@ -68,7 +68,7 @@ fn of_removal(comparison: &Comparison<'_>, day: Date) -> Vec<Loser> {
         path: path_in(day, marks::REMOVED),
         value: lost_outcome.into(),
         kept: outcome.into(),
-        adopted: None,
+        bases: Vec::new(),
     };
     writes.into_iter().map(loser).collect()
 }

@@ -50,7 +50,7 @@ impl Comparison<'_> {
                     path: path.to_owned(),
                     value,
                     kept: kept.clone(),
-                    adopted: None,
+                    bases: Vec::new(),
                 });
             }
         }

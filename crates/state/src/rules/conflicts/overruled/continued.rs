@@ -19,6 +19,7 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::statement::annotation::{Annotation, Cause};
 use serde_json::Value;
 
+use super::field_change::FieldChange;
 use super::{Loser, is_same_user, is_users_value, pending_change, read_unrevoked};
 use crate::State;
 use crate::calendars::documents::edit_of;
@@ -151,8 +152,17 @@ impl Field<'_, '_> {
             return None;
         }
 
-        let added = &unadopted - &self.parts(&self.inherited_by(position));
-        let has_added_part = |at: &Index| self.value_with_any(*at, &added).is_some();
+        let inherited = self.inherited_by(position);
+        let added = &unadopted - &self.parts(&inherited);
+        let change = FieldChange {
+            level: scope.state.log.levels().active(),
+            path: self.path,
+            base: &inherited,
+            proposed: &self.value(edit),
+        };
+        let has_added_part = |at: &Index| {
+            self.value_with_any(*at, &added).is_some() || change.is_wording_in(&self.value(*at))
+        };
         if added.is_empty() || has_added_part(&latest) {
             return None;
         }
@@ -164,9 +174,10 @@ impl Field<'_, '_> {
         }
 
         let last_keeper = keepers.last().copied().unwrap_or(edit);
-        let value = self.value_with_any(last_keeper, &added)?;
+        let value =
+            self.value_with_any(last_keeper, &added).unwrap_or_else(|| self.value(last_keeper));
         let kept = self.value(remover);
-        let loser = Loser { edit, path: self.path.to_owned(), value, kept, adopted: None };
+        let loser = Loser { edit, path: self.path.to_owned(), value, kept, bases: Vec::new() };
         Some(Removal { remover, loser })
     }
 

@@ -3,6 +3,7 @@
 use fasti_events::event;
 use fasti_policy::carry::value_at as value_in_force;
 use fasti_policy::marks;
+use serde_json::Value;
 
 use super::comparison::Comparison;
 use super::{Loser, is_users_value, pending_change, read_unrevoked};
@@ -29,12 +30,29 @@ fn replaced_values(comparison: &Comparison<'_>, record: &PolicyRecord<'_>) -> Ve
         let mut pending = comparison.latest_writes(&path);
         pending.retain(|(at, _)| change.edits.contains(at));
         let base = value_in_force(&adopted, &path);
-        for loser in comparison.losers_among(&path, pending) {
-            let loser = Loser { adopted: Some(base.clone()), ..loser };
-            if loser.value != base && !loser.survives_in(level, &loser.kept) {
+        for mut loser in comparison.losers_among(&path, pending) {
+            loser.bases.push(base.clone());
+            if loser.value == base || loser.survives_in(level, &loser.kept) {
+                continue;
+            }
+
+            // Bo's text also has Ana's pending sentence. An edit that removes only her sentence keeps his own change.
+            let found = value_found_by(comparison, &loser);
+            if found != loser.value {
+                loser.bases.push(found);
+            }
+            if !loser.survives_in(level, &loser.kept) {
                 losers.push(loser);
             }
         }
     }
     losers
+}
+
+/// The value that a field had just before the loser's edit.
+fn value_found_by(comparison: &Comparison<'_>, loser: &Loser) -> Value {
+    let scope = comparison.before;
+    let is_earlier = |at| at != loser.edit && scope.precedes(at, loser.edit);
+    let fields = scope.fields(comparison.uid, is_earlier).unwrap_or_default();
+    value_in_force(&fields, &loser.path)
 }
