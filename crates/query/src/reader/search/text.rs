@@ -91,10 +91,17 @@ impl Searchable {
 ///
 /// "standup" finds "Stand-up", and "cafe" finds "Café". The web UI's `matches.ts` has the same rule.
 pub fn plain(text: &str) -> String {
-    let text = compose(text);
-    let lowercase = text.chars().flat_map(char::to_lowercase);
-    let letters = lowercase.filter(|letter| letter.is_alphanumeric() || letter.is_whitespace());
-    letters.map(fold).collect()
+    let is_kept = |letter: &char| letter.is_alphanumeric() || letter.is_whitespace();
+    let mut plain = String::with_capacity(text.len());
+    for letter in compose(text).chars() {
+        // Unicode's case mapping takes several times as long, and most letters are ASCII.
+        if !letter.is_ascii() {
+            plain.extend(letter.to_lowercase().filter(is_kept).map(fold));
+        } else if is_kept(&letter) {
+            plain.push(letter.to_ascii_lowercase());
+        }
+    }
+    plain
 }
 
 /// A lowercase letter without its Latin accents. In other scripts, a mark makes another letter: "が" is not "か".
