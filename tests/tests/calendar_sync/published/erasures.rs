@@ -163,7 +163,7 @@ fn a_new_subscription_imports_a_later_event_with_an_expired_uid() {
         "BEGIN:VCALENDAR\nBEGIN:VEVENT\nUID:1\nDTSTART:20160704T090000Z\nSUMMARY:Fair\nEND:VEVENT\nEND:VCALENDAR\n",
     );
     follow(node, &server);
-    wait_for_titles(node, &["Fair"]);
+    wait_for("the import", || Ok(count(node) == 1)).unwrap();
     node.call(&["retention", "clinic", "1y", "--yes"]).unwrap();
     wait_for("the expiry", || Ok(count(node) == 0)).unwrap();
 

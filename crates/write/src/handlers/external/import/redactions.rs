@@ -8,11 +8,13 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Object};
 use fasti_base::ids::EntryHash;
+use fasti_base::person::SYSTEM_PREFIX;
 use fasti_events::event::{self, Flat};
 use fasti_events::overrides::OVERRIDES;
 use fasti_events::place::says_when;
 use fasti_events::responses::is_response;
 use fasti_model::ImportEdit;
+use fasti_replication::log::graph::Index;
 use fasti_state::State;
 use fasti_state::rules::history;
 
@@ -103,8 +105,13 @@ fn assumed_version(
     version.retain(|path, _| !is_series_time(path));
     version.extend(stored.into_iter().filter(|(path, _)| is_series_time(path)));
 
-    let erased_edit = history::first_edit(state, uid).map(|at| graph.node(at).hash);
-    Ok(Some((event::unflatten(&version), erased_edit.into_iter().collect())))
+    // The source knows its own imports, and otherwise only the version from before the erasure.
+    let is_import =
+        |at: &Index| state.log.person_of(*at).is_some_and(|name| name.starts_with(SYSTEM_PREFIX));
+    let last_import = history::edits(state, uid).into_iter().rfind(is_import);
+    let known_edit = last_import.or_else(|| history::first_edit(state, uid));
+    let known_heads = known_edit.map(|at| graph.node(at).hash).into_iter().collect();
+    Ok(Some((event::unflatten(&version), known_heads)))
 }
 
 /// False for the series' times, its revision and responses, which no erasure removes.
