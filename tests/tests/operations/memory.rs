@@ -1,4 +1,4 @@
-//! Small requests that expand enormously are refused by a node under a memory cap.
+//! Small requests that expand enormously are refused by a node under a memory cap, and commands stay within one too.
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used)]
 
@@ -7,6 +7,7 @@ use fasti_tests::{Cluster, Dav, Node, fasti, wait_for};
 use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use serde_json::{Map, Value, json};
 
+use super::network_document::with_memory_limit;
 use crate::common::stall::{DATABASE_SYNCS, Stall};
 
 /// A node that aborts if it allocates 400 MiB more than it has at startup.
@@ -58,6 +59,31 @@ fn a_caldav_expansion_is_bounded_by_bytes() {
     let times =
         r#"<comp name="VCALENDAR"><comp name="VEVENT"><prop name="DTSTART"/></comp></comp>"#;
     assert_eq!(expand("20310101", times).count("BEGIN:VEVENT"), 4990);
+}
+
+/// Parsed, each of these events takes 15 kB, and all of them take more than the cap.
+#[test]
+fn commands_hold_one_page_of_events_at_a_time() {
+    const EVENTS: usize = 8000;
+    let cluster = Cluster::of(&fasti(), &["Denver"]).unwrap();
+    let node = &cluster.nodes[0];
+    let event = |number: usize| {
+        json!({
+            "uid": format!("e{number}"), "title": "Count", "start": "2036-04-01T09:00:00",
+            "example.org:counts": vec![0; 200],
+        })
+    };
+    for first in (0..EVENTS).step_by(500) {
+        let batch: Value = (first..first + 500).map(event).collect();
+        node.api().send("POST", "/v1/events", &batch).unwrap();
+    }
+
+    let limited =
+        with_memory_limit(cluster.root(), 128 << 20).with_env("MIMALLOC_ARENA_RESERVE", "32MiB");
+    let output = |verb: &str| limited.call(node.dir(), &["event", verb]).unwrap();
+    assert_eq!(output("list").matches("Count").count(), EVENTS);
+    assert_eq!(output("export").matches("BEGIN:VEVENT").count(), EVENTS);
+    assert!(limited.call(node.dir(), &["event", "check"]).is_ok());
 }
 
 fn add_reader(node: &Node, name: &str) -> Dav {

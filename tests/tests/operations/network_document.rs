@@ -265,7 +265,7 @@ fn falsify_rows(file: &Path, old: &str, new: &str) {
 }
 
 /// The binary under test, started through a script that limits its memory.
-fn with_memory_limit(dir: &Path, bytes: u64) -> Fasti {
+pub(super) fn with_memory_limit(dir: &Path, bytes: u64) -> Fasti {
     let program = PathBuf::from(fasti().command(dir, &[]).get_program());
     let script = dir.join("limited");
     let text =
