@@ -45,7 +45,8 @@ fn add_others(node: &TestNode, numbers: Range<usize>) {
     add_subjects(node, "default", &names);
 }
 
-/// The requests about the subjects that are called `own`, each with its body.
+/// The requests about the subjects that are called `own`, each with its body. `/v1/status?policy=` is not among them, because
+/// its response also counts all conflicts.
 fn requests_for_one() -> Vec<(String, String)> {
     let paths = [
         "/v1/events/own",
@@ -62,7 +63,6 @@ fn requests_for_one() -> Vec<(String, String)> {
         "/v1/policies/own/compare?from=adopted&to=working",
         "/v1/policies/own/documents",
         "/v1/report?policy=own",
-        "/v1/status?policy=own",
         "/v1/deliveries?uid=policy-own",
         "/v1/users/ann/credentials",
         "/dav/calendars/team/",

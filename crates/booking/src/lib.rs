@@ -106,6 +106,7 @@ mod load;
 #[cfg(test)]
 mod measure;
 mod register;
+mod resources;
 mod rows;
 #[cfg(test)]
 mod small_worlds;
@@ -120,7 +121,8 @@ mod times;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
 
 use fasti_base::disk::Pages;
 use fasti_base::ids::{EntryHash, OfficeId, ResourceId};
@@ -135,6 +137,7 @@ pub use self::flag::{EARLIER_BOOKING_LEVEL, Flag, extension};
 pub use self::held::OPEN_MAX;
 pub use self::load::{Load, Usage};
 pub use self::register::{ResourceBookings, booking_state};
+use self::resources::Resources;
 use self::rows::{Kind, Rows};
 use self::summary::{NewStatement, Summary};
 
@@ -158,15 +161,8 @@ pub trait People {
 #[derive(Clone)]
 pub struct Bookings {
     rows: Rows,
-    summaries: BTreeMap<ResourceId, Summary>,
-    /// Resources by the entries that define them.
-    by_entry: BTreeMap<Index, ResourceId>,
-    /// The entries by which each key defined a resource.
-    defined: BTreeMap<OfficeId, Vec<Index>>,
-    /// Resources with requests that wait for the owner.
-    requested: BTreeSet<ResourceId>,
-    /// Resources whose fold must be repeated.
-    stale: BTreeSet<ResourceId>,
+    /// Read on first use, because most readers of a snapshot need no resource.
+    resources: OnceCell<Resources>,
     /// Events whose bookings changed state.
     changed: BTreeSet<String>,
     /// Events whose bookings may need to be updated, usually after an edit.
@@ -183,33 +179,26 @@ impl Default for Bookings {
 }
 
 impl Bookings {
-    /// Loads the summaries of the stored resources. A read error is recorded in `pages`.
+    /// Opens the stored resources. A read error is recorded in `pages`.
     pub fn open(pages: Pages) -> Self {
-        let mut bookings = Self {
+        Self {
             rows: Rows::new(pages),
-            summaries: BTreeMap::new(),
-            by_entry: BTreeMap::new(),
-            defined: BTreeMap::new(),
-            requested: BTreeSet::new(),
-            stale: BTreeSet::new(),
+            resources: OnceCell::new(),
             changed: BTreeSet::new(),
             unfollowed: BTreeSet::new(),
             redescribed: BTreeSet::new(),
-        };
-        for summary in bookings.rows.values(&Kind::Summary.key(&[])) {
-            bookings.add(summary);
         }
-        bookings
+    }
+
+    /// Reads the resources' summaries now, and not on first use.
+    pub fn load(&self) {
+        self.resources();
     }
 
     /// Removes all rows, before the statements are applied again.
     pub fn clear(&mut self) {
         self.rows.remove_all();
-        self.summaries.clear();
-        self.by_entry.clear();
-        self.defined.clear();
-        self.requested.clear();
-        self.stale.clear();
+        self.resources = Resources::default().into();
     }
 
     /// The write buffer, with the rows that this step changed.
@@ -241,11 +230,11 @@ impl Bookings {
         }
         let Some(resource) = body.resource() else {
             // Only a definition names no resource. Only its ancestors count, so that every node gives the same verdict.
-            let definitions = self.defined.get(&author).into_iter().flatten();
+            let definitions = self.resources().defined.get(&author).into_iter().flatten();
             let earlier = definitions.filter(|at| graph.is_ancestor(**at, parents)).count();
             return if earlier >= RESOURCES_MAX { Err(Rejection::NotAllowed) } else { Ok(()) };
         };
-        let summary = self.summaries.get(&resource);
+        let summary = self.resources().summaries.get(&resource);
         let known = summary.is_some_and(|summary| graph.is_ancestor(summary.defined, parents));
         if known { Ok(()) } else { Err(Rejection::NoEffect) }
     }
@@ -261,9 +250,13 @@ impl Bookings {
         people: &dyn People,
     ) {
         if let Reservation::Define(define) = body {
+            // Loading later would find the new row, and add the resource twice.
+            let mut resources =
+                self.resources.take().unwrap_or_else(|| Resources::read(&self.rows));
             let mut summary = Summary::new(graph, at, define, people);
             summary.flush(&mut self.rows, &mut self.changed);
-            self.add(summary);
+            resources.add(summary);
+            self.resources = resources.into();
         } else if let Some(id) = body.resource() {
             self.update(id, |summary, rows, changed| {
                 summary.take(graph, people, rows, NewStatement { at, level, body }, changed);
@@ -295,20 +288,24 @@ impl Bookings {
 
     /// The resources that one of these keys wrote about or was assigned.
     pub fn involving(&self, keys: &BTreeSet<OfficeId>) -> Vec<ResourceId> {
-        let involved = self.summaries.values().filter(|summary| !summary.keys.is_disjoint(keys));
+        let involved =
+            self.resources().summaries.values().filter(|summary| !summary.keys.is_disjoint(keys));
         involved.map(|summary| summary.id).collect()
     }
 
     /// The events that a grant's requests are for.
     pub fn events_of(&self, graph: &Graph, grant: &Grant) -> BTreeSet<String> {
-        let Some(summary) = self.summaries.get(&grant.resource) else { return BTreeSet::new() };
+        let Some(summary) = self.resources().summaries.get(&grant.resource) else {
+            return BTreeSet::new();
+        };
         let find = |hash| self.rows.find(summary.defined, graph.index(hash)?);
         grant.requests.iter().filter_map(find).map(|booked| booked.uid.clone()).collect()
     }
 
     /// Repeats the fold of every stale resource. Queries can return outdated results until then.
     pub fn refresh(&mut self, graph: &Graph) {
-        while let Some(id) = self.stale.pop_first() {
+        self.load();
+        while let Some(id) = self.resources.get_mut().and_then(|all| all.stale.pop_first()) {
             self.update(id, |summary, rows, changed| summary.refold(graph, rows, changed));
         }
     }
@@ -317,7 +314,8 @@ impl Bookings {
     pub fn take_changed(&mut self, graph: &Graph) -> BTreeSet<String> {
         self.refresh(graph);
         for (resource, uid) in std::mem::take(&mut self.rows.still_waiting) {
-            let register = self.by_entry.get(&resource).and_then(|id| self.register(id));
+            let register =
+                self.resources().by_entry.get(&resource).and_then(|id| self.register(id));
             // A meeting that was lengthened can wait for time that its own earlier claim holds, and needs rebooking.
             if register.is_some_and(|register| register.waits_for_itself(&uid)) {
                 self.unfollowed.insert(uid);
@@ -331,13 +329,8 @@ impl Bookings {
         std::mem::take(&mut self.redescribed)
     }
 
-    fn add(&mut self, summary: Summary) {
-        let id = summary.id;
-        self.by_entry.insert(summary.defined, id);
-        self.defined.entry(summary.definer).or_default().push(summary.defined);
-        self.summaries.insert(id, summary);
-        // An empty update lists the resource as stale or requested, if it is.
-        self.update(id, |_, _, _| {});
+    fn resources(&self) -> &Resources {
+        self.resources.get_or_init(|| Resources::read(&self.rows))
     }
 
     /// Changes a resource, and notes whether it has requests or needs another fold.
@@ -346,30 +339,26 @@ impl Bookings {
         id: ResourceId,
         change: impl FnOnce(&mut Summary, &mut Rows, &mut BTreeSet<String>),
     ) {
-        let Some(summary) = self.summaries.get_mut(&id) else { return };
+        self.load();
+        let Some(resources) = self.resources.get_mut() else { return };
+        let Some(summary) = resources.summaries.get_mut(&id) else { return };
         let description = summary.fold.description.clone();
         change(summary, &mut self.rows, &mut self.changed);
         if summary.fold.description != description {
             self.redescribed.insert(id);
         }
-        if summary.is_stale {
-            self.stale.insert(id);
-        }
-        match summary.counts && summary.requests > 0 {
-            true => self.requested.insert(id),
-            false => self.requested.remove(&id),
-        };
+        resources.note_state(id);
     }
 
     /// All resources whose definition is accepted, in order of ID.
     pub fn registers(&self) -> impl Iterator<Item = ResourceBookings<'_>> {
-        let accepted = self.summaries.values().filter(|summary| summary.counts);
+        let accepted = self.resources().summaries.values().filter(|summary| summary.counts);
         accepted.map(|summary| ResourceBookings::new(summary, &self.rows))
     }
 
     /// A resource, if its definition is known and accepted.
     pub fn register(&self, id: &ResourceId) -> Option<ResourceBookings<'_>> {
-        let summary = self.summaries.get(id).filter(|summary| summary.counts)?;
+        let summary = self.resources().summaries.get(id).filter(|summary| summary.counts)?;
         Some(ResourceBookings::new(summary, &self.rows))
     }
 
@@ -425,9 +414,12 @@ impl Bookings {
     /// The resources on which an event has bookings, in any state.
     pub fn of_event(&self, uid: &str) -> impl Iterator<Item = ResourceId> + use<> {
         let mut resources = BTreeSet::<ResourceId>::new();
-        if !self.summaries.is_empty() {
+        let may_have_any = self.resources.get().is_none_or(|all| !all.summaries.is_empty());
+        if may_have_any {
             let bookings = self.rows.of_event(uid);
-            resources.extend(bookings.iter().filter_map(|(defined, _)| self.by_entry.get(defined)));
+            resources.extend(
+                bookings.iter().filter_map(|(defined, _)| self.resources().by_entry.get(defined)),
+            );
         }
         resources.into_iter()
     }
@@ -440,12 +432,12 @@ impl Bookings {
 
     /// Whether any resource has a request that awaits a grant.
     pub fn is_asked(&self) -> bool {
-        !self.requested.is_empty()
+        !self.resources().requested.is_empty()
     }
 
     /// One of an office's resources that has open requests, and the requests for its next `Grant`.
     pub fn next_grant(&self, office: &OfficeId) -> Option<(ResourceId, Vec<EntryHash>)> {
-        let mut registers = self.requested.iter().filter_map(|id| self.register(id));
+        let mut registers = self.resources().requested.iter().filter_map(|id| self.register(id));
         let register = registers.find(|register| register.owner() == *office)?;
         Some((register.id, register.next_grant()))
     }

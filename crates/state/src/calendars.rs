@@ -153,6 +153,7 @@ impl CalendarState {
     /// Opens the stored components. [`Replica::load`] rebuilds the others.
     pub fn open(network: NetworkId, disk: &Arc<dyn Disk>) -> Self {
         let mut state = Self::open_without_conflicts(network, disk);
+        state.bookings.load();
         state.conflicts.load();
         state.imports.load();
         state.located.load(state.projection.pages());
