@@ -115,7 +115,7 @@ fn a_start_after_a_crash_or_a_failure_finishes_the_migration() {
 fn only_the_erasure_of_a_policy_or_a_person_deletes_the_files() {
     for (route, erasure) in [
         ("/v1/erasures", json!({ "events": ["policy-B"] })),
-        ("/v1/erasures", json!({ "events": ["policy-B"], "keep_present": true })),
+        ("/v1/erasures?confirm=true", json!({ "events": ["policy-B"], "keep_present": true })),
         ("/v1/erasures/people", json!({ "person": "Kim Lee" })),
     ] {
         let (_home, mut node) = unpack();

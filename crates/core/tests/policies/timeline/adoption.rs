@@ -45,7 +45,7 @@ fn only_an_approval_ends_a_draft() {
     network.propose(network.core);
     network
         .world
-        .ask(network.core, Erase { uids: ["policy-A".into()].into(), keep: true })
+        .confirm(network.core, Erase { uids: ["policy-A".into()].into(), keep: true })
         .unwrap();
     assert_eq!(network.terms("").0, Standing::Draft);
     assert!(
