@@ -93,7 +93,7 @@ fn every_route_refuses_a_document_that_was_never_uploaded() {
     let requests = |document: &Value| {
         let patch = json!({ "fasti:policy": { "documents": [document] } });
         let amended = json!({ "2024-06-01": { "fasti:documents": [document] } });
-        let mut event = stored["event"].clone();
+        let mut event = stored.clone();
         event["fasti:policy"]["documents"] = json!([document]);
         let added = json!({ "fasti:documents": { "add": [document] } });
         [
