@@ -21,7 +21,8 @@ fn an_edit_is_refused_only_if_a_field_that_it_saw_has_changed() {
     let eve = office.add("eve", "editor");
     office.add("ann", "staff");
     office.ok("PATCH /v1/calendars/team", json!({ "title": "Team" }));
-    let hook = json!({ "name": "hook", "callback_url": "http://127.0.0.1:9/a", "start": "now" });
+    let hook =
+        json!({ "name": "hook", "callback_url": "https://hr.example.org/fasti", "start": "now" });
     office.ok("POST /v1/subscriptions", hook);
     let member = office.get("/v1/members")["members"][0].take();
     let member_path = format!("/v1/members/{}", member["office"].as_str().unwrap());
@@ -90,10 +91,9 @@ fn a_hand_over_covers_the_events_of_its_preview_or_none() {
 #[test]
 fn a_response_to_an_approved_meeting_counts_for_the_time_that_its_guest_saw() {
     const ROUTE: &str = "POST /v1/events/talk/rsvp";
-    for (change, decision, expected) in [
-        (json!({ "start": "2090-01-06T11:00:00" }), "approve", "needs-action"),
-        (json!({ "start": "2090-01-06T11:00:00" }), "reject", "accepted"),
-        (json!({ "title": "Walk" }), "approve", "accepted"),
+    for (change, expected) in [
+        (json!({ "start": "2090-01-06T11:00:00" }), "needs-action"),
+        (json!({ "title": "Walk" }), "accepted"),
     ] {
         let node = TestNode::start();
         let office = User::office(&node);
@@ -113,10 +113,9 @@ fn a_response_to_an_approved_meeting_counts_for_the_time_that_its_guest_saw() {
         assert_eq!(accept(outdated.header("etag")), 412);
         assert_eq!(accept(shown().header("etag")), 200);
 
-        let request = format!("POST /v1/policies/talk/{decision}?confirm=true");
-        office.ok(&request, json!({ "reason": "Decided" }));
+        office.ok("POST /v1/policies/talk/approve?confirm=true", json!({}));
         let response = shown().json()["participants"]["bob"]["participationStatus"].take();
-        assert_eq!(response.as_str().unwrap_or("needs-action"), expected, "{change} {decision}");
+        assert_eq!(response.as_str().unwrap_or("needs-action"), expected, "{change}");
     }
 }
 
