@@ -27,7 +27,7 @@ impl FieldChange<'_> {
         let present = self.parts(other);
 
         if proposed == base {
-            self.is_arrangement_in(other)
+            self.is_arrangement_in(other) || self.is_wording_in(other)
         } else if proposed.is_subset(&base) {
             base.difference(&proposed).any(|removed| !present.contains(removed))
         } else {
