@@ -126,6 +126,7 @@ const de: Texts = {
     cancels_many: 'Der Import würde viele Einträge absagen. Die Datei ist vielleicht unvollständig.',
     room_taken: 'Der Raum ist zu dieser Zeit nicht frei. Wenn Sie fortfahren, haben die betroffenen Termine ihn vorerst nicht.',
     change_discarded: 'Eine ausstehende Änderung oder die anderen Werte eines Konflikts würden verworfen.',
+    authors_erased: 'Die Namen der Verfasser einer ausstehenden Änderung würden gelöscht, sodass sie diese selbst genehmigen könnten.',
     rule_unmatched: 'Die Sperre oder Frist würde nicht erfassen, was ihr Name nahelegt.',
     holds_released: 'Mehrere Löschsperren würden aufgehoben.',
     missed_requests: 'Frühere versäumte Bescheinigungen würden als verspätet gelten.',
