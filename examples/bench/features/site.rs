@@ -249,7 +249,9 @@ impl<'a> Site<'a> {
         let mut command = Command::new("python3");
         command.arg("-c").arg(format!("{PYTHON_PRELUDE}\n{code}"));
         command.env("PYTHONPATH", self.release.clients.join("python"));
+        // As in an installation, the modules are compiled only once.
         command.env("PYTHONPYCACHEPREFIX", self.directory.path().join("pycache"));
+        command.env_remove("PYTHONDONTWRITEBYTECODE");
         command.env("FASTI_URL", url).env("FASTI_TOKEN", token);
         Ok(command)
     }
