@@ -144,14 +144,14 @@ test('a colleague’s confidential event is held by its time, without its text',
   const headers = { origin: core.node.http, 'x-requested-with': 'fasti' };
   const write = (uid: string, data: object) => kim.page.request.put(`/v1/events/${uid}`, { headers, data });
   const secret = { privacy: 'secret', timeZone: 'Asia/Tokyo' };
-  await expect(await write('k1', event('Grievance', 0, '09:00', { ...secret, start: '2024-03-05T09:00:00' }))).toBeOK();
-  await expect(await write('k2', event('Grievance', 0, '09:00', { ...secret, start: '2024-03-06T14:00:00' }))).toBeOK();
+  await expect(await write('k1', event('Grievance', 0, '09:00', { ...secret, start: '2090-03-05T09:00:00' }))).toBeOK();
+  await expect(await write('k2', event('Grievance', 0, '09:00', { ...secret, start: '2090-03-06T14:00:00' }))).toBeOK();
 
   await olga.go('holds');
   await olga.page.getByLabel('Records to keep').selectOption('One private event of a user');
   await olga.page.getByLabel('User', { exact: true }).selectOption('Kim');
   const start = olga.page.getByLabel('Start of the event');
-  await expect(start.getByRole('option')).toHaveText(['', /Mar 6, 2024.*2:00.PM Asia\/Tokyo/, /Mar 5, 2024.*9:00.AM Asia\/Tokyo/]);
+  await expect(start.getByRole('option')).toHaveText(['', /Mar 6, 2090.*2:00.PM Asia\/Tokyo/, /Mar 5, 2090.*9:00.AM Asia\/Tokyo/]);
   await start.selectOption({ index: 2 });
   await olga.page.getByLabel('Reason').fill('Case 14');
   await olga.button('Place hold').click();

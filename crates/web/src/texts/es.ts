@@ -126,6 +126,7 @@ const es: Texts = {
     cancels_many: 'La importación cancelaría muchos registros. Puede que el archivo esté incompleto.',
     room_taken: 'La sala no está libre a esa hora. Si continúa, las fechas afectadas no la tendrán por ahora.',
     change_discarded: 'Se descartaría un cambio pendiente o los otros valores de un conflicto.',
+    authors_erased: 'Se borrarían los nombres de los autores de un cambio pendiente, que podrían entonces aprobarlo.',
     rule_unmatched: 'La retención o el plazo no abarcaría lo que su nombre sugiere.',
     holds_released: 'Se levantarían varias retenciones legales.',
     missed_requests: 'Las certificaciones omitidas anteriormente contarían como tardías.',

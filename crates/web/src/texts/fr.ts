@@ -126,6 +126,7 @@ const fr: Texts = {
     cancels_many: 'L’import annulerait de nombreux éléments. Le fichier est peut-être incomplet.',
     room_taken: 'La salle n’est pas libre à cette heure. Si vous continuez, les dates concernées ne l’auront pas pour le moment.',
     change_discarded: 'Une modification en attente ou les autres valeurs d’un conflit seraient abandonnées.',
+    authors_erased: 'Les noms des auteurs d’une modification en attente seraient effacés, et ils pourraient alors l’approuver.',
     rule_unmatched: 'Le gel ou la durée ne couvrirait pas ce que son nom suggère.',
     holds_released: 'Plusieurs gels juridiques seraient levés.',
     missed_requests: 'Les attestations manquées auparavant compteraient comme tardives.',
