@@ -516,8 +516,9 @@ fn an_unacknowledged_invitation_is_canceled() {
 fn a_replaced_or_restored_subscription_cancels_the_earlier_invitations() {
     for is_restored in [false, true] {
         let mut office = Office::new(&[]);
-        office.send("PUT", &event(&[GUEST]));
-        office.send("PATCH", &json!({ "start": "2036-03-20T16:00:00" }));
+        // The move raises the mail's `SEQUENCE` above the event's own.
+        office.save(&[meeting("", &[GUEST])]);
+        office.save(&[meeting("", &[GUEST]).replace("20360310", "20360320")]);
         let invitation = office.last(GUEST);
 
         if is_restored {
