@@ -166,7 +166,8 @@ impl<'a> Site<'a> {
         self.inputs.check(step, &text, scope).with_context(|| format!("in {text:.300}"))?;
 
         for (name, pointer) in &step.save {
-            scope.values.insert(name.clone(), extract(&text, pointer)?);
+            let pointer = self.inputs.expand(pointer, scope)?;
+            scope.values.insert(name.clone(), extract(&text, &pointer)?);
         }
         if let Some(name) = &step.keep {
             fs::write(self.directory.path().join(name), &output)?;
@@ -196,7 +197,7 @@ impl<'a> Site<'a> {
             "start" => self.start(rest).map(|()| String::new())?,
             "stop" => self.stop(rest).map(|()| String::new())?,
             "synced" => self.require_synced().map(|()| String::new())?,
-            "received" => serde_json::to_string(&self.webhook.taken().events)?,
+            "received" => serde_json::to_string(&self.webhook.taken().bases)?,
             _ => return self.request(step, office, scope),
         };
         Ok((output.into_bytes(), Cost::default()))

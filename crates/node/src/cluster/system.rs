@@ -28,6 +28,8 @@ const BODY_BYTES_MAX: usize = 64 << 20;
 pub struct Taken {
     /// The newest version number, delivery state and content of each event.
     pub events: BTreeMap<String, (u64, String, Value)>,
+    /// The `base` of each policy's newest version, by UID, for a write-back.
+    pub bases: BTreeMap<String, String>,
     /// Requests with a valid signature, including those that got an injected failure.
     pub requests: u64,
     /// Requests that were answered with an error.
@@ -202,6 +204,9 @@ async fn take(
             let word = word.as_str().unwrap_or_default().to_owned();
             let event = Value::Object(state.event.clone().into_iter().collect());
             inner.taken.events.insert(state.uid.clone(), (state.version, word, event));
+            if let Some(Value::String(base)) = state.policy.get("base") {
+                inner.taken.bases.insert(state.uid.clone(), base.clone());
+            }
         }
         News::New => {}
         News::Repeat => inner.taken.repeats += 1,
