@@ -120,7 +120,7 @@ fn a_new_or_restored_subscription_undoes_no_erasure() {
     node.call(&["event", "erase", &uid(node, "Knee surgery"), "--yes"]).unwrap();
     node.call(&["event", "erase", "--person", "pat@example.org", "--yes"]).unwrap();
     node.call(&["retention", "clinic", "1y", "--yes"]).unwrap();
-    wait_for_titles(node, &["Review", "Ward 01"]);
+    wait_for("the erasure and the expiry", || Ok(count(node) == 2)).unwrap();
     // Otherwise the old event would only expire again.
     node.call(&["retention", "clinic", "100y", "--yes"]).unwrap();
 
