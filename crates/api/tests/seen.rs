@@ -91,9 +91,11 @@ fn a_hand_over_covers_the_events_of_its_preview_or_none() {
 #[test]
 fn a_response_to_an_approved_meeting_counts_for_the_time_that_its_guest_saw() {
     const ROUTE: &str = "POST /v1/events/talk/rsvp";
-    for (change, expected) in [
-        (json!({ "start": "2090-01-06T11:00:00" }), "needs-action"),
-        (json!({ "title": "Walk" }), "accepted"),
+    for (change, decision, expected) in [
+        (json!({ "start": "2090-01-06T11:00:00" }), "approve", "needs-action"),
+        (json!({ "start": "2090-01-06T11:00:00" }), "reject", "accepted"),
+        (json!({ "title": "Walk" }), "approve", "accepted"),
+        (json!({ "title": "Walk" }), "reject", "accepted"),
     ] {
         let node = TestNode::start();
         let office = User::office(&node);
@@ -113,9 +115,10 @@ fn a_response_to_an_approved_meeting_counts_for_the_time_that_its_guest_saw() {
         assert_eq!(accept(outdated.header("etag")), 412);
         assert_eq!(accept(shown().header("etag")), 200);
 
-        office.ok("POST /v1/policies/talk/approve?confirm=true", json!({}));
+        let request = format!("POST /v1/policies/talk/{decision}?confirm=true");
+        office.ok(&request, json!({ "reason": "Decided" }));
         let response = shown().json()["participants"]["bob"]["participationStatus"].take();
-        assert_eq!(response.as_str().unwrap_or("needs-action"), expected, "{change}");
+        assert_eq!(response.as_str().unwrap_or("needs-action"), expected, "{change} {decision}");
     }
 }
 

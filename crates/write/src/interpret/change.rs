@@ -4,13 +4,13 @@
 //! other fields survive.
 
 mod choice;
+mod revert;
 mod save;
 
 use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::ids::Incarnation;
-use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_events::event::{self, FieldEdits, Flat};
 use fasti_events::place::{Place, REMOVED};
-use fasti_events::policy_terms::{Policy, PolicyKind};
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
 use fasti_model::{ImportEdit, Observation};
@@ -20,7 +20,6 @@ use fasti_policy::{FieldOutcome, PolicyEvent};
 use fasti_replication::statement::annotation::{Cause, FieldNotes};
 use fasti_state::State;
 use fasti_state::calendars::working_copy::WorkingCopy;
-use fasti_state::rules::record::PolicyRecord;
 use jiff::civil::Date;
 use serde_json::{Value, json};
 
@@ -251,7 +250,7 @@ pub(super) fn resolve(
         Change::Remove => remove(state, target, condition)?,
         Change::Choose { path, value } => choice::edits(state, target, path, value)?,
         Change::Revert(content) | Change::Reinstate(content) => {
-            revert(state, target.uid(), fields, &content)?
+            revert::edits(state, target.uid(), fields, &content)?
         }
         Change::Fields(edits) | Change::Undo(edits) => edits,
         Change::Carry(edits, merges) => {
@@ -301,28 +300,6 @@ fn remove(
     let mut patch = Status::cancellation(listed.event.kind());
     patch.insert(REMOVED.into(), json!(true));
     event::merge_patch(target.fields(), &patch)
-}
-
-/// The edits that restore earlier `content`. The preserved iCalendar lines stay as they are.
-fn revert(
-    state: State<'_>,
-    uid: &str,
-    fields: &Flat,
-    content: &Object,
-) -> Result<FieldEdits, CommandError> {
-    let mut wanted = event::flatten(content)?;
-    let preserved = fields.iter().filter(|(path, _)| event::is_kept(path));
-    wanted.extend(preserved.map(|(path, leaf)| (path.clone(), leaf.clone())));
-    let mut edits = event::replace(fields, &wanted);
-
-    // Restoring a published policy is no second start.
-    if PolicyRecord::now(state, uid).lifecycle.was_only_published()
-        && edits.contains_key(Policy::KIND_PATH)
-    {
-        let update = Leaf::Text(PolicyKind::Update.as_str().into());
-        edits.insert(Policy::KIND_PATH.into(), Some(update));
-    }
-    Ok(edits)
 }
 
 /// The edits of a merge patch for a calendar's properties. They also restore a deleted calendar.
