@@ -45,6 +45,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             "spreadsheet workbook",
             "file",
             "survey",
+            "private_rows",
             "recognition",
             "groups",
         ],
