@@ -574,6 +574,8 @@ export interface components {
             color?: string | null;
             description?: string | null;
             privacy?: components["schemas"]["Privacy"] | null;
+            /** @description A precondition on these properties. A calendar that does not exist has its ID as its title. */
+            seen?: components["schemas"]["SeenFields"];
         };
         CalendarVisibility: {
             id: string;
@@ -764,7 +766,10 @@ export interface components {
         Colleague: {
             /** @description The address by which meetings invite the user. */
             address: string;
-            /** @description The user name. Null at other offices, which share only addresses. */
+            /**
+             * @description The user name. Other offices share only addresses, so there it is the name in the user's internal address, such as
+             *     "Ann Lee" for `ann-lee@denver.fasti.invalid`. Null if no address has it.
+             */
             name: string | null;
             /** @description The office's name. Null if the user is at another office and has an email address. */
             office: string | null;
@@ -1489,7 +1494,7 @@ export interface components {
             restore: boolean;
             /** @description The other parts of a split series as you saw them, by UID. The response is 412 if one in the scope is missing or outdated. */
             parts?: {
-                [key: string]: { etag: string; resources?: string[] };
+                [key: string]: components["schemas"]["SeenPart"];
             } | null;
             /** @description The name or ID of a resource to book. */
             book?: string | null;
@@ -1588,6 +1593,8 @@ export interface components {
             start?: string | null;
             /** @description Changes stay queued while delivery is paused. */
             paused?: boolean | null;
+            /** @description A precondition on the subscription's fields as a `GET` returns them, and on `paused`. */
+            seen?: components["schemas"]["SeenFields"];
         };
         /** @description An operator's change to a user. Absent fields stay as they are. */
         EditUserBody: {
@@ -1610,6 +1617,8 @@ export interface components {
             expires?: number | null;
             /** @description Whether the user is responsible for the office's sign-offs. Requires at least the role editor. */
             responsible?: boolean | null;
+            /** @description A precondition on these fields. */
+            seen?: components["schemas"]["SeenFields"];
         };
         /** @description An office after an edit. */
         EditedMember: {
@@ -1724,7 +1733,9 @@ export interface components {
             warnings: string[];
             /** @description The code of each warning, in the same order. */
             warning_codes: components["schemas"]["WarningCode"][];
-            /** @description After disabling or removal: the tokens, subscriptions and users that the user set up. They keep working. */
+            /** @description After disabling or removal: the API tokens that the user created, which have now expired. */
+            expired_tokens: string[];
+            /** @description After disabling or removal: the subscriptions and users that the user set up. They keep working. */
             set_up: components["schemas"]["SetUp"][];
         };
         /** @description A change to one term, standing or duty of a policy. */
@@ -2446,6 +2457,15 @@ export interface components {
                 sequence?: number | null;
                 /** @description Hashes of some of the source's rows. The node sets it. */
                 sample?: string[];
+                /** @description The source's private events that have no UID. The node sets it. */
+                private_rows?: {
+                    /** @description The event's UID. */
+                    uid: string;
+                    /** @description Hashes of the row's key, title and start. */
+                    hashes: string;
+                    /** @description Its generated key, and hashes of its location, description and other details. */
+                    traits: string;
+                }[];
                 /** @description The meanings of the columns that the last import read, by the fingerprint of each sheet. Imports set it. */
                 last_read?: {
                     [key: string]: {
@@ -2472,6 +2492,15 @@ export interface components {
                     mapping?: string;
                     /** @description Hashes of some of its rows. */
                     sample?: string[];
+                    /** @description Its private events that have no UID. */
+                    private_rows?: {
+                        /** @description The event's UID. */
+                        uid: string;
+                        /** @description Hashes of the row's key, title and start. */
+                        hashes: string;
+                        /** @description Its generated key, and hashes of its location, description and other details. */
+                        traits: string;
+                    }[];
                 }[];
             } | null;
             /** @description The keys of the source's rows that the file no longer has. An exported row is the JSON `[policy ID, day or null]`. */
@@ -2540,6 +2569,11 @@ export interface components {
              *     If present, the node looks for an earlier import of this item under another ID.
              */
             namesakes?: string[] | null;
+            /**
+             * @description The UIDs of the private events that had this title or start, and whose rows the file no longer has.
+             *     If the item is a new event and states no privacy, it gets theirs.
+             */
+            may_revise?: string[];
         };
         /** @description A message about a place in a file. */
         ImportMessage: {
@@ -2729,6 +2763,15 @@ export interface components {
                 sequence?: number | null;
                 /** @description Hashes of some of the source's rows. The node sets it. */
                 sample?: string[];
+                /** @description The source's private events that have no UID. The node sets it. */
+                private_rows?: {
+                    /** @description The event's UID. */
+                    uid: string;
+                    /** @description Hashes of the row's key, title and start. */
+                    hashes: string;
+                    /** @description Its generated key, and hashes of its location, description and other details. */
+                    traits: string;
+                }[];
                 /** @description The meanings of the columns that the last import read, by the fingerprint of each sheet. Imports set it. */
                 last_read?: {
                     [key: string]: {
@@ -2755,6 +2798,15 @@ export interface components {
                     mapping: string;
                     /** @description Hashes of some of its rows. */
                     sample: string[];
+                    /** @description Its private events that have no UID. */
+                    private_rows?: {
+                        /** @description The event's UID. */
+                        uid: string;
+                        /** @description Hashes of the row's key, title and start. */
+                        hashes: string;
+                        /** @description Its generated key, and hashes of its location, description and other details. */
+                        traits: string;
+                    }[];
                 }[];
             };
             /** @description Each row's UID or policy ID, and its sheet, as the first 20 hex digits of their SHA-256. A third text identifies an event without a UID. */
@@ -3103,6 +3155,8 @@ export interface components {
             role?: components["schemas"]["Role"] | null;
             /** @description Whether the office approves policies. */
             approver?: boolean | null;
+            /** @description A precondition on these fields. The current `role` is `admin`, `office` or `auditor`. */
+            seen?: components["schemas"]["SeenFields"];
         };
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         MemberList: {
@@ -4091,10 +4145,10 @@ export interface components {
             retract: boolean;
             /** @description Whether the caller can revoke the policy. */
             revoke: boolean;
-            /** @description The names of the `pending_changes` that the four-eyes rule lets the caller approve. */
-            approvable_changes: string[];
             /** @description Whether the caller can begin or end a stay. */
             suspend: boolean;
+            /** @description The names of the `pending_changes` that the four-eyes rule lets the caller approve. */
+            approvable_changes: string[];
             /** @description The names of the `pending_changes` that the caller discards as their own. */
             own_changes: string[];
         };
@@ -4215,13 +4269,20 @@ export interface components {
         /** @description A private or confidential event, without its text. */
         PrivateEvent: {
             uid: string;
+            /** @description The local start of its first occurrence. Null for a task without a date. */
             start: string | null;
+            /** @description The time zone of `start`. Null for an all-day or floating event. */
             time_zone: string | null;
+            /** @description Whether it lasts whole days. */
             all_day: boolean;
+            /** @description Whether it is a series. */
             recurs: boolean;
         };
+        /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
         PrivateEventList: {
+            /** @description Sorted by `start`. */
             events: components["schemas"]["PrivateEvent"][];
+            /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
         /**
@@ -4398,7 +4459,9 @@ export interface components {
             warnings: string[];
             /** @description The code of each warning, in the same order. */
             warning_codes: components["schemas"]["WarningCode"][];
-            /** @description After disabling or removal: the tokens, subscriptions and users that the user set up. They keep working. */
+            /** @description After disabling or removal: the API tokens that the user created, which have now expired. */
+            expired_tokens: string[];
+            /** @description After disabling or removal: the subscriptions and users that the user set up. They keep working. */
             set_up: components["schemas"]["SetUp"][];
         };
         ReplaceKeyBody: {
@@ -4481,11 +4544,15 @@ export interface components {
         ResolveConflictBody: {
             /** @description The `keep` value of one of the conflict's choices. A field conflict accepts any value, and null removes the field. */
             keep: unknown;
+            /** @description A precondition on the conflict's card: the number of its `choices`, and the `values` of those with this `keep`. */
+            seen?: components["schemas"]["SeenFields"];
             /** @description For a policy: the reason, in up to 2,000 bytes. All offices can read it. */
             reason?: string | null;
         };
         ResolveHeldChangesBody: {
             keep: components["schemas"]["Side"];
+            /** @description Decide only on these events, such as those that a dry run listed. The default is all that are held. */
+            uids?: string[] | null;
             /**
              * @description List the events and change nothing.
              * @default false
@@ -4679,6 +4746,20 @@ export interface components {
             /** @description Only if the limit cut off further items: the value of `after` for the next page. */
             next?: string;
         };
+        /**
+         * @description The values that the caller has read, by field. If one has changed since, the response is 412 and nothing is written. Null stands
+         *     for an absent value, and of an object only the given members count.
+         */
+        SeenFields: {
+            [key: string]: unknown;
+        };
+        /** @description A part of a split series, as a request's author saw it. */
+        SeenPart: {
+            /** @description Its ETag, without quotes. */
+            etag: string;
+            /** @description The IDs of its booked resources. The request replaces no other. */
+            resources?: components["schemas"]["Id"][];
+        };
         /** @description The two series that result from a split. */
         SeriesParts: {
             preceding: components["schemas"]["EventView"];
@@ -4720,12 +4801,12 @@ export interface components {
              */
             panic: boolean;
         };
-        /** @description A token, subscription or user that a departing user set up. */
+        /** @description A subscription or user that a departing user set up. */
         SetUp: {
-            /** @description `token`, `subscription` or `user`. */
+            /** @description `subscription` or `user`. */
             kind: string;
             name: string;
-            /** @description A token's scope, a subscription's destination or a user's role. */
+            /** @description A subscription's destination or a user's role. */
             detail: string;
         };
         /**
@@ -6012,6 +6093,8 @@ export type RsvpResponse = components['schemas']['RsvpResponse'];
 export type SavePolicyBody = components['schemas']['SavePolicyBody'];
 export type SaveStep = components['schemas']['SaveStep'];
 export type SearchResults = components['schemas']['SearchResults'];
+export type SeenFields = components['schemas']['SeenFields'];
+export type SeenPart = components['schemas']['SeenPart'];
 export type SeriesParts = components['schemas']['SeriesParts'];
 export type Session = components['schemas']['Session'];
 export type SetFaultsBody = components['schemas']['SetFaultsBody'];
