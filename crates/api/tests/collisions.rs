@@ -251,9 +251,13 @@ fn a_write_reads_no_more_rows_with_more_required_meetings() {
     let rows = |uid: &str| {
         // The first write reads the policies that have changed.
         office.ok(&format!("PUT /v1/events/first-{uid}"), hour("A", "23T09:00"));
-        node.take_most_rows_read();
-        office.ok(&format!("PUT /v1/events/{uid}"), hour("A", "23T09:00"));
-        node.take_most_rows_read()
+        let rows_of_write = |attempt: u8| {
+            node.take_most_rows_read();
+            office.ok(&format!("PUT /v1/events/{uid}-{attempt}"), hour("A", "23T09:00"));
+            node.take_most_rows_read()
+        };
+        // One of the server's periodic commands can run during a write, and only adds rows.
+        rows_of_write(1).min(rows_of_write(2))
     };
     let few = rows("few");
     let meeting = json!({"time": "09:00", "timeZone": "America/Denver", "duration": "PT1H", "rule": "FREQ=DAILY"});
