@@ -62,8 +62,8 @@ pub(super) fn repeats<'f>(
 
 /// Selects the `uncertain` fields whose values the sender may have published between a backup and its restore.
 ///
-/// The backup has a platform's limit of 50. The policy then got 55, and later 60. A publication of 55 is a resend, whoever wrote
-/// that value first. One of 40, which the policy had before 50, is an edit.
+/// The backup has a platform's limit of 50. The policy then got 55, and later 60. A publication of 55 is a resend, even if another
+/// sender wrote that value first. One of 40, which the policy had before 50, is an edit.
 pub(super) fn repeats_since_backup<'f>(
     tx: &Transaction<'_>,
     uid: &str,
