@@ -7,12 +7,13 @@
   import { printing } from '../lib/printing.svelte';
   import { reading } from '../lib/read.svelte';
   import { href, route } from '../lib/route.svelte';
+  import { login } from '../lib/session.svelte';
   import { t } from './texts';
   import { atMoment, atZonedMoment, endOf, isDay, localNow, readersZone } from '../lib/time';
   import type { Policy, PolicyReport, Report } from '../lib/types';
   import { uniqueBy } from '../lib/unique';
   import { signer } from '../views/said';
-  import { adoptedContent, amendmentsOf, contentOn } from './amendments';
+  import { adoptedContent, amendmentsOf, contentOn, isUnadopted } from './amendments';
   import Confirmations from './Confirmations.svelte';
   import { differencesOf } from './differences';
   import Differences from './Differences.svelte';
@@ -34,7 +35,7 @@
   const show = (day: string, policy: string) => route.replace('report', day || 'now', ...(policy ? [policy] : []));
   const query = $derived({ policy, as_of: endOf(asOf) });
   const policies = reading(() => '/v1/policies', (it: { policies: Policy[] }) => it.policies);
-  const offered = $derived(policies.value ?? []);
+  const offered = $derived(policies.value?.filter((one) => login.mayEdit || !isUnadopted(one)) ?? []);
   const adoptedTitle = (one: Policy) => contentOn(adoptedContent(one), one.terms?.on ?? '').title;
   const report = reading(() => withQuery('/v1/report', query), (answer: Report) => answer);
   let isApprovedOnly = $state(false);
