@@ -122,7 +122,7 @@ test('a conflict that outlasts an erasure offers the version from before the ame
   await update(core, 'ERASED', { 'fasti:from': '2080-02-01', description: text(60, 60), 'fasti:review': 'proposal' });
   await update(core, 'ERASED', { 'fasti:from': '2080-03-01', description: text(65, 70), 'fasti:review': 'proposal' });
   await core.post('/v1/policies/ERASED/reject', { reason: 'Too much', only: ['2080-02-01'] });
-  await core.post('/v1/erasures', { events: ['policy-ERASED'], keep_present: true });
+  await core.post('/v1/erasures?confirm=true', { events: ['policy-ERASED'], keep_present: true });
   await core.logIn();
   await core.go('today');
   const card = core.page.getByRole('article').filter({ hasText: 'had a conflict when the policy’s history was erased' });
