@@ -158,7 +158,8 @@ test('a time and a room change together, over a colleague’s change and a lost 
   const rooms = () =>
     expect.poll(async () => {
       const { bookings }: { bookings: Booking[] } = await core.get('/v1/bookings?state=settled');
-      return bookings.sort((a, b) => a.start.localeCompare(b.start)).map(({ resource_name: room }) => room).join(' ');
+      const own = bookings.filter(({ resource_name: room }) => room === 'Gym' || room === 'Lawn');
+      return own.sort((a, b) => a.start.localeCompare(b.start)).map(({ resource_name: room }) => room).join(' ');
     });
 
   await open(core, 'Yoga', `${month}-16`, FOLLOWING);
