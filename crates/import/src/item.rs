@@ -84,7 +84,7 @@ pub struct Item {
     /// If present, the node looks for an earlier import of this item under another ID.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub namesakes: Option<Vec<String>>,
-    /// The UIDs of the private events that had this title or start, and whose rows the file no longer has.
+    /// The UIDs of the private events that had this title, start, description or location, and whose rows the file no longer has.
     /// If the item is a new event and states no privacy, it gets theirs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub may_revise: Vec<String>,

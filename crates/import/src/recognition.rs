@@ -96,7 +96,7 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
             private_rows.extend(other.private_rows);
         }
     }
-    found.departed = DepartedRows::new(&private_rows, &survey);
+    found.departed = DepartedRows::new(&private_rows, &found.options.earlier_rows, &survey);
     Ok(found)
 }
 

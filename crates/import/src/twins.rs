@@ -68,6 +68,12 @@ pub(crate) fn content_key(traits: &str) -> Option<String> {
     Some(format!("{identity} {location} {description}"))
 }
 
+/// The hashes of an event's location and description.
+pub(crate) fn location_and_description(traits: &str) -> Option<[&str; 2]> {
+    let Traits { hashes: [location, description, _], .. } = Traits::parse(traits)?;
+    Some([location, description])
+}
+
 /// Removes the events that resemble an `old` one from `new`, and returns the old key for each new one.
 ///
 /// Closer matches go first: all three hashes, then the first two, then only the location.

@@ -101,7 +101,13 @@ fn a_private_row_stays_private_under_a_new_title_or_start() {
     for (first, second, privacy) in
         [("a", "a", "private"), ("a", "b", "secret"), ("", "", "private")]
     {
-        for revised in ["Hearing of J. Doe,2087-06-14", "Hearing,2087-06-21"] {
+        // Each keeps one cell.
+        for (revised, notes) in [
+            ("Hearing of J. Doe,2087-06-14,Court,y", "x y"),
+            ("Hearing,2087-06-21,Court,y", "x y"),
+            ("Hearing of J. Doe,2087-06-21,Annex,y", "x y"),
+            ("Hearing of J. Doe,2087-06-21,Court,x", "x x"),
+        ] {
             let node = TestNode::start();
             // The public twin takes over the private row's position.
             let twin = "Hearing,2087-06-14,Hall,c";
@@ -109,29 +115,32 @@ fn a_private_row_stays_private_under_a_new_title_or_start() {
             import(&node, &format!("events?source={first}"), &file);
             hide(&node, "Hearing", "Annex", privacy);
 
-            let file = agenda_file(&format!("{twin}\n{revised},Annex,y\nTour,2087-07-01,Park,d"));
+            let file = agenda_file(&format!("{twin}\n{revised}\nTour,2087-07-01,Park,d"));
             let route = format!("events?source={second}");
             assert_warns(&import(&node, &route, &file), "revision of a private event");
             let report = import(&node, &format!("{route}&whole_office=true"), &file);
             assert_warns(&report, "stays private");
 
             let found = [notes_of(&node, "public"), notes_of(&node, privacy)];
-            assert_eq!(found, ["a b c d", "x y"], "{first} {second} {revised}");
+            assert_eq!(found, ["a b c d", notes], "{first} {second} {revised}");
         }
     }
 }
 
 #[test]
 fn a_new_row_that_revises_no_private_one_is_public() {
-    for (day, rows) in [
+    for (day, location, rows) in [
         // The private row is still there.
-        ("2087-06-14", "Board,2087-06-14,Hall,x\nTour,2087-06-14,Hall,c"),
+        ("2087-06-14", "Hall", "Board,2087-06-14,Hall,x\nTour,2087-06-14,Hall,c"),
         // It has taken place.
-        ("2020-06-14", "Board,2087-06-14,Hall,c"),
+        ("2020-06-14", "Hall", "Board,2087-06-14,Hall,c"),
+        ("2020-06-14", "Hall", "Tour,2087-06-14,Hall,c"),
+        // Public rows have its location too.
+        ("2087-06-14", "Park", "Tour,2087-07-01,Park,c"),
     ] {
         let node = TestNode::start();
-        import(&node, "events?source=a", &agenda_file(&format!("Board,{day},Hall,x")));
-        hide(&node, "Board", "Hall", "private");
+        import(&node, "events?source=a", &agenda_file(&format!("Board,{day},{location},x")));
+        hide(&node, "Board", location, "private");
         assert_eq!(import(&node, "events?source=a", &agenda_file(rows))["created"], 1);
 
         // Another list has nothing to do with it.

@@ -173,19 +173,26 @@ fn find_list_row(
 
 /// The strictest privacy of the events that a new row may have been before its title or start changed.
 fn privacy_before_revision(tx: &Transaction<'_>, placement: &Placement<'_>) -> Option<Privacy> {
-    let row = &placement.incoming.event;
     let privacy_of = |uid: &String| {
         let stored = tx.working_copy(uid)?.into_object();
-        // A rolling list drops last month's closed "Board meeting" and adds next year's, which is another meeting.
-        let is_earlier_meeting = stored.get("title") == row.get("title")
-            && stored.get("start") != row.get("start")
-            && missing_row::is_over(tx, &stored);
-        if is_earlier_meeting {
+        if is_earlier_meeting(tx, &stored, &placement.incoming.event) {
             return None;
         }
         Some(tx.calendars().private().get(uid)?.privacy())
     };
     placement.source.context.may_revise.iter().filter_map(privacy_of).max()
+}
+
+/// Whether a stored event is over, and a row only has its title or its location again.
+///
+/// For example, a rolling list drops last month's closed "Board meeting" and adds next year's, which is another meeting.
+fn is_earlier_meeting(tx: &Transaction<'_>, stored: &Object, row: &Object) -> bool {
+    if stored.get("start") == row.get("start") || !missing_row::is_over(tx, stored) {
+        return false;
+    }
+    let repeats = |member: &str| row.contains_key(member) && merge::repeats(stored, row, member);
+    let has_only_its_location = repeats("locations") && !repeats("description");
+    stored.get("title") == row.get("title") || has_only_its_location
 }
 
 /// Whether the file's item is a scheduling message about the stored event, or an export of it.
