@@ -191,8 +191,8 @@ fn is_earlier_meeting(tx: &Transaction<'_>, stored: &Object, row: &Object) -> bo
         return false;
     }
     let repeats = |member: &str| row.contains_key(member) && merge::repeats(stored, row, member);
-    let has_only_its_location = repeats("locations") && !repeats("description");
-    stored.get("title") == row.get("title") || has_only_its_location
+    let has_title_or_location = stored.get("title") == row.get("title") || repeats("locations");
+    has_title_or_location && !repeats("description")
 }
 
 /// Whether the file's item is a scheduling message about the stored event, or an export of it.
