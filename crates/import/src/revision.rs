@@ -1,24 +1,35 @@
 //! Compares a file's sheets and columns with those of the source's last import, so that renaming one discloses nothing.
 //!
 //! If the source's user skipped the column Notes, and the next file calls it Remarks, that column is withheld until the user
-//! decides. The source remembers each column under a name, its `label`. In [`Options`], `mapping` has the choices of this import's
-//! flags, and `remembered` has the source's.
+//! decides. A new column whose name calls it private needs a decision in any source.
+//!
+//! The source remembers each column under a name, its `label`. In [`Options`], `mapping` has the choices of this import's flags, and
+//! `remembered` has the source's.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_calendar::ical::fingerprint;
 use fasti_calendar::reader::{Finding, Remedy};
 
+use crate::error::listed;
 use crate::item::Subject;
 use crate::mapping::{Mapping, REPEALED, SKIP, STATUS, TEXT, is_same_name, name_key};
 use crate::options::Options;
 use crate::reading::typed_name;
-use crate::table::Table;
-use crate::table::columns::{Column, NEVER_HIDDEN};
+use crate::table::columns::{Column, NEVER_HIDDEN, field_name};
 use crate::table::sheet::{Sheet, letters};
+use crate::table::{Cell, Row, Table};
 
 /// The meanings under which a renamed column of notes could be published.
 const FREE_TEXT: [&str; 4] = [TEXT, "description", "location", "categories"];
+/// The beginnings of the words that call a column private, in English, German, French and Spanish.
+const PRIVATE_STEMS: [&str; 7] =
+    ["private", "privé", "privad", "internal", "confidenti", "confidenci", "vertraulich"];
+/// Such words that also begin others, as in "Internet".
+const PRIVATE_WORDS: [&str; 9] = [
+    "privat", "intern", "interne", "interner", "internes", "interno", "internos", "interna",
+    "internas",
+];
 const LABEL_CHARS_MAX: usize = 200;
 
 pub(crate) struct Revision<'a> {
@@ -56,8 +67,7 @@ impl<'a> Revision<'a> {
         let skips = skips_columns(remembered);
         let labels = labels(table);
         let present = BTreeSet::from_iter(labels.iter().map(|label| key(label)));
-        let known = remembered.last_read.values().flat_map(BTreeMap::keys);
-        let known = BTreeSet::from_iter(known.map(|label| key(label)));
+        let known = self.known_columns();
 
         let mut findings = Vec::new();
         for (position, label) in labels.iter().enumerate() {
@@ -68,11 +78,7 @@ impl<'a> Revision<'a> {
 
             findings.extend(skipped_by_position(remembered, table, column, label, &present));
 
-            // A policy also keeps the text of these columns as a custom field.
-            let is_payload = self.options.subject == Subject::Policies
-                && [STATUS, REPEALED].contains(&column.meaning);
-            let is_published_as_text = is_payload || FREE_TEXT.contains(&column.meaning);
-            if skips && is_published_as_text && !known.contains(&key(label)) {
+            if skips && self.is_published_as_text(column) && !known.contains(&key(label)) {
                 let reason = format!(
                     "column {} is not imported, because it is new and this source skips columns",
                     column.label()
@@ -86,6 +92,25 @@ impl<'a> Revision<'a> {
             }
         }
         findings
+    }
+
+    /// The names of the new columns that call something private, and that need the user's choice so as not to disclose it.
+    ///
+    /// "Notes (internal)" would publish its own text. Yes under "Confidential" would be ignored, and its row published.
+    pub(crate) fn undecided_private_columns(&self, table: &Table) -> Vec<String> {
+        let known = self.known_columns();
+        let mut names = Vec::new();
+        for (label, column) in labels(table).iter().zip(&table.columns.list) {
+            let is_decided =
+                column.is_chosen || self.is_chosen(column) || known.contains(&key(label));
+            if is_decided || !suggests_privacy(&column.name) {
+                continue;
+            }
+            if self.is_published_as_text(column) || has_ignored_yes(table, column) {
+                names.push(column.name.clone());
+            }
+        }
+        names
     }
 
     /// Records a sheet's columns, and reports those that it has lost. An error must stop the import.
@@ -138,6 +163,19 @@ impl<'a> Revision<'a> {
         }
     }
 
+    /// The [`key`] of each column that the last import read.
+    fn known_columns(&self) -> BTreeSet<String> {
+        let labels = self.options.remembered.last_read.values().flat_map(BTreeMap::keys);
+        labels.map(|label| key(label)).collect()
+    }
+
+    fn is_published_as_text(&self, column: &Column) -> bool {
+        // A policy also keeps the text of these columns as a custom field.
+        let is_payload = self.options.subject == Subject::Policies
+            && [STATUS, REPEALED].contains(&column.meaning);
+        is_payload || FREE_TEXT.contains(&column.meaning)
+    }
+
     /// The meanings that the last import gave a sheet's columns, by label. `sheet` is its [`key`].
     fn earlier_columns(&self, sheet: &str) -> BTreeMap<&'a String, &'a String> {
         let last = &self.options.remembered.last_read;
@@ -159,6 +197,34 @@ impl<'a> Revision<'a> {
         let chosen = &self.options.mapping;
         chosen.column(&column.name).or(chosen.column(&letters(column.index))).is_some()
     }
+}
+
+/// The error that stops an import for its [undecided private columns](Revision::undecided_private_columns).
+pub(crate) fn private_columns_error(row: usize, names: &[String], subject: Subject) -> Finding {
+    let cause = format!(
+        "these columns may mark or hold private data, which all offices would see: {}",
+        listed(names)
+    );
+    let options = match subject {
+        Subject::Policies => "for each, add --column NAME=skip, or NAME=text to publish it",
+        Subject::Events => {
+            "for each, add --column NAME=skip, NAME=private if Yes marks a private event, or a field to publish it"
+        }
+    };
+    Finding::error(row, cause).advising(Remedy::Column, options)
+}
+
+fn suggests_privacy(name: &str) -> bool {
+    let is_private = |word: &str| {
+        PRIVATE_WORDS.contains(&word) || PRIVATE_STEMS.iter().any(|stem| word.starts_with(stem))
+    };
+    field_name(name).split('_').any(is_private)
+}
+
+fn has_ignored_yes(table: &Table, column: &Column) -> bool {
+    let is_in_column = |cell: &Cell<'_>| cell.column().is_some_and(|own| own.index == column.index);
+    let mut cells = table.rows().flat_map(Row::omitted).filter(is_in_column);
+    cells.any(|cell| matches!(cell.flag(), Ok(true)))
 }
 
 /// Warns if a column is skipped only because an earlier import skipped its letter. `present` has the [`key`] of each label.

@@ -22,7 +22,7 @@ use crate::options::Options;
 use crate::output::Output;
 use crate::policy_rows::is_amendment;
 use crate::reading::SheetReading;
-use crate::revision::Revision;
+use crate::revision::{Revision, private_columns_error};
 use crate::table::columns::{Column, Layout};
 use crate::table::sheet::Sheet;
 use crate::table::{Table, header};
@@ -143,6 +143,7 @@ impl Spreadsheet<'_> {
             Some(_) if is_withheld => Some(format!("{NEW_SHEET}; {CHOOSE_SHEET}")),
             Some(table) => self.check_columns(table, &missing),
         };
+        let mut undecided_columns = Vec::new();
         match (&skipped, &mut table) {
             (Some(_), _) if is_selected && is_withheld => {
                 let warning = Finding::warning(1, format!("skipped this sheet: {NEW_SHEET}"));
@@ -152,7 +153,10 @@ impl Spreadsheet<'_> {
                 let warning = Finding::warning(1, format!("skipped this sheet: {reason}"));
                 output.report(Some(&name), vec![warning]);
             }
-            (None, Some(table)) => self.compare_with_last_import(&name, table, revision, output),
+            (None, Some(table)) => {
+                self.compare_with_last_import(&name, table, revision, output);
+                undecided_columns = self.check_private_columns(table, revision);
+            }
             _ => {}
         }
 
@@ -174,6 +178,7 @@ impl Spreadsheet<'_> {
             deselected: !is_selected || is_withheld,
             columns,
             meanings,
+            undecided_columns,
             ..SheetReading::default()
         });
         self.tables.push(if missing.is_empty() { table } else { None });
@@ -217,6 +222,21 @@ impl Spreadsheet<'_> {
             self.problem = findings.iter().find(|finding| finding.is_error).cloned();
         }
         output.report(self.has_several.then_some(name), findings);
+    }
+
+    /// Records a problem if columns with private names need the user's choice. Returns their names.
+    fn check_private_columns(&mut self, table: &Table, revision: &Revision<'_>) -> Vec<String> {
+        // All offices already have the fields of an export.
+        if self.is_export || table.columns.is_export {
+            return Vec::new();
+        }
+
+        let names = revision.undecided_private_columns(table);
+        if !names.is_empty() && self.problem.is_none() {
+            let error = private_columns_error(table.header_row, &names, self.options.subject);
+            self.problem = Some(error);
+        }
+        names
     }
 
     /// The reasons, if every sheet is skipped.

@@ -68,6 +68,47 @@ fn a_renamed_or_shifted_skipped_column_stays_out_until_it_is_chosen() {
 }
 
 #[test]
+fn a_column_that_is_named_private_stops_the_import_until_it_is_chosen() {
+    for (route, name, cell, meaning, is_published) in [
+        (POLICIES, "Internal notes", "Secret", "skip", false),
+        (POLICIES, "Internal number", "Secret", "text", true),
+        (POLICIES, "Notizen (vertraulich)", "Secret", "skip", false),
+        (POLICIES, "Remarques internes", "Secret", "auto", true),
+        (EVENTS, "Notes (private)", "Secret", "skip", false),
+        (EVENTS, "Confidential", "Yes", "private", false),
+    ] {
+        let node = TestNode::start();
+        let (key, owner) = if route == EVENTS { ("Title", "&whole_office=true") } else { ("ID", "") };
+        let route = format!("{route}{owner}");
+        let file = format!("{key},Start,{name}\nA,2087-06-14,{cell}").into_bytes();
+
+        upload(&node, &route, &file).assert_problem(422, "invalid", "may mark or hold private data");
+        assert_eq!(events(&node).len(), 0, "{name}");
+        let preview = upload(&node, &format!("{route}&preview=true"), &file).json();
+        assert_eq!(preview["sheets"][0]["undecided_columns"], json!([name]));
+
+        let choice = json!({ "columns": { name: meaning } }).to_string();
+        assert_eq!(import(&node, &mapped(&route, &choice), &file)["created"], 1, "{name}");
+        // The source remembers the choice.
+        assert_eq!(import(&node, &route, &file)["changed"], 0, "{name}");
+        assert_eq!(has(&node, "Secret"), is_published, "{name}");
+        assert_eq!(events(&node)[0]["privacy"] == "private", meaning == "private", "{name}");
+    }
+}
+
+#[test]
+fn a_column_that_discloses_nothing_private_stops_no_import() {
+    for (route, file) in [
+        (POLICIES, "ID,Start,International,Internet use\nA,2087-06-14,Some,None"),
+        (EVENTS, "Title,Start,Internal notes,Confidential\nA,2087-06-14,Secret,No"),
+    ] {
+        let node = TestNode::start();
+        assert_eq!(import(&node, route, file.as_bytes())["created"], 1, "{file}");
+        assert!(!has(&node, "Secret"));
+    }
+}
+
+#[test]
 fn a_lost_column_is_reported_and_a_lost_private_column_stops_the_import() {
     let node = TestNode::start();
     let file =
