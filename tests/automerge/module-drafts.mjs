@@ -1,6 +1,7 @@
 // Scenarios in which an app edits and submits drafts with the client module.
 
 import { deepStrictEqual, match, notStrictEqual, ok, rejects, strictEqual, throws } from 'node:assert';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { statSync, truncateSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -152,6 +153,18 @@ async function sharedStorage(ohio) {
   const { value: first } = attempts[0];
   draftOf(first, 'A', ({ terms }) => (terms.budget = 5));
   await first.close();
+
+  // Another process has the storage until it crashes.
+  const program = `import { connect, NodeFSStorageAdapter } from './packages.mjs';
+    await connect(process.argv[1], { storage: new NodeFSStorageAdapter('storage') });
+    console.log('connected');`;
+  const other = spawn(process.execPath, ['--input-type=module', '--eval', program, url], { stdio: ['ignore', 'pipe', 'inherit'] });
+  process.on('exit', () => other.kill());
+  await once(other.stdout, 'data');
+  await rejects(open(url), { code: 'storage-in-use' });
+  other.kill('SIGKILL');
+  await once(other, 'exit');
+
   deepStrictEqual((await open(url)).drafts[0].unsent, [{ policy: 'A', path: ['terms', 'budget'], value: 5 }]);
 }
 

@@ -3,6 +3,7 @@
 // A calendar reads its storage once, and then writes from memory. Two would overwrite each other's records of a draft.
 
 import type { StorageAdapterInterface } from '@automerge/automerge-repo/slim';
+import { tryLockDirectory } from './directory-lock.js';
 import { FastiError } from './error.js';
 
 const ID_KEY = ['lock', 'fasti'];
@@ -22,11 +23,16 @@ export async function lockStorage(adapter: StorageAdapterInterface): Promise<Rel
   const id = await storageId(adapter).finally(releaseIds);
 
   const timeout = AbortSignal.timeout(WAIT_MS);
+  const releases: Release[] = [];
+  const releaseAll = () => releases.forEach((release) => release());
   try {
-    return await acquire(`fasti-storage-${id}`, timeout);
+    releases.push(await acquire(`fasti-storage-${id}`, timeout));
+    releases.push(await poll(() => tryLockDirectory(adapter), timeout));
+    return releaseAll;
   } catch (error) {
+    releaseAll();
     if (!timeout.aborted) throw error;
-    throw new FastiError('storage-in-use', 'another calendar uses this storage, for example in another tab; close that one first');
+    throw new FastiError('storage-in-use', 'another calendar uses this storage, for example in another tab or process; close that one first');
   }
 }
 
@@ -43,7 +49,7 @@ async function storageId(adapter: StorageAdapterInterface): Promise<string> {
 
 function acquire(name: string, signal?: AbortSignal): Promise<Release> {
   const locks = globalThis.navigator?.locks;
-  if (!locks) return acquireInProgram(name, signal);
+  if (!locks) return poll(() => tryLockInProgram(name), signal);
 
   // A Web Lock is held until its callback's promise resolves.
   return new Promise((resolve, reject) => {
@@ -51,11 +57,17 @@ function acquire(name: string, signal?: AbortSignal): Promise<Release> {
   });
 }
 
-async function acquireInProgram(name: string, signal?: AbortSignal): Promise<Release> {
-  while (held.has(name)) {
+async function poll(tryLock: () => Release | undefined, signal?: AbortSignal): Promise<Release> {
+  for (;;) {
+    const release = tryLock();
+    if (release) return release;
     signal?.throwIfAborted();
     await new Promise((resolve) => setTimeout(resolve, POLL_MS));
   }
+}
+
+function tryLockInProgram(name: string): Release | undefined {
+  if (held.has(name)) return undefined;
   held.add(name);
   return () => void held.delete(name);
 }

@@ -78,11 +78,16 @@ fn a_column_that_is_named_private_stops_the_import_until_it_is_chosen() {
         (EVENTS, "Confidential", "Yes", "private", false),
     ] {
         let node = TestNode::start();
-        let (key, owner) = if route == EVENTS { ("Title", "&whole_office=true") } else { ("ID", "") };
+        let (key, owner) =
+            if route == EVENTS { ("Title", "&whole_office=true") } else { ("ID", "") };
         let route = format!("{route}{owner}");
         let file = format!("{key},Start,{name}\nA,2087-06-14,{cell}").into_bytes();
 
-        upload(&node, &route, &file).assert_problem(422, "invalid", "may mark or hold private data");
+        upload(&node, &route, &file).assert_problem(
+            422,
+            "invalid",
+            "may mark or hold private data",
+        );
         assert_eq!(events(&node).len(), 0, "{name}");
         let preview = upload(&node, &format!("{route}&preview=true"), &file).json();
         assert_eq!(preview["sheets"][0]["undecided_columns"], json!([name]));
