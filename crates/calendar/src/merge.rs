@@ -127,9 +127,7 @@ pub fn is_unrelated(stored: &Object, incoming: &Incoming, is_other_calendar: boo
     }
 
     // A value that the last import also had is not new: it differs only because it was edited here.
-    let baseline = Baseline::of(stored);
-    let parts = Parts::of(event);
-    let is_new = |part: &str| !baseline.has(part, parts.get(part));
+    let is_new = |part: &str| !Baseline::of(stored).has(part, Parts::of(event).get(part));
     let has_new_title = differs("title") && is_new("title");
     let has_new_start = differs("start") && is_new(SCHEDULE);
     let uid = event.get("uid").and_then(Value::as_str).unwrap_or_default();
@@ -205,10 +203,11 @@ fn is_later(stored: &Object, incoming: &Incoming) -> bool {
 
 /// The file's event, with a baseline for the next import.
 fn create(event: &Object) -> Merged {
-    let mut event = event.clone();
     let mut baseline = Baseline::default();
-    let parts = Parts::of(&event);
+    let parts = Parts::of(event);
     parts.names().for_each(|name| baseline.record(name, parts.get(name)));
+
+    let mut event = event.clone();
     baseline.store(&mut event);
     Merged { event: Some(event), notes: Vec::new() }
 }

@@ -5,12 +5,13 @@
 //!
 //! Each group of preserved lines in [`KEPT`] is `[original iCalendar lines, lines that Fasti generates]`.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
 use crate::ical::{KEPT, occurrence_of_lines};
-use crate::object::{ADDED, Object};
+use crate::object::{ADDED, Object, without};
 
 /// The part that holds [`SCHEDULE_MEMBERS`], which depend on each other.
 pub(super) const SCHEDULE: &str = "schedule";
@@ -33,12 +34,13 @@ const IGNORED: [&str; 4] = ["uid", "created", "updated", "fasti:invite"];
 const VOLATILE_LINES: [&str; 4] = ["#DTSTAMP", "#LAST-MODIFIED", "#CREATED", "#UID"];
 
 /// An event's parts by name.
-pub(super) struct Parts(BTreeMap<String, Value>);
+pub(super) struct Parts<'a>(BTreeMap<String, Cow<'a, Value>>);
 
-impl Parts {
-    pub(super) fn of(event: &Object) -> Self {
+impl<'a> Parts<'a> {
+    pub(super) fn of(event: &'a Object) -> Self {
         let mut parts = BTreeMap::new();
-        parts.insert(SCHEDULE.to_owned(), json!(SCHEDULE_MEMBERS.map(|name| event.get(name))));
+        let schedule = json!(SCHEDULE_MEMBERS.map(|name| event.get(name)));
+        parts.insert(SCHEDULE.to_owned(), Cow::Owned(schedule));
         for (name, value) in event {
             match (name.as_str(), value) {
                 (name, _) if IGNORED.contains(&name) || SCHEDULE_MEMBERS.contains(&name) => {}
@@ -48,10 +50,10 @@ impl Parts {
                         .iter()
                         .filter(|(key, lines)| name != KEPT || is_content(key, lines));
                     parts.extend(
-                        entries.map(|(key, value)| (format!("{name}/{key}"), comparable(value))),
+                        entries.map(|(key, value)| (format!("{name}/{key}"), without_mark(value))),
                     );
                 }
-                _ => drop(parts.insert(name.clone(), value.clone())),
+                _ => drop(parts.insert(name.clone(), Cow::Borrowed(value))),
             }
         }
         Self(parts)
@@ -62,7 +64,7 @@ impl Parts {
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&Value> {
-        self.0.get(name)
+        self.0.get(name).map(Cow::as_ref)
     }
 
     /// Whether a part is one of Fasti's extension members.
@@ -86,11 +88,16 @@ impl Parts {
 
 /// A value without the [`ADDED`] mark, which Fasti puts on overrides and a file may lack.
 pub(super) fn comparable(value: &Value) -> Value {
-    let mut value = value.clone();
-    if let Some(patch) = value.as_object_mut() {
-        patch.shift_remove(ADDED);
+    without_mark(value).into_owned()
+}
+
+fn without_mark(value: &Value) -> Cow<'_, Value> {
+    match value {
+        Value::Object(patch) if patch.contains_key(ADDED) => {
+            Cow::Owned(Value::Object(without(patch, &[ADDED])))
+        }
+        _ => Cow::Borrowed(value),
     }
-    value
 }
 
 /// Makes one part of `to` equal to that of `from`.

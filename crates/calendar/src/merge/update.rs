@@ -7,6 +7,7 @@
 //! For example, if a user changed the title here and the file changes the location, both changes stay. If both changed the
 //! title, the file wins only if it has a higher sequence or is at least as recent.
 
+use std::cell::LazyCell;
 use std::collections::BTreeSet;
 
 use serde_json::Value;
@@ -36,13 +37,17 @@ pub(super) fn update(stored: &Object, incoming: &Incoming, overwrite: bool) -> M
         }
     }
 
+    // Finding the stored event's time writes it as iCalendar, and only a conflict needs that.
+    let is_file_newer = LazyCell::new(|| found > current || is_later(stored, incoming));
+    let file_wins_conflicts = || *is_file_newer;
     let mut update = Update {
         stored,
         file: &incoming.event,
         baseline,
         was_imported,
         file_wins_all: overwrite || is_export_of(stored, incoming),
-        file_wins_conflicts: found > current || is_later(stored, incoming),
+        file_wins_conflicts: &file_wins_conflicts,
+        same: Vec::new(),
         taken: BTreeSet::new(),
         kept: Vec::new(),
         replaced: Vec::new(),
@@ -54,7 +59,7 @@ pub(super) fn update(stored: &Object, incoming: &Incoming, overwrite: bool) -> M
         update.decide(name, ours.get(name), theirs.get(name));
     }
 
-    let event = update.apply();
+    let event = update.apply(&theirs);
     let mut notes = Vec::new();
     notes.extend(labels(&update.kept).map(Note::Kept));
     notes.extend(labels(&update.replaced).map(Note::Replaced));
@@ -69,7 +74,9 @@ struct Update<'a> {
     /// Whether the event had a baseline before this import.
     was_imported: bool,
     file_wins_all: bool,
-    file_wins_conflicts: bool,
+    file_wins_conflicts: &'a dyn Fn() -> bool,
+    /// The parts that already have the file's value.
+    same: Vec<&'a str>,
     /// The parts that take the file's value.
     taken: BTreeSet<&'a str>,
     /// The parts that keep a stored value which differs from the file's.
@@ -79,14 +86,14 @@ struct Update<'a> {
 }
 
 impl<'a> Update<'a> {
-    /// Adds a part that differs to `taken` or `kept`, unless it survives its omission.
+    /// Adds a part to `same`, `taken` or `kept`, unless it survives its omission.
     fn decide(&mut self, name: &'a str, our: Option<&Value>, their: Option<&Value>) {
-        let outcome = three_way::merge(our, their, |value| self.baseline.has(name, value));
-        if outcome == Outcome::Same {
-            self.baseline.record(name, their);
+        if their.is_none() && self.survives_omission(name) {
             return;
         }
-        if their.is_none() && self.survives_omission(name) {
+        let outcome = three_way::merge(our, their, |value| self.baseline.has(name, value));
+        if outcome == Outcome::Same {
+            self.same.push(name);
             return;
         }
 
@@ -106,8 +113,8 @@ impl<'a> Update<'a> {
                 if own == message.sequence { their.is_some() } else { own > message.sequence }
             }
             // Without a baseline, any difference counts as a conflict.
-            None if !self.was_imported => self.file_wins_conflicts,
-            None if outcome == Outcome::Conflict && self.file_wins_conflicts => {
+            None if !self.was_imported => (self.file_wins_conflicts)(),
+            None if outcome == Outcome::Conflict && (self.file_wins_conflicts)() => {
                 self.replaced.push(name);
                 true
             }
@@ -116,7 +123,6 @@ impl<'a> Update<'a> {
 
         if take {
             self.taken.insert(name);
-            self.baseline.record(name, their);
         } else {
             self.kept.push(name);
         }
@@ -136,7 +142,7 @@ impl<'a> Update<'a> {
     }
 
     /// The stored event with the taken parts, or `None` if there are none.
-    fn apply(&mut self) -> Option<Object> {
+    fn apply(&mut self, theirs: &Parts<'_>) -> Option<Object> {
         if self.taken.is_empty() {
             return None;
         }
@@ -153,6 +159,9 @@ impl<'a> Update<'a> {
         }
 
         parts::adopt_lines(self.file, &self.kept, &mut merged);
+        for name in self.same.iter().chain(&self.taken) {
+            self.baseline.record(name, theirs.get(name));
+        }
         self.baseline.store(&mut merged);
         Some(merged)
     }
