@@ -126,7 +126,7 @@ pub(super) fn lasting(kept: &Value) -> BTreeMap<&String, &Value> {
 fn hash(groups: &Groups) -> String {
     let mut sha = Sha256::new();
     for ((place, group), lines) in groups {
-        sha.update(json!([place, group, lines]).to_string());
+        sha.update(serde_json::to_vec(&(place, group, lines)).unwrap_or_default());
     }
     hex::encode(&sha.finalize()[..8])
 }

@@ -75,18 +75,23 @@ impl Line {
     /// Builds a line from an already escaped value. It omits empty parameters, and the value's control characters
     /// except tabs.
     pub fn new(name: &str, params: &[(&str, &str)], value: &str) -> Self {
+        let text = Self::text_of(name, params, value);
         let params: Vec<(String, Vec<String>)> = params
             .iter()
             .filter(|(_, value)| !value.is_empty())
             .map(|(name, value)| ((*name).to_owned(), vec![(*value).to_owned()]))
             .collect();
+        Self { text, name: name.to_owned(), params, value: without_controls(value).into_owned() }
+    }
+
+    /// The text of the line that [`Self::new`] builds.
+    pub(super) fn text_of(name: &str, params: &[(&str, &str)], value: &str) -> String {
         let mut text = name.to_owned();
-        for (name, values) in &params {
-            let _ = write!(text, ";{name}={}", quoted(&values[0]));
+        for (name, value) in params.iter().filter(|(_, value)| !value.is_empty()) {
+            let _ = write!(text, ";{name}={}", quoted(value));
         }
-        let value: String = value.chars().filter(|c| !c.is_control() || *c == '\t').collect();
-        let _ = write!(text, ":{value}");
-        Self { text, name: name.to_owned(), params, value }
+        text.push(':');
+        text + &*without_controls(value)
     }
 
     /// Sets a parameter, or removes it if `value` is empty. If it already has this value, the line keeps its original
@@ -175,6 +180,12 @@ impl Component {
     }
 }
 
+/// A value without its control characters, except tabs.
+fn without_controls(value: &str) -> Cow<'_, str> {
+    let is_omitted = |c: char| c.is_control() && c != '\t';
+    if value.contains(is_omitted) { value.replace(is_omitted, "").into() } else { value.into() }
+}
+
 /// Lines longer than 75 bytes go on in the next one, after a space.
 fn fold(text: &str, out: &mut String) {
     let mut room = 75;
@@ -191,23 +202,18 @@ fn fold(text: &str, out: &mut String) {
 
 /// Splits a parameter's values at the commas outside quotes.
 fn values_of(text: &str) -> Vec<String> {
-    let mut values = Vec::new();
-    let (mut value, mut in_quotes) = (String::new(), false);
-    for c in text.chars() {
-        match c {
-            '"' => in_quotes = !in_quotes,
-            ',' if !in_quotes => values.push(std::mem::take(&mut value)),
-            c => value.push(c),
-        }
-    }
-    values.push(value);
-    values.into_iter().map(|value| unescaped(&value).into_owned()).collect()
+    let mut in_quotes = false;
+    let is_separator = |c: char| {
+        in_quotes ^= c == '"';
+        c == ',' && !in_quotes
+    };
+    text.split(is_separator).map(|value| unescaped(value.replace('"', ""))).collect()
 }
 
 /// Decodes the escapes `^n`, `^^` and `^'` in a parameter's value (RFC 6868).
-fn unescaped(value: &str) -> Cow<'_, str> {
+fn unescaped(value: String) -> String {
     if !value.contains('^') {
-        return value.into();
+        return value;
     }
     let mut plain = String::new();
     let mut chars = value.chars().peekable();
@@ -223,7 +229,7 @@ fn unescaped(value: &str) -> Cow<'_, str> {
             chars.next();
         }
     }
-    plain.into()
+    plain
 }
 
 /// A parameter's value as it is written: RFC 6868, and quotes where they are needed.

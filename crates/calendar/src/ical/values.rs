@@ -186,6 +186,9 @@ pub(crate) fn write_span(span: Span) -> String {
 
 /// Unescapes a TEXT value. It reverses [`escaped`].
 pub(crate) fn text(value: &str) -> String {
+    if !value.contains('\\') {
+        return value.to_owned();
+    }
     let mut plain = String::with_capacity(value.len());
     let mut chars = value.chars();
     while let Some(c) = chars.next() {

@@ -182,9 +182,8 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     fn line(&mut self, name: &str, params: &[(&str, &str)], value: &str) {
-        let line = Line::new(name, params, value);
         let key = (self.place.clone(), groups::group(name).to_owned());
-        self.groups.entry(key).or_default().push(line.text);
+        self.groups.entry(key).or_default().push(Line::text_of(name, params, value));
     }
 
     /// Adds a line with a time, and the VALUE or TZID parameter that its clock needs.
