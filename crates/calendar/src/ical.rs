@@ -39,7 +39,8 @@ use crate::{Object, Zone};
 
 pub use self::lines::{Component, Line};
 
-pub use self::entries::{Entry, ReadOptions, Report, read_entries};
+pub(crate) use self::entries::read_entries_to;
+pub use self::entries::{Depth, Entry, ReadOptions, Report, read_entries};
 pub use self::families::{NO_UID, fingerprint};
 pub use self::limits::{EVENT_WEIGHT_MAX, ZONE_NAME_BYTES_MAX, line_count, weight};
 pub use self::reading::properties::{attachment_id, participant_id};
@@ -134,6 +135,7 @@ fn read_event(
     main: &Component,
     overrides: &[&Component],
     zones: &Zones<'_>,
+    depth: Depth,
     problems: &mut Vec<Problem>,
 ) -> Result<Object, Problem> {
     let mut event = Object::new();
@@ -142,6 +144,9 @@ fn read_event(
     let clock = writing::clock(&read);
     event.extend(read);
     apply_json_members(&mut event, main);
+    if depth == Depth::Members {
+        return Ok(event);
+    }
 
     let mut original = kept::groups_of(main, overrides, &clock, zones);
     original.remove(&(String::new(), JSPROP.to_owned()));

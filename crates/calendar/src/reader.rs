@@ -7,7 +7,7 @@ use serde_json::Value;
 pub use self::advice::{Advice, Remedy};
 use crate::diagnostics::diagnose;
 use crate::encoding::{Decoded, Guess};
-use crate::ical::{self, Entry, ReadOptions};
+use crate::ical::{self, Depth, Entry, ReadOptions};
 
 /// The maximum number of findings that are listed individually. A broken file can have one for each line.
 pub const FINDINGS_MAX: usize = 10_000;
@@ -63,6 +63,17 @@ pub struct Summary {
 pub fn read(
     file: &Decoded<'_>,
     options: &ReadOptions<'_>,
+    take: impl FnMut(Entry) -> bool,
+) -> Summary {
+    read_to(Depth::Whole, file, options, take)
+}
+
+/// Like [`read`]. Without the preserved lines, the findings lack the zones and rules that only those lines have.
+#[doc(hidden)]
+pub fn read_to(
+    depth: Depth,
+    file: &Decoded<'_>,
+    options: &ReadOptions<'_>,
     mut take: impl FnMut(Entry) -> bool,
 ) -> Summary {
     let (components, syntax) = ical::parse(&file.bytes);
@@ -70,7 +81,7 @@ pub fn read(
 
     // The first lines of the events whose RRULE `diagnose` reports. The reader's own message about it is left out.
     let mut diagnosed = std::collections::BTreeSet::new();
-    let report = ical::read_entries(&components, options, |entry| {
+    let report = ical::read_entries_to(depth, &components, options, |entry| {
         let title = entry.event.get("title").and_then(Value::as_str);
         let about = |finding| Finding {
             title: title.map(|title| title.chars().take(80).collect()),

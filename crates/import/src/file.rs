@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use fasti_calendar::Object;
 use fasti_calendar::encoding::{self, Decoded, EncodingError};
-use fasti_calendar::ical::{self, ReadOptions};
+use fasti_calendar::ical::{self, Depth, ReadOptions};
 use fasti_calendar::reader::{self, Finding};
 use serde_json::Value;
 
@@ -56,13 +56,14 @@ pub(crate) fn read_items(
     }
     let mut found = Twins::default();
     if !earlier.is_empty() {
-        let (_, result) = read_once(bytes, options, Keys::Collect(&mut found), &mut |_| true);
+        let keys = Keys::Collect(&mut found);
+        let (_, result) = read_once(bytes, options, Depth::Members, keys, &mut |_| true);
         result?;
     }
 
     let keys = found.match_with(&earlier);
     let keys = Keys::Replace { keys: &keys, earlier: &earlier };
-    let (summary, result) = read_once(bytes, options, keys, &mut take);
+    let (summary, result) = read_once(bytes, options, Depth::Whole, keys, &mut take);
     result.map(|()| summary)
 }
 
@@ -70,12 +71,13 @@ pub(crate) fn read_items(
 pub(crate) fn read_once<'a>(
     bytes: &[u8],
     options: &Options,
+    depth: Depth,
     keys: Keys<'a>,
     take: &'a mut dyn FnMut(Item) -> bool,
 ) -> (Summary, Result<(), Error>) {
     let mut summary = Summary::default();
     summary.mapping.clone_from(&options.remembered);
-    let mut output = Output { take, keys, subject: options.subject, summary, is_stopped: false };
+    let mut output = Output { take, keys, depth, subject: options.subject, summary, is_stopped: false };
     let result = read_any(bytes, options, &mut output);
     (output.summary, result)
 }
@@ -176,7 +178,7 @@ fn read_icalendar(
     let mut parts = Vec::new();
     let mut policies = BTreeSet::new();
     let read_options = ReadOptions { zone: options.zone.as_deref(), messages: true };
-    let summary = reader::read(text, &read_options, |entry| {
+    let summary = reader::read_to(output.depth, text, &read_options, |entry| {
         if let Some(policy) = policy_id(&entry.event, "fasti:partOf", "policy") {
             parts.push((entry.line, policy));
             return true;

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use fasti_calendar::ical::Depth;
 use fasti_calendar::reader::{FINDINGS_MAX, Finding};
 
 use crate::item::{Item, Subject};
@@ -20,6 +21,8 @@ pub(crate) struct Output<'a> {
     /// Whether `take` has returned false.
     pub(crate) is_stopped: bool,
     pub(crate) keys: Keys<'a>,
+    /// A pass that only compares rows needs no preserved lines.
+    pub(crate) depth: Depth,
 }
 
 /// How one pass over a file treats the keys that are generated for events without a UID. See [`Twins`].

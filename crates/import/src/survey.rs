@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_calendar::ical::fingerprint;
+use fasti_calendar::ical::{Depth, fingerprint};
 
 use crate::error::Error;
 use crate::file::read_once;
@@ -74,7 +74,7 @@ impl Survey {
             true
         };
         let keys = Keys::Replace { keys: &BTreeMap::new(), earlier: &Twins::default() };
-        let (mut summary, result) = read_once(bytes, &options, keys, &mut take);
+        let (mut summary, result) = read_once(bytes, &options, Depth::Members, keys, &mut take);
 
         let is_readable = result.is_ok();
         if let Err(Error::Columns { sheets, .. }) = result {

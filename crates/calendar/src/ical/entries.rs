@@ -57,8 +57,27 @@ pub struct Report {
     pub unreadable: Vec<String>,
 }
 
+/// How much of each event a reading gives.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Depth {
+    /// The event as it is stored.
+    Whole,
+    /// The event without its preserved lines, which take longer to find than all its other members.
+    Members,
+}
+
 /// Converts the components from [`super::parse`] to events, and passes each to `take`, which returns false to stop.
 pub fn read_entries(
+    components: &[Component],
+    options: &ReadOptions<'_>,
+    take: impl FnMut(Entry) -> bool,
+) -> Report {
+    read_entries_to(Depth::Whole, components, options, take)
+}
+
+pub(crate) fn read_entries_to(
+    depth: Depth,
     components: &[Component],
     options: &ReadOptions<'_>,
     mut take: impl FnMut(Entry) -> bool,
@@ -90,7 +109,7 @@ pub fn read_entries(
         _ => None,
     };
     for family in families {
-        match read_family(&family, &zones, options, &mut report.problems) {
+        match read_family(&family, &zones, options, depth, &mut report.problems) {
             Ok(mut entry) => {
                 if let Some(calendar) = sole_calendar {
                     kept::keep_calendar(&mut entry.event, calendar);
@@ -119,6 +138,7 @@ fn read_family(
     family: &Family<'_>,
     zones: &Zones<'_>,
     options: &ReadOptions<'_>,
+    depth: Depth,
     problems: &mut Vec<Problem>,
 ) -> Result<Entry, Problem> {
     let property = |name: &str| {
@@ -154,7 +174,7 @@ fn read_family(
 
     let overrides: Vec<&Component> = components[1..].iter().map(Cow::as_ref).collect();
     let declared = family.shared_uid.as_ref().unwrap_or(&family.uid);
-    let mut event = read_event(declared, &components[0], &overrides, zones, problems)?;
+    let mut event = read_event(declared, &components[0], &overrides, zones, depth, problems)?;
     if family.shared_uid.is_some() {
         event.insert("uid".into(), json!(family.uid));
         warnings.push(format!(
