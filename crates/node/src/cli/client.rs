@@ -14,8 +14,8 @@ use anyhow::{Context as _, anyhow};
 use fasti_api::path_segment;
 use fasti_calendar::encoding::one_line;
 use fasti_runtime::folder::{NodeFile, keys, local, startup};
-use serde::Deserialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use ureq::http::{Request, Response};
 use ureq::{Agent, AsSendBody, Body};
@@ -369,10 +369,10 @@ impl Client {
     }
 
     /// Sends a request that makes the node scan all events.
-    pub(crate) fn scan(&self, method: &str, path: &str, body: &Value) -> anyhow::Result<Value> {
+    pub(crate) fn scan(&self, method: &str, path: &str, body: &impl Serialize) -> anyhow::Result<Value> {
         self.confirming(method, path, |path| {
             let request = self.request(method, path).header("content-type", "application/json");
-            self.run_long(request.body(body.to_string())?)
+            self.run_long(request.body(serde_json::to_string(body)?)?)
         })
     }
 

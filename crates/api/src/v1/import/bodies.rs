@@ -4,6 +4,7 @@ use axum::body::Bytes;
 use axum::extract::{FromRequest, Request};
 use axum::http::header;
 use fasti_import::Item;
+use serde_json::Value;
 
 use crate::http::body;
 use crate::http::json::JSON;
@@ -59,7 +60,19 @@ impl<S: Sync> FromRequest<S> for Items {
 
     async fn from_request(request: Request, _: &S) -> Result<Self, Problem> {
         body::require_media_type(request.headers(), &[JSON])?;
-        body::typed(body::read_one_or_many(request.into_body()).await?).map(Self)
+        let mut batch = body::read_one_or_many(request.into_body()).await?;
+
+        // The conversion would rebuild each object in the contents, so those move around it.
+        let take_content =
+            |item: &mut Value| item.get_mut("content")?.as_object_mut().map(std::mem::take);
+        let contents: Vec<_> = batch.as_array_mut().into_iter().flatten().map(take_content).collect();
+        let mut items: Vec<Item> = body::typed(batch)?;
+        for (item, content) in items.iter_mut().zip(contents) {
+            if let Some(content) = content {
+                item.content = content;
+            }
+        }
+        Ok(Self(items))
     }
 }
 

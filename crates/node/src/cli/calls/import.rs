@@ -420,7 +420,7 @@ impl Job<'_> {
     ) -> Result<(), Interruption> {
         let path = self.write_path("items");
         let first = &batch[0];
-        let response = match client.scan("POST", &path, &json!(batch)) {
+        let response = match client.scan("POST", &path, &batch) {
             Ok(response) => response,
             Err(error) if Refused::status_of(&error) != Some(413) => {
                 return Err(Interruption { line: first.line, error });
