@@ -107,6 +107,11 @@ impl Projection {
         self.pages.read_as(Table::Views, uid.as_bytes())
     }
 
+    /// Whether an event has a row, as of the last step.
+    pub(super) fn contains(&self, uid: &str) -> bool {
+        self.pages.read(Table::Views, uid.as_bytes()).is_some()
+    }
+
     /// The size of an event's row in bytes, or zero if it has none.
     pub fn row_bytes(&self, uid: &str) -> usize {
         self.pages.read(Table::Views, uid.as_bytes()).map_or(0, |row| row.len())

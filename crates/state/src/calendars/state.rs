@@ -24,12 +24,26 @@ impl<'a> State<'a> {
 
     /// An event's working copy, including the writes of this step.
     pub fn event(self, uid: &str) -> Option<WorkingCopy> {
+        if self.is_projected(uid) {
+            self.calendars.projection.working_copy(uid)
+        } else {
+            self.calendars.build_event(self.log, uid)
+        }
+    }
+
+    /// Whether [`Self::event`] finds an event. This does not parse a stored one.
+    pub fn has_event(self, uid: &str) -> bool {
+        if self.is_projected(uid) {
+            self.calendars.projection.contains(uid)
+        } else {
+            self.calendars.build_event(self.log, uid).is_some()
+        }
+    }
+
+    /// Whether the projection is current for this UID.
+    fn is_projected(self, uid: &str) -> bool {
         let Self { log, calendars } = self;
         let is_changed = calendars.documents.is_changed(uid) || calendars.private.is_changed(uid);
-        if is_changed || calendars.awaits_merge(log, uid) {
-            calendars.build_event(log, uid)
-        } else {
-            calendars.projection.working_copy(uid)
-        }
+        !is_changed && !calendars.awaits_merge(log, uid)
     }
 }

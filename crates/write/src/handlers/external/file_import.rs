@@ -50,12 +50,12 @@ pub fn import(tx: &mut Transaction<'_>, request: ItemImport) -> Result<ItemImpor
         SourceItem::Event { incoming, former_uid, calendar, overwrite } => {
             let placement = Placement {
                 source: &source,
-                incoming: &incoming,
+                incoming,
                 former_uid,
                 calendar: calendar.as_deref(),
                 overwrite,
             };
-            event_row::import(tx, &placement, &mut notes)?
+            event_row::import(tx, placement, &mut notes)?
         }
         SourceItem::Missing { key, cancel } => {
             missing_row::import(tx, &source, &key, cancel, &mut notes)?

@@ -43,11 +43,14 @@ pub(super) fn event_refusal(
     notes: &mut Notes,
 ) -> Result<Option<String>, CommandError> {
     let uid = row.uid;
-    let event = Event::new(event.clone());
-    let is_new = history::has_expired(tx.state(), uid) || tx.working_copy(uid).is_none();
+    let is_new = history::has_expired(tx.state(), uid) || !tx.state().has_event(uid);
+    if !is_new {
+        return refusal(tx, row, false, overwrite, notes);
+    }
+
     // The date decides too, because another office, or a new UID, does not find the destroyed event.
-    if is_new
-        && !event.object().contains_key(Policy::FIELD)
+    let event = Event::new(event.clone());
+    if !event.object().contains_key(Policy::FIELD)
         && expiry::is_past_period(tx.state(), uid, &event, tx.time() / 1000)
     {
         return Ok(Some(PAST_PERIOD.into()));

@@ -8,16 +8,18 @@
 //! This node records a [`SourceRow`] for each event of a source, under its row key, which can differ from the stored UID. A row is
 //! *foreign* if it matched another office's or user's event.
 
+use std::borrow::Cow;
+
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_calendar::merge::{self, Incoming, Note};
 use fasti_calendar::reader::Remedy;
-use fasti_events::place::{CALENDAR, KNOWN_AS};
+use fasti_events::place::{CALENDAR, DEFAULT_CALENDAR, KNOWN_AS};
 use fasti_events::privacy::Privacy;
 use fasti_model::SourceOutcome;
 use fasti_policy as policy;
 use fasti_state::calendars::imports::SourceRow;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::notes::Notes;
 use super::placement::{Destination, Placement};
@@ -31,18 +33,17 @@ const REVISION_NEEDS_OWNER: &str = "it may be a revision of a private event, whi
 
 pub(super) fn import(
     tx: &mut Transaction<'_>,
-    placement: &Placement<'_>,
+    placement: Placement<'_>,
     notes: &mut Notes,
 ) -> Result<SourceOutcome, CommandError> {
-    let Placement { source, calendar, overwrite, .. } = *placement;
-    let mut incoming = placement.incoming.clone();
-    let is_list_row = is_list_row(&incoming);
+    let is_list_row = is_list_row(&placement.incoming);
     let destination = if is_list_row {
-        find_list_row(tx, placement, notes)?
+        find_list_row(tx, &placement, notes)?
     } else {
         placement.find(tx, &mut notes.warnings)?
     };
     let Destination { uid, known_as, inherited_privacy } = destination;
+    let Placement { source, mut incoming, calendar, overwrite, .. } = placement;
 
     // Give the file's event its stored UID. Its own UID is the row's key.
     let archive = booked_room::InputKind::Archive;
@@ -63,12 +64,12 @@ pub(super) fn import(
     }
 
     // Merge it with the stored event. If that was canceled because its row had left the file, the row's return undoes this.
-    let mut current = stored.clone();
+    let mut current = stored.as_ref().map(Cow::Borrowed);
     let has_returned = recorded.as_ref().is_some_and(|row| row.is_canceled);
     if has_returned && let Some(current) = &mut current {
-        copy_status(&incoming.event, current);
+        copy_status(&incoming.event, current.to_mut());
     }
-    let merged = merge::merge(current.as_ref(), &incoming, overwrite);
+    let merged = merge::merge(current.as_deref(), &incoming, overwrite);
 
     // Leave another owner's event alone, unless the file clearly means it.
     let may_be_foreign = stored.is_some() && recorded.is_none_or(|row| row.is_foreign);
@@ -93,11 +94,11 @@ pub(super) fn import(
     if is_rejected {
         return Ok(SourceOutcome::Skipped);
     }
-    let Some(mut event) = merged.event.or(current) else { return Ok(SourceOutcome::Skipped) };
+    let Some(mut event) = merged.event.map(Cow::Owned).or(current) else { return Ok(SourceOutcome::Skipped) };
 
     // The calendar comes first, because its retention period decides whether the event has expired.
     if let Some(calendar) = calendar {
-        set_calendar(tx, source, &uid, &mut event, calendar, &mut notes.warnings);
+        set_calendar(source, stored.as_ref(), &mut event, calendar, &mut notes.warnings);
     }
     let row = destroyed::Row { source, key, uid: &uid };
     if let Some(reason) = destroyed::event_refusal(tx, row, &event, overwrite, notes)? {
@@ -117,10 +118,13 @@ pub(super) fn import(
     }
 
     // Write the event, and record its row.
-    let outcome = if stored.as_ref() == Some(&event) {
-        SourceOutcome::Unchanged
-    } else {
-        store::write_event(tx, source, &uid, event, stored, &mut notes.warnings)?
+    let changed = match event {
+        Cow::Owned(event) if stored.as_ref() != Some(&event) => Some(event),
+        _ => None,
+    };
+    let outcome = match changed {
+        Some(event) => store::write_event(tx, source, &uid, event, stored, &mut notes.warnings)?,
+        None => SourceOutcome::Unchanged,
     };
 
     let is_foreign = other_owner.is_some();
@@ -148,7 +152,7 @@ fn find_list_row(
     notes: &mut Notes,
 ) -> Result<Destination, CommandError> {
     let found = placement.find(tx, &mut notes.warnings)?;
-    if tx.working_copy(&found.uid).is_some() {
+    if tx.state().has_event(&found.uid) {
         return Ok(found);
     }
 
@@ -209,24 +213,24 @@ fn copy_status(from: &Object, to: &mut Object) {
 
 /// Puts an event into the calendar that the import names. A stored event moves only on request.
 fn set_calendar(
-    tx: &Transaction<'_>,
     source: &Source<'_>,
-    uid: &str,
-    event: &mut Object,
+    stored: Option<&Object>,
+    event: &mut Cow<'_, Object>,
     calendar: &str,
     warnings: &mut Vec<Warning>,
 ) {
-    if let Some(stored) = tx.working_copy(uid)
-        && stored.calendar() != calendar
+    let current = stored
+        .map(|stored| stored.get(CALENDAR).and_then(Value::as_str).unwrap_or(DEFAULT_CALENDAR));
+    if let Some(current) = current
+        && current != calendar
         && !source.context.moves
     {
-        let current = stored.calendar();
         warnings.push(Warning::new(
             WarningKind::ValueKept,
             format!("stays in the calendar {current:?}, because no move was requested"),
         ));
-    } else {
-        event.insert(CALENDAR.into(), json!(calendar));
+    } else if event.get(CALENDAR).is_none_or(|named| named != calendar) {
+        event.to_mut().insert(CALENDAR.into(), json!(calendar));
     }
 }
 

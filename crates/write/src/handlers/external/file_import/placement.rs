@@ -50,7 +50,7 @@ const NAMESAKE: &str =
 /// One event of a file, and the user's choices for it.
 pub(super) struct Placement<'a> {
     pub(super) source: &'a Source<'a>,
-    pub(super) incoming: &'a Incoming,
+    pub(super) incoming: Incoming,
     /// Another UID under which an earlier import may have stored it.
     pub(super) former_uid: Option<String>,
     pub(super) calendar: Option<&'a str>,
@@ -130,7 +130,7 @@ impl Placement<'_> {
     /// Whether the imported event is the stored one. A scheduling message about it and an export of it always are, and so is
     /// any event if the stored one is a policy, or either is a single occurrence.
     fn is_same_event(&self, stored: &Object, matching: Matching) -> bool {
-        !merge::is_unrelated(stored, self.incoming, matching == Matching::Strict)
+        !merge::is_unrelated(stored, &self.incoming, matching == Matching::Strict)
     }
 
     /// Finds the event in any calendar: by its UID, or else among its namesakes.
@@ -164,15 +164,15 @@ impl Placement<'_> {
     /// The event that this row became in the source's last import, if it still is that event.
     fn recorded_uid(&self, tx: &Transaction<'_>) -> Option<String> {
         let row = self.source.row(tx, self.text("uid"))?;
-        let stored = tx.working_copy(&row.uid)?;
-        let is_alike = self.is_same_event(stored.object(), Matching::Lenient);
 
         let is_same = match (self.is_list(), row.is_foreign) {
             // A list's UID column decides alone for the list's own events, however much the row was edited.
-            (true, false) => true,
+            (true, false) => tx.state().has_event(&row.uid),
             // Another owner's event must still resemble the row. So must a download's, because unrelated downloads can share
             // a file name and a UID.
-            (true, true) | (false, false) => is_alike,
+            (true, true) | (false, false) => {
+                self.is_same_event(tx.working_copy(&row.uid)?.object(), Matching::Lenient)
+            }
             (false, true) => false,
         };
         is_same.then_some(row.uid)
@@ -198,7 +198,7 @@ impl Placement<'_> {
         // An event in another calendar may come from another list, and a move must not take it from there.
         let may_move = || self.overwrite || self.is_same_event(stored.object(), Matching::Strict);
         let is_moved = self.source.context.moves && may_move();
-        is_elsewhere && !is_moved && !merge::is_addressed_to(stored.object(), self.incoming)
+        is_elsewhere && !is_moved && !merge::is_addressed_to(stored.object(), &self.incoming)
     }
 
     /// Whether a different event has this UID.
@@ -263,7 +263,7 @@ impl Placement<'_> {
         let key = self.text("uid");
         let is_local_to_list = !merge::is_unique(key)
             && self.incoming.modified.is_none()
-            && !merge::is_addressed_to(stored.object(), self.incoming);
+            && !merge::is_addressed_to(stored.object(), &self.incoming);
         if !is_local_to_list {
             return false;
         }
