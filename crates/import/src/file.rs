@@ -77,7 +77,8 @@ pub(crate) fn read_once<'a>(
 ) -> (Summary, Result<(), Error>) {
     let mut summary = Summary::default();
     summary.mapping.clone_from(&options.remembered);
-    let mut output = Output { take, keys, depth, subject: options.subject, summary, is_stopped: false };
+    let mut output =
+        Output { take, keys, depth, subject: options.subject, summary, is_stopped: false };
     let result = read_any(bytes, options, &mut output);
     (output.summary, result)
 }

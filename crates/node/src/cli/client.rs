@@ -369,7 +369,12 @@ impl Client {
     }
 
     /// Sends a request that makes the node scan all events.
-    pub(crate) fn scan(&self, method: &str, path: &str, body: &impl Serialize) -> anyhow::Result<Value> {
+    pub(crate) fn scan(
+        &self,
+        method: &str,
+        path: &str,
+        body: &impl Serialize,
+    ) -> anyhow::Result<Value> {
         self.confirming(method, path, |path| {
             let request = self.request(method, path).header("content-type", "application/json");
             self.run_long(request.body(serde_json::to_string(body)?)?)

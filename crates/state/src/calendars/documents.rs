@@ -579,7 +579,10 @@ impl Documents {
 
     /// The participants that were removed and edited concurrently.
     pub(crate) fn removed_guests(&self, graph: &Graph, uid: &str) -> Vec<RemovedGuest> {
-        self.read_document(graph, uid, |open| self.merged(graph, open).removed_guests)
+        self.read_document(graph, uid, |open| {
+            let has_one_entry = open.row.past.count == 1;
+            if has_one_entry { Vec::new() } else { self.merged(graph, open).removed_guests }
+        })
     }
 
     /// The paths of all fields.

@@ -6,13 +6,16 @@
 use std::collections::BTreeSet;
 
 use fasti_base::ids::OfficeIdentity;
-use fasti_events::event::{self, FieldEdits, Flat, Leaf};
+use fasti_events::event::{FieldEdits, Flat, Leaf};
 use fasti_events::place::{CALENDAR, CALENDAR_UIDS, is_calendar};
 use fasti_events::privacy::Privacy;
 use fasti_policy as policy;
 
 use super::history::{self, surviving_edit};
 use crate::State;
+
+/// The fields that [`effective`] reads.
+const DECIDING_FIELDS: [&str; 2] = [Privacy::FIELD, CALENDAR];
 
 /// The stricter of an event's own setting and its calendar's at this office.
 pub fn effective(state: State<'_>, uid: &str, fields: &Flat) -> Privacy {
@@ -34,13 +37,21 @@ pub fn has_private_part(state: State<'_>, uid: &str, before: &Flat, edits: &Fiel
     // Existing calendars and policies stay shared, whatever another office writes into them.
     let is_ordinary = !is_calendar(uid) && !policy::is_policy(uid, before);
     let can_be_private = is_ordinary || before.is_empty() || changes_privacy(edits);
-    can_be_private
-        && effective(state, uid, &event::edited(before.clone(), edits)) != Privacy::Public
+    if !can_be_private {
+        return false;
+    }
+
+    let after_edits = |path: &str| {
+        let leaf = edits.get(path).map_or(before.get(path), Option::as_ref)?;
+        Some((path.to_owned(), leaf.clone()))
+    };
+    let fields: Flat = DECIDING_FIELDS.into_iter().filter_map(after_edits).collect();
+    effective(state, uid, &fields) != Privacy::Public
 }
 
 /// Whether an edit sets one of the fields that [`effective`] reads.
 pub fn changes_privacy(edits: &FieldEdits) -> bool {
-    edits.contains_key(Privacy::FIELD) || edits.contains_key(CALENDAR)
+    DECIDING_FIELDS.iter().any(|path| edits.contains_key(*path))
 }
 
 /// The offices that made an event private and have not made it public again.

@@ -65,7 +65,8 @@ impl<S: Sync> FromRequest<S> for Items {
         // The conversion would rebuild each object in the contents, so those move around it.
         let take_content =
             |item: &mut Value| item.get_mut("content")?.as_object_mut().map(std::mem::take);
-        let contents: Vec<_> = batch.as_array_mut().into_iter().flatten().map(take_content).collect();
+        let contents: Vec<_> =
+            batch.as_array_mut().into_iter().flatten().map(take_content).collect();
         let mut items: Vec<Item> = body::typed(batch)?;
         for (item, content) in items.iter_mut().zip(contents) {
             if let Some(content) = content {

@@ -94,7 +94,9 @@ pub(super) fn import(
     if is_rejected {
         return Ok(SourceOutcome::Skipped);
     }
-    let Some(mut event) = merged.event.map(Cow::Owned).or(current) else { return Ok(SourceOutcome::Skipped) };
+    let Some(mut event) = merged.event.map(Cow::Owned).or(current) else {
+        return Ok(SourceOutcome::Skipped);
+    };
 
     // The calendar comes first, because its retention period decides whether the event has expired.
     if let Some(calendar) = calendar {
