@@ -27,6 +27,9 @@ pub(super) struct History {
     checkpoint: Option<Convergence>,
     /// The revisions after the checkpoint.
     revisions: Vec<Revision>,
+    /// The state that the last revision saw, if it saw all earlier ones. The next revision continues from there.
+    #[serde(skip)]
+    before_last: Option<State>,
 }
 
 /// The state after an entry that saw all earlier revisions, and that all later revisions have seen.
@@ -108,8 +111,9 @@ impl History {
         subject: Subject,
         policies: OpId,
     ) -> Result<Self, Error> {
-        let stored = rows.get(&key(&subject))?;
-        Ok(stored.unwrap_or(Self { subject, policies, checkpoint: None, revisions: Vec::new() }))
+        let empty =
+            Self { subject, policies, checkpoint: None, revisions: Vec::new(), before_last: None };
+        Ok(rows.get(&key(&subject))?.unwrap_or(empty))
     }
 
     pub(super) fn exists(rows: &mut Rows<'_>, subject: &Subject) -> Result<bool, Error> {
@@ -137,7 +141,14 @@ impl History {
     }
 
     /// The state that an entry with this clock sees.
-    pub(super) fn state_at(&self, clock: &Clock) -> State {
+    pub(super) fn state_at(&mut self, clock: &Clock) -> State {
+        if self.is_all_seen_by(clock)
+            && let Some(last) = self.revisions.last()
+            && let Some(mut state) = self.before_last.take()
+        {
+            state.apply(last);
+            return state;
+        }
         self.fold(self.revisions.iter().filter(|revision| revision.is_seen_by(clock)))
     }
 
@@ -177,10 +188,11 @@ impl History {
             kind,
             sources: vec![source],
             first_unseen: self.folded_count() + seen_count,
-            follows_entries: seen.last_entries,
-            follows_changes: seen.last_changes,
+            follows_entries: seen.last_entries.clone(),
+            follows_changes: seen.last_changes.clone(),
             change,
         });
+        self.before_last = (!added.is_concurrent).then_some(seen);
         added
     }
 
