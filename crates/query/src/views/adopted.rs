@@ -63,7 +63,7 @@ pub fn adopted(scope: Scope<'_>, uid: &str) -> Option<AdoptedPolicy> {
     // Without pending edits, that merge is the working copy, which the record would merge again.
     let record = match held_back.is_empty() {
         true => {
-            record.with_working(WorkingCopy::new(uid, None, event::unflatten(&published.fields)))
+            record.with_working(WorkingCopy::without_etag(uid, event::unflatten(&published.fields)))
         }
         false => record,
     };

@@ -6,7 +6,6 @@
 use fasti_base::error::Object;
 use fasti_base::ids::EntryHash;
 use fasti_events::event;
-use fasti_events::parsed::Event;
 use fasti_policy::effects::{Detail, Effects, Named};
 use fasti_replication::log::graph::Index;
 use fasti_state::calendars::working_copy::WorkingCopy;
@@ -23,13 +22,7 @@ pub(super) fn snapshot(
     content: Object,
     day: Date,
 ) -> Option<Snapshot> {
-    // A snapshot has no ETag, and computing one would hash the whole content.
-    let copy = WorkingCopy {
-        uid: uid.into(),
-        etag: String::new(),
-        creator: None,
-        event: Event::new(content),
-    };
+    let copy = WorkingCopy::without_etag(uid, content);
     Snapshot::of(&PolicyRecord::at(scope, uid, day).with_working(copy))
 }
 

@@ -38,6 +38,11 @@ impl WorkingCopy {
         Self { uid: uid.to_owned(), etag: event::etag(&event), creator, event: Event::new(event) }
     }
 
+    /// For a state that no response shows as an event. Computing an ETag would hash the whole content.
+    pub fn without_etag(uid: &str, event: Object) -> Self {
+        Self { uid: uid.to_owned(), etag: String::new(), creator: None, event: Event::new(event) }
+    }
+
     /// Another version's content, with this copy's derived fields.
     pub(crate) fn with_content(&self, content: &Object) -> Object {
         let derived = |name: &str| Some((name.to_owned(), self.event.object().get(name)?.clone()));
