@@ -34,7 +34,7 @@ pub(crate) fn bundle(bytes: &[u8]) {
     if let Ok(found) = check.finish() {
         let mut check = Check::default();
         records.iter().for_each(|record| check.take(record.clone()).expect("it is sound"));
-        assert_eq!(found.json, check.finish().expect("it is sound").json);
+        assert_eq!(found.json(), check.finish().expect("it is sound").json());
     }
 }
 

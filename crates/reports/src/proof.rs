@@ -12,11 +12,13 @@ mod export;
 mod gathering;
 mod verified_log;
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use fasti_base::disk::Scratch;
 use fasti_base::error::MalformedBytes;
+use fasti_events::event::canonical;
 use fasti_model::evidence::Question;
+use fasti_model::report_rules::ReportRules;
 use fasti_model::{Compliance, DatedReport, ReportView};
 use fasti_replication::log::entry::{Ed25519, Run, Signature, Verifier};
 use fasti_replication::notice::SignedNotice;
@@ -26,6 +28,7 @@ pub use self::error::ProofError;
 pub use self::export::entries;
 use self::gathering::Gathering;
 pub use self::verified_log::VerifiedLog;
+use crate::stored;
 
 /// The limit on a bundle's entries, by an upper estimate of their memory: about 400,000 changes of an event. It bounds the
 /// memory for an untrusted bundle. It also applies to exports, so that other nodes can verify them.
@@ -103,8 +106,6 @@ pub struct Verified {
     pub question: Question,
     /// The report, rebuilt from the entries.
     pub report: ReportView,
-    /// The same as canonical JSON, without newer fields if [`Question::has_legacy_report`].
-    pub json: Vec<u8>,
     /// The number of validated entries.
     pub entries: u64,
     /// How many of them have no body, because they are not about a reported policy.
@@ -113,6 +114,8 @@ pub struct Verified {
     pub rejected: u64,
     /// How many this release does not understand. A later release may build a different report.
     pub deferred: u64,
+    /// Empty until [`Self::json`] is called, which most bundles do not need.
+    json: OnceLock<Vec<u8>>,
     /// The number of bytes of `json` that the bundle's report has matched so far.
     compared: usize,
     compliance: Vec<Option<Compliance>>,
@@ -195,7 +198,7 @@ impl Check {
         let verified = self.judge()?;
         // Only a legacy bundle must contain its report. In any bundle, a report that has begun must be whole.
         let needs_report = verified.compared > 0 || verified.question.has_legacy_report();
-        if needs_report && verified.compared < verified.json.len() {
+        if needs_report && verified.compared < verified.json().len() {
             return Err(verified.differs(&[]));
         }
         match self.phase {
@@ -215,14 +218,25 @@ impl Verified {
         }
     }
 
+    /// The report as canonical JSON, without newer fields if [`Question::has_legacy_report`].
+    pub fn json(&self) -> &[u8] {
+        self.json.get_or_init(|| {
+            if ReportRules::of_bundle(&self.question.version).has_versions {
+                canonical(&self.dated_report().to_json())
+            } else {
+                canonical(&stored::json(&self.report))
+            }
+        })
+    }
+
     /// The report in pieces, as a bundle has it.
     pub fn pieces(&self) -> impl Iterator<Item = Record> {
-        self.json.chunks(PIECE_BYTES).map(|piece| Record::Report(piece.to_vec()))
+        self.json().chunks(PIECE_BYTES).map(|piece| Record::Report(piece.to_vec()))
     }
 
     /// Checks the next piece of the bundle's report.
     fn compare(&mut self, piece: &[u8]) -> Result<(), ProofError> {
-        let rest = &self.json[self.compared..];
+        let rest = &self.json()[self.compared..];
         if !rest.starts_with(piece) {
             return Err(self.differs(piece));
         }
@@ -233,7 +247,7 @@ impl Verified {
     /// The error for a piece that does not match, with the text around the first difference on both sides.
     fn differs(&self, piece: &[u8]) -> ProofError {
         const SHOWN: usize = 60;
-        let rest = &self.json[self.compared..];
+        let rest = &self.json()[self.compared..];
         let same = rest.iter().zip(piece).take_while(|(a, b)| a == b).count();
         let shown = |bytes: &[u8]| {
             let from = same.saturating_sub(SHOWN / 2);

@@ -31,6 +31,7 @@ use self::affected::{Affected, Quiet};
 use crate::CalendarState;
 use crate::calendars::changes::Change;
 use crate::calendars::merge_queue::Job;
+use crate::calendars::rows::Effective;
 use crate::rules::record::recent::RecentRecords;
 
 /// The results of a step.
@@ -116,6 +117,18 @@ pub fn finish_step(
     calendars.documents_mut().close();
     calendars.renew_reader_caches(log);
     Finished { runs, appended, redisplayed, alarms }
+}
+
+/// Like [`finish_step`], for a state that only answers reports. It stores the working copies, and nothing that calendars show.
+pub fn finish_step_for_reports(log: &Replica, calendars: &mut CalendarState) {
+    calendars.changes_mut().store_pending();
+    let number = calendars.changes().last();
+
+    for (uid, _) in affected::save_documents(log, calendars) {
+        let versions = calendars.build_event(log, &uid).map(|copy| (copy, Effective::default()));
+        calendars.projection_mut().store(&uid, number, versions, Vec::new());
+    }
+    calendars.documents_mut().close();
 }
 
 /// Adds changes for the events that no entry of this step names, because apps fetch only the events that a change names.

@@ -210,8 +210,8 @@ fn no_changed_byte_goes_unnoticed() {
             records[place] = changed;
             if let Ok(found) = verify(&records) {
                 assert_eq!(
-                    (&found.json, &found.question),
-                    (&right.json, &right.question),
+                    (found.json(), &found.question),
+                    (right.json(), &right.question),
                     "{place}, {at}"
                 );
                 same += 1;
@@ -222,7 +222,7 @@ fn no_changed_byte_goes_unnoticed() {
     assert!(same <= 2, "{same}");
     // The report follows from the other records, so a bundle needs no copy of it.
     let [evidence @ .., report @ Record::Report(_)] = &records[..] else { panic!("{records:?}") };
-    assert_eq!(verify(evidence).unwrap().json, right.json);
+    assert_eq!(verify(evidence).unwrap().json(), right.json());
     assert!(verify(&[&records[..], std::slice::from_ref(report)].concat()).is_err(), "two reports");
     for place in 0..evidence.len() {
         let mut fewer = records.clone();

@@ -86,7 +86,8 @@ impl Replica {
 
     /// Takes the missing bodies that a received run has. An entry's hash covers its body, so a late body needs no signature.
     pub(super) fn fill_missing_bodies(&mut self, state: &mut dyn StateMachine, run: &Run) {
-        if self.erasures.missing().is_empty() {
+        let is_new = run.first > self.graph.length(&run.log);
+        if is_new || self.erasures.missing().is_empty() {
             return;
         }
         for (hash, link) in run.hashes().iter().zip(&run.links) {

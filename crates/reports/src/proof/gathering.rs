@@ -6,12 +6,11 @@
 //! A bundle is untrusted. So the memory for it is bounded, and it must have every entry and body that its question calls for.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use fasti_base::disk::{Disk, Memory, Scratch};
 use fasti_base::ids::EntryHash;
 use fasti_base::level::Level;
-use fasti_events::event::canonical;
 use fasti_model::evidence::{Question, digest};
 use fasti_model::report_rules::ReportRules;
 use fasti_policy as policy;
@@ -23,11 +22,10 @@ use fasti_replication::replica::{Limits, Refused, Replica};
 use fasti_replication::statement::{
     BOOKING_KINDS, FOUR_EYES, RECEIPT, is_about_policy, is_for_all, is_replayed,
 };
-use fasti_state::rules::record::recent::RecentRecords;
 use fasti_state::{CalendarState, State, derive};
 
 use super::{PROOF_BYTES_MAX, ProofError, Sealed, Verified, VerifiedLog};
-use crate::{BundleInputs, report_of_all, stored};
+use crate::{BundleInputs, report_of_all};
 
 /// The estimated memory for an entry, apart from its content. An entry is in memory both before and after validation.
 const ENTRY_BYTES: usize = 1536;
@@ -148,7 +146,7 @@ impl Gathering {
 
     /// Stores the pending writes, as a node does after each step.
     fn finish_step(&mut self) -> Result<(), ProofError> {
-        derive::finish_step(&mut self.log, &mut self.calendars, &mut RecentRecords::default());
+        derive::finish_step_for_reports(&self.log, &mut self.calendars);
         // A verifier writes no receipts.
         self.calendars.receipts_mut().take_new_versions();
         let mut writes = self.log.take_writes()?;
@@ -295,13 +293,11 @@ impl Gathering {
         writes.extend(calendars.take_writes()?);
         disk.store(&writes)?;
 
-        let json = if rules.has_versions { dated.to_json() } else { stored::json(&dated.report) };
-        let json = canonical(&json);
         let verified = Verified {
             question: question.clone(),
             report: dated.report,
             compliance: dated.compliance,
-            json,
+            json: OnceLock::new(),
             entries: u64::from(log.graph().len()),
             left_out,
             // An entry without a body counts as rejected in the graph.

@@ -85,7 +85,7 @@ pub(super) fn find(
 }
 
 /// Stores the merged edits, and returns the UIDs of their events with what changed in each.
-fn save_documents(log: &Replica, calendars: &mut CalendarState) -> Vec<(String, Changed)> {
+pub(super) fn save_documents(log: &Replica, calendars: &mut CalendarState) -> Vec<(String, Changed)> {
     let mut edits = calendars.documents_mut().save();
     // Parts come from their policies, whatever another office writes under their UIDs.
     edits.retain(|(uid, _)| !parts::is_part(uid));
