@@ -188,6 +188,11 @@ impl DatedIndex {
         self.set_days(SIGN_OFFS_VALID, uid, days);
     }
 
+    /// Whether a policy had sign-off requests when they were last stored.
+    pub(crate) fn has_sign_offs(&self, uid: &str) -> bool {
+        self.pages.read(Table::Meta, &[SIGN_OFFS_VALID, uid.as_bytes()].concat()).is_some()
+    }
+
     fn set_days(&mut self, prefix: &[u8], uid: &str, days: Option<&Range<Date>>) {
         let row =
             days.and_then(|days| postcard::to_vec(&(stored(days.start)..stored(days.end))).ok());

@@ -117,6 +117,8 @@ pub struct Effective {
     pub(crate) unknown_zone: Option<String>,
     /// The label before its title, and before those of its parts.
     pub(crate) label: Option<ReviewLabel>,
+    /// Whether the version that agendas show asks offices to sign off.
+    pub(crate) requests_sign_off: bool,
 }
 
 /// An [`Effective`] in [`Table::Meta`], under [`effective_key`]. The default has no row.

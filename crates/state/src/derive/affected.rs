@@ -9,7 +9,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use fasti_base::mutation::{Mutation, is};
-use fasti_policy::parts;
+use fasti_policy::{self as policy, parts};
 use fasti_replication::replica::Replica;
 
 use super::effective::{self, Projected};
@@ -85,7 +85,10 @@ pub(super) fn find(
 }
 
 /// Stores the merged edits, and returns the UIDs of their events with what changed in each.
-pub(super) fn save_documents(log: &Replica, calendars: &mut CalendarState) -> Vec<(String, Changed)> {
+pub(super) fn save_documents(
+    log: &Replica,
+    calendars: &mut CalendarState,
+) -> Vec<(String, Changed)> {
     let mut edits = calendars.documents_mut().save();
     // Parts come from their policies, whatever another office writes under their UIDs.
     edits.retain(|(uid, _)| !parts::is_part(uid));
@@ -166,8 +169,9 @@ fn changed_policies_and_parts(
         candidates.remove(&event.uid);
     }
 
-    let edited_uids = edited.iter().map(|event| &event.uid);
-    calendars.dated_mut().recheck_sign_offs(candidates.iter().copied().chain(edited_uids));
+    let with_requests = edited.iter().filter(|event| may_change_sign_offs(calendars, event));
+    let with_requests: Vec<&String> = with_requests.map(|event| &event.uid).collect();
+    calendars.dated_mut().recheck_sign_offs(candidates.iter().copied().chain(with_requests));
 
     let mut changed = effective::outdated(log, calendars, records, candidates.into_iter());
     let policies = edited.iter().map(|event| (&event.uid, &event.versions)).chain(&changed);
@@ -194,6 +198,15 @@ fn changed_policies_and_parts(
         }
     }
     changed
+}
+
+/// Most policies ask for no sign-off, before or after an edit. That spares deriving them a second time.
+fn may_change_sign_offs(calendars: &CalendarState, event: &Edited) -> bool {
+    if policy::candidate_id(&event.uid).is_none() {
+        return false;
+    }
+    let Some((_, effective)) = &event.versions else { return true };
+    effective.requests_sign_off || calendars.dated().has_sign_offs(&event.uid)
 }
 
 /// Adds the events with outdated room data to `unedited`, or to the result's `unannounced`. See [`find`] for `rechecked`.

@@ -23,6 +23,7 @@ use fasti_events::status::Status;
 use fasti_model::{
     ApprovalStatus, PolicyStage, PolicyState, PolicyView, ReviewLabel, SignatureView,
 };
+use fasti_policy::duties::Request;
 use fasti_policy::{self as policy, Standing, amendments, parts, readable};
 use jiff::civil::Date;
 use serde_json::{Value, json};
@@ -86,6 +87,7 @@ fn derive(record: &PolicyRecord<'_>) -> Effective {
     stamp_decisions(record, event.as_mut(), &mut parts);
     keep_unchanged_parts(record, approval, &mut parts);
 
+    let requests = record.version(Outlet::Agenda).map(Request::all).unwrap_or_default();
     let parts = parts.into_iter().map(|(uid, part)| WorkingCopy::new(&uid, working.creator, part));
     Effective {
         event: event.map(|event| with_joint_etag(working, event)),
@@ -96,6 +98,7 @@ fn derive(record: &PolicyRecord<'_>) -> Effective {
         validity: validity(record, office),
         unknown_zone,
         label,
+        requests_sign_off: !requests.is_empty(),
     }
 }
 
