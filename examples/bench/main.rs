@@ -48,6 +48,9 @@ struct Args {
     /// Receivers of propagate and burst; repeat for several [default: 3 and 10]
     #[arg(long, value_name = "N")]
     receivers: Vec<usize>,
+    /// Alternating rounds of nats and nats-latency
+    #[arg(long, value_name = "N", default_value = "7", value_parser = clap::value_parser!(u8).range(1..))]
+    rounds: u8,
     /// Simulated offices, from 31 to 360; repeat for several
     #[arg(long, value_name = "N", default_values = ["40", "100"])]
     offices: Vec<usize>,
@@ -152,7 +155,8 @@ fn compare(args: &Args, versions: &[Fasti]) -> anyhow::Result<Value> {
     let mut figures: Vec<Value> =
         versions.iter().map(|fasti| measure(args, fasti)).collect::<Result<_, _>>()?;
     if args.wants(What::NatsLatency) {
-        let sizes = args.receivers().into_iter().map(|count| nats::latency(versions, count));
+        let sizes =
+            args.receivers().into_iter().map(|count| nats::latency(versions, count, args.rounds));
         let sizes = sizes.collect::<anyhow::Result<Vec<_>>>().context("nats-latency")?;
         for (version, own) in figures.iter_mut().enumerate() {
             own["nats_latency"] = sizes.iter().map(|results| results[version].clone()).collect();
@@ -185,7 +189,7 @@ fn measure(args: &Args, fasti: &Fasti) -> anyhow::Result<Value> {
     }
     if wants(What::Nats) {
         let all: anyhow::Result<Vec<Value>> =
-            receivers.iter().map(|n| nats::compare(fasti, *n)).collect();
+            receivers.iter().map(|n| nats::compare(fasti, *n, args.rounds)).collect();
         note("nats", json!(all.context("nats")?));
     }
     if wants(What::Traffic) {

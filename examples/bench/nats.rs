@@ -11,8 +11,6 @@ use serde_json::{Value, json};
 use crate::floor;
 use crate::network::{self, round};
 
-const ROUNDS: usize = 7;
-
 struct Broker(Child);
 
 impl Drop for Broker {
@@ -22,10 +20,10 @@ impl Drop for Broker {
     }
 }
 
-pub(crate) fn compare(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> {
+pub(crate) fn compare(fasti: &Fasti, receivers: usize, round_count: u8) -> anyhow::Result<Value> {
     let number = |value: &Value| value.as_f64().context("a measurement is missing");
     let (mut rounds, mut latencies, mut rates) = (Vec::new(), Vec::new(), Vec::new());
-    for _ in 0..ROUNDS {
+    for _ in 0..round_count {
         let nats = baseline(receivers, &[])?;
         let p50 = number(&network::propagate(fasti, receivers)?["everywhere_ms"]["p50"])?;
         let rate = number(&network::burst(fasti, receivers)?["events_per_second"])?;
@@ -48,9 +46,13 @@ pub(crate) fn compare(fasti: &Fasti, receivers: usize) -> anyhow::Result<Value> 
 /// The latency until every other node has a publication, and until every office's system has committed it. Each figure is
 /// the median of alternating rounds, and each ratio the median of the rounds' ratios.
 /// Several versions take turns within each round, and each gets its own result.
-pub(crate) fn latency(versions: &[Fasti], receivers: usize) -> anyhow::Result<Vec<Value>> {
+pub(crate) fn latency(
+    versions: &[Fasti],
+    receivers: usize,
+    round_count: u8,
+) -> anyhow::Result<Vec<Value>> {
     let mut results = vec![Vec::new(); versions.len()];
-    for _ in 0..ROUNDS {
+    for _ in 0..round_count {
         let (nats, floor) = (baseline(receivers, &["--no-burst"])?, floor::relay(receivers)?);
         for (fasti, rounds) in versions.iter().zip(&mut results) {
             let nodes = network::propagate(fasti, receivers)?["everywhere_ms"].take();
