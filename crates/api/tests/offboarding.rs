@@ -21,6 +21,14 @@ fn add_token<'a>(by: &User<'a>, name: &str, scope: &str) -> User<'a> {
     User { node: by.node, authorization: format!("Bearer {}", added["token"].as_str().unwrap()) }
 }
 
+/// The names of the paused subscriptions.
+fn paused(operator: &User<'_>) -> Vec<String> {
+    let list = operator.get("/v1/subscriptions");
+    let all = list["subscriptions"].as_array().unwrap().iter();
+    let paused = all.filter(|subscription| subscription["state"] == "paused");
+    paused.map(|subscription| subscription["name"].as_str().unwrap().to_owned()).collect()
+}
+
 #[test]
 fn an_expiry_ends_every_kind_of_access() {
     let node = TestNode::start_with(|guard| guard.sign_on.proxy = Some("secret".into()));
@@ -131,7 +139,7 @@ fn users_app_passwords_and_tokens_show_their_last_use() {
 }
 
 #[test]
-fn disabling_a_user_lists_what_they_set_up() {
+fn disabling_a_user_pauses_their_subscriptions_and_lists_what_they_set_up() {
     let node = TestNode::start();
     let operator = User::office(&node);
     let (dana, olga) = (operator.add("dana", "operator"), operator.add("olga", "operator"));
@@ -153,15 +161,27 @@ fn disabling_a_user_lists_what_they_set_up() {
     olga.add("reset", "reader");
     dana.ok("POST /v1/users/reset/password", Value::Null);
 
-    let disabled = olga.ok("PATCH /v1/users/dana", json!({ "disabled": true }));
+    let refusal = olga.send("PATCH /v1/users/dana", json!({ "disabled": true }));
+    refusal.assert_problem(409, "needs-confirmation", "dana.example.org");
+    assert_eq!(refusal.json()["warning_codes"], json!(["systems_stopped", "systems_stopped"]));
+    assert_eq!(paused(&olga), ["paused"]);
+
+    let disabled = olga.ok("PATCH /v1/users/dana?confirm=true", json!({ "disabled": true }));
+    assert_eq!(paused(&olga), ["paused", "redirected", "renamed"]);
+    assert_eq!(olga.duties(), "repair redirected, repair renamed");
     let set_up = disabled["set_up"].as_array().unwrap();
     let names = Vec::from_iter(set_up.iter().map(|item| item["name"].as_str().unwrap()));
     assert_eq!(names, ["redirected", "renamed", "reset", "spare"]);
     let destination = set_up[1]["detail"].as_str().unwrap();
     assert!(destination.contains("private=true") && !destination.contains("key"), "{destination}");
     assert_eq!(set_up[3], json!({ "kind": "user", "name": "spare", "detail": "operator" }));
-    assert!(names.iter().all(|name| disabled["warnings"].to_string().contains(name)));
-    assert_eq!(olga.ok("DELETE /v1/users/dana", Value::Null)["set_up"], disabled["set_up"]);
+    assert!(names[2..].iter().all(|name| disabled["warnings"].to_string().contains(name)));
+
+    // Olga has checked this one, so Dana's removal neither asks about it nor pauses it again.
+    olga.ok("PATCH /v1/subscriptions/renamed", json!({ "paused": false }));
+    assert_eq!(olga.ok("DELETE /v1/users/dana", Value::Null)["set_up"], json!(set_up[2..]));
+    assert_eq!(paused(&olga), ["paused", "redirected"]);
+    assert_eq!(olga.duties(), "repair redirected");
 }
 
 #[test]
@@ -177,7 +197,13 @@ fn a_departure_ends_the_tokens_that_the_user_created() {
         let tokens = [(&dana, "crm"), (&olga, "erp"), (&operator, "hr")]
             .map(|(by, name)| add_token(by, name, "integration"));
 
-        assert_eq!(olga.ok(request, body)["expired_tokens"], json!(["crm"]));
+        olga.send(request, body.clone()).assert_problem(409, "needs-confirmation", "\"crm\"");
+        dana.get("/v1/events");
+        tokens[0].get("/v1/events");
+
+        let departed = olga.ok(&format!("{request}?confirm=true"), body);
+        assert_eq!(departed["expired_tokens"], json!(["crm"]));
+        assert!(!departed["warnings"].to_string().contains("crm"), "{departed}");
         let statuses = tokens.map(|token| token.send("GET /v1/events", Value::Null).status);
         assert_eq!(statuses, [401, 200, 200], "{request}");
 
@@ -186,7 +212,7 @@ fn a_departure_ends_the_tokens_that_the_user_created() {
 }
 
 #[test]
-fn leaving_all_groups_ends_the_tokens_that_the_user_created() {
+fn leaving_all_groups_ends_the_users_tokens_and_subscriptions() {
     let node = TestNode::start_with(|guard| {
         guard.sign_on.proxy = Some("secret".into());
         guard.sign_on.roles = [("it".to_owned(), PersonRole::Operator)].into();
@@ -199,9 +225,13 @@ fn leaving_all_groups_ends_the_tokens_that_the_user_created() {
     let authorization = format!("Bearer {}", added.json()["token"].as_str().unwrap());
     let crm = User { node: &node, authorization };
     crm.get("/v1/events");
+    // The test node delivers nothing.
+    let hook = r#"{"name":"hers","callback_url":"https://kim.example.org/"}"#;
+    assert_eq!(ask(&node, "POST /v1/subscriptions", &kim("it"), hook).status, 201);
 
     assert_eq!(ask(&node, "GET /v1/me", &kim("alumni"), "").status, 403);
     assert_eq!(crm.send("GET /v1/events", Value::Null).status, 401);
+    assert_eq!(paused(&User::office(&node)), ["hers"]);
 }
 
 #[test]

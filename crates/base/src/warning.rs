@@ -251,6 +251,8 @@ kinds! {
     RuleUnmatched = "rule_unmatched", Confirm;
     /// A release without a reason would end several legal holds.
     HoldsReleased = "holds_released", Confirm;
+    /// Disabling or removing a user would expire the API tokens that they created, or pause the subscriptions that they set up.
+    SystemsStopped = "systems_stopped", Confirm;
     /// The change to a user or a URL applies, and the operator has another step to take.
     Access = "access", Warn;
     /// The user has lost access, and has upcoming events that a hand-over can give to another user.

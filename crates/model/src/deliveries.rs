@@ -146,6 +146,9 @@ pub struct SubscriptionView {
     pub filter: Filter,
     /// The target's health.
     pub state: SystemState,
+    /// Whether it is paused because the user who set it up has left. In JSON, `problem` says so.
+    #[serde(skip)]
+    pub has_user_left: bool,
     /// The last error of a delivery or a test. A success clears it.
     pub problem: Option<String>,
     /// The number of deliveries that are queued or being retried.
@@ -550,6 +553,7 @@ mod tests {
             options: systems::Options::default(),
             filter: Filter { types: ["policy_start".into()].into(), ..Filter::default() },
             state: SystemState::Active,
+            has_user_left: false,
             problem: None,
             pending: 1,
             dead: 0,

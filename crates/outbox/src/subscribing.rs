@@ -29,6 +29,9 @@ const NEEDS_KIND: &str =
     "this URL may be a webhook or a feed; edit the subscription with --kind webhook or --kind feed";
 /// The problem of a subscription with [`Pause::TokenExpired`].
 const NEEDS_TOKEN: &str = "its API token has expired; to resume it, add a token of the same name";
+/// The problem of a subscription with [`Pause::UserLeft`].
+const NEEDS_CHECK: &str =
+    "the user who set it up was disabled or removed; check its URL, rotate its secret, and resume it";
 
 impl Outbox {
     /// Finds a subscription by its name or its ID.
@@ -128,7 +131,10 @@ impl Outbox {
         let retries_now = edit.target.is_some() || edit.paused == Some(false);
         let target = edit.target.unwrap_or_else(|| before.target.clone());
         let filter = filter_with_defaults(filter, &target);
-        let pause = pause_after_edit(&before, &target, edit.paused)?;
+        let pause = match edit.has_user_left {
+            true => Some(Pause::UserLeft),
+            false => pause_after_edit(&before, &target, edit.paused)?,
+        };
         let has_expired_token = self.token_expiries.state(&target, now) == TokenState::Expired;
         if has_expired_token && edit.paused == Some(false) {
             return Err(invalid("paused", NEEDS_TOKEN));
@@ -271,6 +277,7 @@ fn view(queue: &Queue) -> SubscriptionView {
         Some(Pause::Gone(reason)) => reason.clone(),
         Some(Pause::UnknownKind) => NEEDS_KIND.to_owned(),
         Some(Pause::TokenExpired) => NEEDS_TOKEN.to_owned(),
+        Some(Pause::UserLeft) => NEEDS_CHECK.to_owned(),
         _ if queue.problem.is_empty() => queue.failed_test.clone().unwrap_or_default(),
         _ => queue.problem.clone(),
     };
@@ -281,6 +288,7 @@ fn view(queue: &Queue) -> SubscriptionView {
         options: target.options.clone(),
         filter: filter.clone(),
         state: queue.state(),
+        has_user_left: *pause == Some(Pause::UserLeft),
         problem: (!problem.is_empty()).then_some(problem),
         pending: queue.slots.len() as u64 - queue.dead,
         dead: queue.dead,

@@ -17,11 +17,15 @@ fn run(node: &Node, line: &str) -> String {
 }
 
 fn status(node: &Node, token: &str, request: &str, body: &Value) -> u16 {
+    status_with(node, &format!("Bearer {token}"), request, body)
+}
+
+fn status_with(node: &Node, authorization: &str, request: &str, body: &Value) -> u16 {
     let (method, path) = request.split_once(' ').unwrap();
     let request = ureq::http::Request::builder()
         .method(method)
         .uri(format!("{}{path}", node.api().address().0))
-        .header("authorization", format!("Bearer {token}"))
+        .header("authorization", authorization)
         .header("content-type", "application/json");
     let agent: ureq::Agent =
         ureq::Agent::config_builder().http_status_as_error(false).proxy(None).build().into();
@@ -139,6 +143,32 @@ fn an_expired_tokens_subscription_pauses_until_a_new_token_has_its_name() {
     assert!(is_paused(node, "erp"));
     run(node, "token add erp --scope integration");
     wait_for("the missed policy", || Ok(erp.has("policy-LATER"))).unwrap();
+}
+
+#[test]
+fn a_departed_users_subscription_delivers_nothing_until_an_operator_resumes_it() {
+    let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &mut cluster.nodes[0];
+    let bank = subscribe_for_token(node, "bank");
+    let dana: Value = serde_json::from_str(&run(node, "user add dana --role operator --json")).unwrap();
+    let login = format!("dana:{}", dana["password"].as_str().unwrap());
+    let dana = format!("Basic {}", data_encoding::BASE64.encode(login.as_bytes()));
+    let hers = System::start(0).unwrap();
+    let hook = json!({ "name": "hers", "callback_url": hers.url, "secret": hers.secret() });
+    assert_eq!(status_with(node, &dana, "POST /v1/subscriptions", &hook), 201);
+
+    let refusal = node.call(&["user", "remove", "dana"]).unwrap_err();
+    assert!(format!("{refusal:#}").contains("--yes"), "{refusal:#}");
+    assert!(run(node, "user remove dana --yes").contains("subscription resume"));
+    node.stop().unwrap();
+    node.start().unwrap();
+
+    node.api().publish("LATER", "2090-04-01", "After the departure").unwrap();
+    wait_for("the other system's delivery", || Ok(bank.has("policy-LATER"))).unwrap();
+    assert!(!hers.has("policy-LATER"));
+
+    run(node, "subscription resume hers");
+    wait_for("the missed policy", || Ok(hers.has("policy-LATER"))).unwrap();
 }
 
 #[test]

@@ -150,7 +150,7 @@ fn is_same_group(received: &str, listed: &str) -> bool {
     received == listed || received.strip_prefix('/') == Some(listed) || is_same_id
 }
 
-/// Removes the user with this identity, if there is one, and ends the tokens and unused tickets that they created.
+/// Removes the user with this identity, if there is one, and ends their tokens, subscriptions and unused tickets.
 async fn remove_user(
     node: &Handle,
     people: &Arc<People>,
@@ -166,6 +166,10 @@ async fn remove_user(
     }
     if let Err(problem) = tokens.expire_created_by(node, &account).await {
         tracing::warn!(name, error = problem.detail(), "cannot end the tokens of a removed user");
+    }
+    if let Err(problem) = people.pause_subscriptions_of(&account).await {
+        let error = problem.detail();
+        tracing::warn!(name, error, "cannot pause the subscriptions of a removed user");
     }
     tracing::info!(name, "no longer belongs to an authorized group, and was removed");
     Ok(())

@@ -171,6 +171,13 @@ impl Tokens {
         handle.aside(write).await?
     }
 
+    /// The names of the valid tokens that a user created.
+    pub(crate) fn created_by(&self, account: &Account) -> Vec<String> {
+        let mut created = self.list();
+        created.retain(|_, token| account.has_author(&token.creator) && !token.is_expired());
+        created.into_keys().collect()
+    }
+
     /// Lets the valid tokens that a user created expire now, because the user has seen their secrets. Returns their names.
     ///
     /// Unlike after a removal, a new token of the same name resumes their subscriptions, and operators have a duty until then.
@@ -179,16 +186,15 @@ impl Tokens {
         handle: &Handle,
         account: &Account,
     ) -> Result<Vec<String>, Problem> {
-        let mut created = self.list();
-        created.retain(|_, token| account.has_author(&token.creator) && !token.is_expired());
-        let names: Vec<String> = created.keys().cloned().collect();
+        let names = self.created_by(account);
         if names.is_empty() {
             return Ok(names);
         }
 
         let now = Timestamp::now().as_millisecond();
+        let created = names.clone();
         let expiring = self.change(handle, move |tokens| {
-            for (_, token) in tokens.iter_mut().filter(|(name, _)| created.contains_key(*name)) {
+            for (_, token) in tokens.iter_mut().filter(|(name, _)| created.contains(name)) {
                 token.expires = Some(now);
             }
             Ok(())

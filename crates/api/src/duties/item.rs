@@ -226,12 +226,15 @@ impl Duty {
         })
     }
 
-    /// `None` for a subscription that works or is paused. `cannot_read` says that reading from its system fails.
+    /// `None` for a subscription that works or was paused on request. `cannot_read` says that reading from its system fails.
     ///
     /// It omits the error itself, which can quote a private event.
     pub(super) fn repair(subscription: &SubscriptionView, cannot_read: bool) -> Option<Self> {
         let SubscriptionView { id, name, state, pending, dead, .. } = subscription;
         let summary = match state {
+            SystemState::Paused if subscription.has_user_left => {
+                "The integration is paused, because the user who set it up has left. Check it, and resume or remove it."
+            }
             SystemState::Gone => "The integration reports that it no longer exists.",
             SystemState::Failing if *pending == 0 => "The integration is not working.",
             SystemState::Failing => "Deliveries to the integration are failing.",

@@ -1,15 +1,16 @@
 //! Ends the access of a user who is disabled, removed or expired, and lists what they set up.
 //!
-//! The user's own credentials are revoked, and the API tokens that they created expire. The subscriptions and users that they
-//! *set up* keep working, because those belong to other systems and people. The operator is advised to check them.
+//! The user's own credentials are revoked, the API tokens that they created expire, and the subscriptions that they *set up* pause.
+//! That stops programs, so an operator must confirm it. The users that they set up are other people, who keep their access.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
+use fasti_base::error::CommandError;
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::address;
-use fasti_model::command::{Condition, PrivateHandOver, Subscriptions};
+use fasti_model::command::{Condition, PrivateHandOver, SubscriptionView};
 use fasti_model::systems::Target;
+use fasti_replication::notice::systems::SystemState;
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::json;
@@ -32,7 +33,7 @@ pub(crate) struct Offboarding {
     pub(super) revocations: Revocations,
     /// After disabling or removal: the API tokens that the user created, which have now expired.
     expired_tokens: Vec<String>,
-    /// After disabling or removal: the subscriptions and users that the user set up. They keep working.
+    /// After disabling or removal: the subscriptions that the user set up, which are now paused, and the users, who keep their access.
     set_up: Vec<SetUp>,
 }
 
@@ -44,6 +45,13 @@ struct SetUp {
     name: String,
     /// A subscription's destination or a user's role.
     detail: String,
+}
+
+impl SetUp {
+    fn subscription(view: SubscriptionView) -> Self {
+        let target = Target { url: view.url, options: view.options };
+        Self { kind: "subscription", name: view.name, detail: subscriptions::destination(&target) }
+    }
 }
 
 impl Offboarding {
@@ -62,21 +70,48 @@ impl Offboarding {
     }
 }
 
+/// Refuses a departure that would stop programs, unless the request confirms it.
+pub(super) async fn require_confirmation(app: &AppState, user: &User) -> Result<(), Problem> {
+    if app.handle.is_confirmed {
+        return Ok(());
+    }
+
+    let mut effects = Vec::new();
+    for name in app.tokens.created_by(&user.account) {
+        effects.push(format!(
+            "the API token {name:?}, which this user created, expires; its program stops until you add a token of the same name"
+        ));
+    }
+    for view in app.people.subscriptions_of(&user.account).await? {
+        if view.state != SystemState::Paused {
+            let SetUp { name, detail, .. } = SetUp::subscription(view);
+            effects.push(format!(
+                "the subscription {name:?} ({detail}), which this user set up, pauses until you check and resume it"
+            ));
+        }
+    }
+    if effects.is_empty() {
+        return Ok(());
+    }
+
+    let warnings = effects.into_iter().map(|text| Warning::new(WarningKind::SystemsStopped, text));
+    Err(CommandError::NeedsConfirmation(warnings.collect()).into())
+}
+
 /// Revokes the credentials of a disabled or removed user, and lists the remaining work. `existing` is the result of
 /// [`credentials::local`] before the change.
 pub(super) async fn depart(app: &AppState, user: &User, existing: Vec<Credential>) -> Offboarding {
     let mut revocations = credentials::revoke_all(app, &user.account, existing).await;
     let warnings = &mut revocations.warnings;
 
-    let expired_tokens = expire_tokens(app, user, warnings).await;
-    let set_up = set_up_by(app, user).await.unwrap_or_else(|problem| {
-        warnings.push(Warning::new(
-            WarningKind::Access,
-            format!("cannot list what the user set up: {}", problem.detail()),
-        ));
-        Vec::new()
-    });
-    warnings.extend(set_up_warnings(&set_up));
+    let expiry = app.tokens.expire_created_by(&app.node, &user.account).await;
+    let expired_tokens = or_warn(expiry, "the user's tokens are still valid", warnings);
+    let pause = app.people.pause_subscriptions_of(&user.account).await;
+    let paused = or_warn(pause, "the user's subscriptions may still be active", warnings);
+
+    let users = users_set_up_by(app, user);
+    warnings.extend(password_warning(&users));
+    let set_up = paused.into_iter().map(SetUp::subscription).chain(users).collect();
 
     let count = count_upcoming_events(app, user).await;
     if count > 0 {
@@ -86,47 +121,27 @@ pub(super) async fn depart(app: &AppState, user: &User, existing: Vec<Credential
     Offboarding { revocations, expired_tokens, set_up }
 }
 
-/// Lets the tokens that the user created expire, and returns their names. A warning says how to replace them.
-async fn expire_tokens(app: &AppState, user: &User, warnings: &mut Vec<Warning>) -> Vec<String> {
-    let names = match app.tokens.expire_created_by(&app.node, &user.account).await {
-        Ok(names) => names,
-        Err(problem) => {
-            let text = format!("the user's tokens are still valid: {}", problem.detail());
-            warnings.push(Warning::new(WarningKind::Access, text));
-            return Vec::new();
-        }
-    };
-
-    if !names.is_empty() {
-        let text = format!(
-            "the user created the tokens {}, which have now expired; add a token of the same name for each program",
-            audit::uids(&names)
-        );
+/// The user has already lost access, so a step that fails becomes a warning, and the other steps go on.
+fn or_warn<T>(
+    result: Result<Vec<T>, Problem>,
+    consequence: &str,
+    warnings: &mut Vec<Warning>,
+) -> Vec<T> {
+    result.unwrap_or_else(|problem| {
+        let text = format!("{consequence}: {}", problem.detail());
         warnings.push(Warning::new(WarningKind::Access, text));
-    }
-    names
+        Vec::new()
+    })
 }
 
-/// One warning for each kind of thing that the user set up.
-fn set_up_warnings(set_up: &[SetUp]) -> Vec<Warning> {
-    const ADVICE: [(&str, &str); 2] = [
-        ("subscription", "check their URLs, and rotate their secrets"),
-        ("user", "reset each password that they may know"),
-    ];
-
-    let mut warnings = Vec::new();
-    for (kind, advice) in ADVICE {
-        let of_kind = set_up.iter().filter(|item| item.kind == kind);
-        let names = Vec::from_iter(of_kind.map(|item| item.name.clone()));
-        if !names.is_empty() {
-            let names = audit::uids(&names);
-            warnings.push(Warning::new(
-                WarningKind::Access,
-                format!("the user set up the {kind}s {names}, which keep working; {advice}"),
-            ));
-        }
-    }
-    warnings
+/// `None` if the departed user set up no other users.
+fn password_warning(users: &[SetUp]) -> Option<Warning> {
+    let names: Vec<String> = users.iter().map(|user| user.name.clone()).collect();
+    let text = format!(
+        "the user set up the users {}, who keep their access; reset each password that they may know",
+        audit::uids(&names)
+    );
+    (!names.is_empty()).then(|| Warning::new(WarningKind::Access, text))
 }
 
 /// Counts the events in a dry run of a hand-over to a placeholder. Zero if that fails.
@@ -170,23 +185,15 @@ pub(crate) async fn disable_expired(server: ServerState) {
     }
 }
 
-async fn set_up_by(app: &AppState, user: &User) -> Result<Vec<SetUp>, Problem> {
-    let ids = BTreeSet::from_iter(&user.set_up);
-    let word = |value: serde_json::Value| value.as_str().unwrap_or_default().to_owned();
-
+/// The users with access whom a user added, or whose password they reset.
+fn users_set_up_by(app: &AppState, user: &User) -> Vec<SetUp> {
     let mut found = Vec::new();
-    for view in app.handle.ask(Subscriptions).await? {
-        if ids.contains(&view.id.to_string()) {
-            let target = Target { url: view.url, options: view.options };
-            let detail = subscriptions::destination(&target);
-            found.push(SetUp { kind: "subscription", name: view.name, detail });
-        }
-    }
     for other in app.people.list() {
         let has_access = other.removed.is_none() && !other.is_disabled();
-        if has_access && ids.contains(&other.account.id().to_string()) {
-            found.push(SetUp { kind: "user", name: other.name, detail: word(json!(other.role)) });
+        if has_access && user.set_up.contains(&other.account.id().to_string()) {
+            let role = json!(other.role).as_str().unwrap_or_default().to_owned();
+            found.push(SetUp { kind: "user", name: other.name, detail: role });
         }
     }
-    Ok(found)
+    found
 }

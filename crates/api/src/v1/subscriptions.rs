@@ -218,7 +218,7 @@ pub(crate) async fn add(
     // On a retry, the stored secret is not the one that was just generated.
     let stored = app.handle.ask(command::Target { system: view.id.to_string() }).await?;
     ownership::check(&app, &stored.target)?;
-    // If this user leaves, the operator is shown what they set up.
+    // If this user leaves, the subscription pauses.
     app.people.note_set_up(app.handle.viewer.name(), view.id.to_string()).await;
 
     let text = stored.secrets.first().map(|secret| Key::new(secret.0.clone()).to_text());

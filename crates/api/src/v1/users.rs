@@ -16,7 +16,7 @@ use serde_json::json;
 use zeroize::Zeroizing;
 
 use super::credentials;
-use super::departures::{Offboarding, depart};
+use super::departures::{Offboarding, depart, require_confirmation};
 use crate::access::people::{User, UserEdit};
 use crate::doctor::Check;
 use crate::guard::audit::{self, Did};
@@ -228,6 +228,10 @@ pub(crate) async fn edit(
         return Err(Problem::unprocessable("expected at least one field to change"));
     }
 
+    if edit.disabled == Some(true) {
+        require_confirmation(&app, &before).await?;
+    }
+
     let author = before.account.author().to_owned();
     let disabled = edit.disabled;
     let changes_expiry = edit.expires.is_some();
@@ -350,6 +354,8 @@ pub(crate) async fn remove(
     Id(name): Id,
 ) -> Result<(Extension<Did>, Json<RemovedUser>), Problem> {
     let user = app.people.current(&name)?;
+    require_confirmation(&app, &user).await?;
+
     let existing = credentials::local(&app);
     let author = user.account.author().to_owned();
     app.people.change(move |people| people.remove(&author, false)).await?;

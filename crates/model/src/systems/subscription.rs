@@ -289,6 +289,8 @@ pub enum Pause {
     UnknownKind,
     /// The API token in its option `token` has expired. A new token of that name ends the pause.
     TokenExpired,
+    /// The user who set it up was disabled or removed. They chose its URL and may know its secret, so an operator must check it.
+    UserLeft,
 }
 
 /// The settings for delivering to one external system.
@@ -393,6 +395,8 @@ pub struct SubscriptionEdit {
     pub start: Start,
     /// Whether to pause deliveries.
     pub paused: Option<bool>,
+    /// Whether to pause deliveries with [`Pause::UserLeft`].
+    pub has_user_left: bool,
     /// A new secret, and the time at which the previous one expires (Unix milliseconds).
     pub secret: Option<(Secret, i64)>,
 }

@@ -44,7 +44,7 @@ pub enum AccountCall {
     },
     /// Refuse a user's sign-in, and revoke their passwords, sessions, streams, feeds and tickets
     ///
-    /// The API tokens that they created expire. Lists the subscriptions and users that they set up, which keep working.
+    /// After a confirmation, the API tokens that they created expire, and the subscriptions that they set up pause.
     Disable {
         /// The user's name or ID
         name: String,

@@ -129,6 +129,7 @@ const de: Texts = {
     authors_erased: 'Die Namen der Verfasser einer ausstehenden Änderung würden gelöscht, sodass sie diese selbst genehmigen könnten.',
     rule_unmatched: 'Die Sperre oder Frist würde nicht erfassen, was ihr Name nahelegt.',
     holds_released: 'Mehrere Löschsperren würden aufgehoben.',
+    systems_stopped: 'Die Tokens und Integrationen, die diese Person eingerichtet hat, würden nicht mehr funktionieren.',
     missed_requests: 'Frühere versäumte Bescheinigungen würden als verspätet gelten.',
     series_hidden: 'Die ganze Serie würde für andere verborgen.',
     disclosed: 'Das würde einen privaten Termin offenlegen.',

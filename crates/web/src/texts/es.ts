@@ -129,6 +129,7 @@ const es: Texts = {
     authors_erased: 'Se borrarían los nombres de los autores de un cambio pendiente, que podrían entonces aprobarlo.',
     rule_unmatched: 'La retención o el plazo no abarcaría lo que su nombre sugiere.',
     holds_released: 'Se levantarían varias retenciones legales.',
+    systems_stopped: 'Los tokens y las integraciones que configuró este usuario dejarían de funcionar.',
     missed_requests: 'Las certificaciones omitidas anteriormente contarían como tardías.',
     series_hidden: 'Toda la serie quedaría oculta para los demás.',
     disclosed: 'Esto revelaría un evento privado.',

@@ -129,6 +129,7 @@ const fr: Texts = {
     authors_erased: 'Les noms des auteurs d’une modification en attente seraient effacés, et ils pourraient alors l’approuver.',
     rule_unmatched: 'Le gel ou la durée ne couvrirait pas ce que son nom suggère.',
     holds_released: 'Plusieurs gels juridiques seraient levés.',
+    systems_stopped: 'Les jetons et les intégrations configurés par cet utilisateur cesseraient de fonctionner.',
     missed_requests: 'Les attestations manquées auparavant compteraient comme tardives.',
     series_hidden: 'Toute la série serait masquée pour les autres.',
     disclosed: 'Cela divulguerait un événement privé.',

@@ -104,7 +104,7 @@ pub(crate) async fn edit(
         filter: Some(filter),
         paused: body.paused,
         start: parse_start(&app.zone, body.start.as_deref())?,
-        secret: None,
+        ..SubscriptionEdit::default()
     };
     let done = audit::did(describe_edit(&before, &edit));
     let view = app.handle.ask(EditSubscription { system, edit }).await?;

@@ -102,13 +102,15 @@ pub(super) struct ChangedUser {
     pub(super) revocation: Revocation,
 }
 
-/// The credentials that a request ended, and the things that their user had set up and that still work.
+/// The credentials that a request ended, and the things that their user had set up.
 #[derive(Deserialize)]
 pub(super) struct Revocation {
     revoked: Vec<Credential>,
     /// Absent if the request ended only one credential.
     #[serde(default)]
     set_up: Vec<SetUp>,
+    #[serde(default)]
+    expired_tokens: Vec<String>,
 }
 
 #[derive(Deserialize)]
@@ -125,9 +127,13 @@ impl Revocation {
             out += &clean(format!("revoked {id} {label}").trim_end());
             out.push('\n');
         }
+        for name in &self.expired_tokens {
+            out += &clean(&format!("expired token {name}; replace it with fasti token add {name}"));
+            out.push('\n');
+        }
         if !self.set_up.is_empty() {
             let row = |item: &SetUp| [cell(&item.kind), cell(&item.name), cell(&item.detail)];
-            out += "Set up by this user, and still working:\n";
+            out += "Set up by this user (a subscription is paused until you run fasti subscription resume NAME):\n";
             out += &table(["KIND", "NAME", "DETAIL"], self.set_up.iter().map(row).collect());
         }
         out
