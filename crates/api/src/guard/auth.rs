@@ -396,12 +396,28 @@ fn name_and_password(encoded: &str) -> Option<(String, Zeroizing<String>)> {
 /// The client's address: the other end of the connection, or the address that a configured proxy forwards.
 pub(crate) fn source(app: &ServerState, request: &Request) -> ClientNetwork {
     let peer = request.extensions().get().map_or(IpAddr::from([0; 4]), |Peer(address)| *address);
-    let forwarded = if app.behind_proxy { forwarded_for(request.headers()) } else { None };
+    let forwarded = if app.behind_proxy { forwarded_for(peer, request.headers()) } else { None };
     ClientNetwork::from(forwarded.unwrap_or(peer))
 }
 
+/// Whether a peer can be the reverse proxy. That link is unencrypted, so it does not cross the internet.
+fn may_be_proxy(peer: IpAddr) -> bool {
+    match peer.to_canonical() {
+        IpAddr::V4(ip) => {
+            // VPNs and Kubernetes clusters use the shared address space, 100.64.0.0/10.
+            let is_shared = matches!(ip.octets(), [100, 64..128, ..]);
+            ip.is_loopback() || ip.is_private() || ip.is_link_local() || is_shared
+        }
+        IpAddr::V6(ip) => ip.is_loopback() || ip.is_unique_local() || ip.is_unicast_link_local(),
+    }
+}
+
 /// The last address in `X-Forwarded-For`, which the proxy added. A client can forge the earlier ones.
-fn forwarded_for(headers: &HeaderMap) -> Option<IpAddr> {
+fn forwarded_for(peer: IpAddr, headers: &HeaderMap) -> Option<IpAddr> {
+    if !may_be_proxy(peer) {
+        return None;
+    }
+
     let last_line = headers.get_all("x-forwarded-for").iter().next_back()?.to_str().ok()?;
     let last_address = last_line.rsplit(',').next()?.trim();
     // Some proxies add the client's port.
@@ -416,4 +432,24 @@ fn refused(why: &str) -> Problem {
          authentication with a user name and an app password (fasti user add NAME)"
     );
     Problem::new(StatusCode::UNAUTHORIZED, "unauthorized", detail)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The ranges are from RFC 1918, RFC 4193 and RFC 6598.
+    #[test]
+    fn only_a_peer_on_a_private_network_names_another_client() {
+        let mut headers = HeaderMap::new();
+        headers.insert("x-forwarded-for", HeaderValue::from_static("203.0.113.9"));
+        let is_trusted = |peer: &str| forwarded_for(peer.parse().unwrap(), &headers).is_some();
+
+        for peer in ["127.0.0.1", "::1", "172.17.0.1", "::ffff:10.0.0.2", "100.64.0.1", "fd00::1"] {
+            assert!(is_trusted(peer), "{peer}");
+        }
+        for peer in ["198.51.100.7", "::ffff:198.51.100.7", "2001:db8::1"] {
+            assert!(!is_trusted(peer), "{peer}");
+        }
+    }
 }
