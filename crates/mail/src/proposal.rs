@@ -1,4 +1,5 @@
-//! Passes a guest's proposal (`COUNTER`) or request for the current version (`REFRESH`) to the meeting's organizer.
+//! Passes a guest's proposal (`COUNTER`) or request for the current version (`REFRESH`) to the meeting's organizer, and
+//! reports a reply from an address that was not invited.
 //!
 //! Invitations name the polled mailbox as their organizer, so the real one would never see these messages.
 
@@ -9,7 +10,7 @@ use jiff::civil::Date;
 use lettre::message::Mailbox;
 
 use super::Mail;
-use super::audience::{Addressees, Guest};
+use super::audience::Addressees;
 use super::invitation::describe_times;
 use super::receipt::SentMail;
 use super::rsvp::{Reply, ReplyMethod, unescape};
@@ -39,15 +40,13 @@ pub(super) async fn pass_on(
     event: &Object,
 ) -> Result<(), DeliveryError> {
     let guest: Mailbox = reply.sender.parse().map_err(DeliveryError::request)?;
-    let organizer = Addressees::attendees(event, &mail.from).organizer;
-    let organizer = organizer.as_ref().and_then(Guest::mailbox);
-    let Some(organizer) = organizer.filter(|organizer| organizer.email != mail.from.email) else {
+    let Some(organizer) = organizer(mail, event) else {
         let text = "This calendar cannot pass on your request, because the event has no organizer with an email address. \
                     The event is unchanged. Please contact the people responsible for it.\n";
         return mail.send_notice(vec![guest], None, "Request not delivered", text.into()).await;
     };
 
-    let title = event.get("title").and_then(|title| title.as_str()).unwrap_or("(no title)");
+    let title = title(event);
     let (subject, request) = match reply.method {
         ReplyMethod::Counter => ("Change proposed", "proposes a change to"),
         _ => ("Invitation requested", "asks for the current invitation to"),
@@ -64,6 +63,49 @@ pub(super) async fn pass_on(
         text += &format!("\n> {line}");
     }
     mail.send_notice(vec![organizer], Some(guest), &format!("{subject}: {title}"), text).await
+}
+
+/// Reports a reply whose sender was not invited, such as one from a guest's alias. Returns false if there is no one to tell.
+///
+/// Such a reply cannot be applied. Every guest knows the UID, and anyone can write `SENT-BY` (RFC 6047, section 3). The notice
+/// goes to the organizer, or else to the guest whom the reply names. It has none of the sender's own text.
+pub(super) async fn report_unverified(
+    mail: &Mail,
+    reply: &Reply,
+    event: &Object,
+    receipt: &SentMail,
+) -> Result<bool, DeliveryError> {
+    let Ok(sender) = reply.sender.parse::<Mailbox>() else { return Ok(false) };
+    let claims = reply.claims();
+    let invited = |key: &str| receipt.invited.values().find_map(|guests| guests.get(key));
+    let for_guest = claims.iter().find(|(key, _)| invited(key.as_str()).is_some());
+    let claim = claims.get_key_value(&reply.sender).or(for_guest);
+    let Some((attendee, status)) = claim else { return Ok(false) };
+
+    // An address in the `to` option may be a mailing list, which a stranger must not be able to reach.
+    let guest = invited(attendee.as_str()).filter(|_| mail.to.is_empty());
+    let guest = guest.and_then(|guest| guest.address.parse::<Mailbox>().ok());
+    let Some(recipient) = organizer(mail, event).or(guest) else { return Ok(false) };
+
+    let title = title(event);
+    let text = format!(
+        "{sender} answered the invitation to \"{title}\" for {attendee}: {status}.\n\n\
+         The response was not recorded, because it did not come from the guest's invited address. \
+         The guest can answer from that address, or the organizer can enter the response.\n"
+    );
+    let subject = format!("Response not recorded: {title}");
+    mail.send_notice(vec![recipient], None, &subject, text).await?;
+    Ok(true)
+}
+
+/// `None` unless the organizer has a mail address other than the polled one.
+fn organizer(mail: &Mail, event: &Object) -> Option<Mailbox> {
+    let organizer = Addressees::attendees(event, &mail.from).organizer?;
+    organizer.mailbox().filter(|organizer| organizer.email != mail.from.email)
+}
+
+fn title(event: &Object) -> &str {
+    event.get("title").and_then(|title| title.as_str()).unwrap_or("(no title)")
 }
 
 /// The time of each component, with the day that it replaces if it is one occurrence.

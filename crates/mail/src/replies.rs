@@ -1,7 +1,7 @@
 //! Polls a mailbox for replies to invitations.
 //!
 //! People may read the mailbox too, so recent messages count even if they are already read.
-//! Replies from guests are marked as read, and other messages are left alone.
+//! Replies that were applied or passed on are marked as read, and other messages are left alone.
 //!
 //! [`Replies::examine`] handles each message, from a Maildir or from [`imap`]. It checks the sender against the event's
 //! `SentMail`, which records who was invited, and passes the changed participation status to the core as an edit.
@@ -29,6 +29,7 @@ use fasti_query::Reader;
 use tokio::sync::mpsc;
 
 use super::login::Login;
+use super::receipt::SentMail;
 use super::rsvp::{Context, Reply, ReplyMethod};
 use super::{Mail, maildir, proposal};
 
@@ -197,7 +198,8 @@ impl Replies {
             if is_read || !proposal::is_from_guest(&self.mail, &reply, &before, &stored) {
                 return Ok(unmatched(Outcome::Other));
             }
-            return Ok(self.pass_on(&reply, &before).await);
+            let passed_on = proposal::pass_on(&self.mail, &reply, &before).await;
+            return Ok(passed_on.map_or_else(|error| self.unsent(uid, &error), |()| Outcome::Done));
         }
         // A reply never changes a policy.
         if Policy::of(&before).is_some() {
@@ -209,15 +211,11 @@ impl Replies {
         let context = Context { is_list: !self.mail.to.is_empty(), is_read };
         let is_from_guest = reply.apply(&mut event, &mut receipt, &context);
         if !is_from_guest {
-            if !is_sending && !is_read {
-                let system = &self.subscription.name;
-                tracing::warn!(
-                    system,
-                    event = uid,
-                    "ignored a reply that is not from the invited address; it stays unread"
-                );
+            // A read message was reported before, or a person has seen it. A canceled meeting needs no responses.
+            if is_sending || is_read || !stored.has_recipients() {
+                return Ok(unmatched(Outcome::Other));
             }
-            return Ok(unmatched(Outcome::Other));
+            return Ok(self.report_unverified(&reply, &before, &stored).await);
         }
         if event == before && receipt == stored {
             return Ok(unmatched(Outcome::Done));
@@ -235,20 +233,29 @@ impl Replies {
         self.submit(uid, edit).await
     }
 
-    /// Passes a guest's proposal or request on to the organizer.
-    async fn pass_on(&self, request: &Reply, event: &Object) -> Outcome {
-        let Err(error) = proposal::pass_on(&self.mail, request, event).await else {
-            return Outcome::Done;
-        };
+    /// Reports a reply from an address that was not invited.
+    async fn report_unverified(&self, reply: &Reply, event: &Object, sent: &SentMail) -> Outcome {
+        let uid = reply.uid.as_str();
+        match proposal::report_unverified(&self.mail, reply, event, sent).await {
+            Ok(true) => Outcome::Done,
+            Ok(false) => {
+                let system = &self.subscription.name;
+                tracing::warn!(
+                    system,
+                    event = uid,
+                    "ignored a reply that is not from the invited address; it stays unread"
+                );
+                Outcome::Other
+            }
+            Err(error) => self.unsent(uid, &error),
+        }
+    }
 
+    /// The outcome of a message that could not be passed on.
+    fn unsent(&self, uid: &str, error: &DeliveryError) -> Outcome {
         let system = &self.subscription.name;
         let reason = error.to_string();
-        tracing::warn!(
-            system,
-            event = request.uid.as_str(),
-            reason,
-            "cannot pass on a guest's request; it stays unread"
-        );
+        tracing::warn!(system, event = uid, reason, "cannot pass on a message; it stays unread");
         match error {
             DeliveryError::Mail(MailError::RecipientsRejected(_)) => Outcome::Other,
             _ => Outcome::Later,

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use fasti_calendar::ical::{self, Component};
+use fasti_calendar::ical::{self, Component, Line};
 use fasti_calendar::{Object, Series, Zone};
 use fasti_events::privacy::Privacy;
 use jiff::SignedDuration;
@@ -133,6 +133,12 @@ impl Reply {
         is_from_guest
     }
 
+    /// The lowercase address and the status of each attendee that the message names, whoever sent it.
+    pub(super) fn claims(&self) -> BTreeMap<String, String> {
+        let lines = self.calendar.components.iter().flat_map(|part| part.lines_of("ATTENDEE"));
+        lines.filter_map(|line| Some((key(&line.value), status_of(line)?))).collect()
+    }
+
     fn has_comment(&self) -> bool {
         self.calendar.components.iter().any(|part| {
             value(part, "COMMENT").is_some_and(|text| !unescape(text).trim().is_empty())
@@ -173,11 +179,10 @@ impl Reply {
             // Any guest can name another, and some apps repeat the other attendees with outdated statuses.
             let lines = part.lines_of("ATTENDEE").filter(|line| key(&line.value) == self.sender);
             responses.extend(lines.filter_map(|line| {
-                let status = line.param("PARTSTAT")?.to_ascii_lowercase();
-                STATUSES.contains(&status.as_str()).then(|| Response {
+                Some(Response {
                     address: without_mailto(&line.value).to_owned(),
                     name: line.param("CN").map(str::to_owned),
-                    status,
+                    status: status_of(line)?,
                     scope: scope.clone(),
                     sequence,
                     stamp,
@@ -320,6 +325,12 @@ fn calendar_text(part: MessagePart<'_>) -> Option<Vec<u8>> {
         }
         _ => None,
     }
+}
+
+/// `None` unless an `ATTENDEE` line has a known `PARTSTAT`.
+fn status_of(attendee: &Line) -> Option<String> {
+    let status = attendee.param("PARTSTAT")?.to_ascii_lowercase();
+    STATUSES.contains(&status.as_str()).then_some(status)
 }
 
 fn method_of(calendar: &Component) -> Option<ReplyMethod> {

@@ -146,8 +146,38 @@ fn only_the_guests_own_message_answers_for_them() {
     send(BOB, &format!("{passed}\nFrom: {BOB}"));
 
     wait_for("Bob's reply", || Ok(statuses(&office, BOB) == ["DECLINED"])).unwrap();
-    maildir.wait_for_unread(3);
+    // The organizer is told of the first two, and not of the proven forgery.
+    maildir.wait_for_unread(1);
+    assert_eq!(office.sink.messages_to(ANN).len(), 2);
     assert_eq!(statuses(&office, GUEST), ["NEEDS-ACTION"]);
+}
+
+/// Some apps keep the invited address in `ATTENDEE`, and others write the sender's.
+#[test]
+fn a_reply_from_an_alias_reaches_the_organizer_or_else_the_guest() {
+    const ALIAS: &str = "alias@partner.example";
+    let (maildir, office) = Maildir::with_office(&[]);
+    let decline = |invitation: &str, attendee: &str, recipient: &str| {
+        let (number, reply) = maildir.compose_reply(invitation, attendee, "DECLINED");
+        let reply = reply.replace(&format!("From: {attendee}"), &format!("From: {ALIAS}"));
+        maildir.deliver("new", number, &reply);
+        maildir.wait_for_unread(0);
+
+        let bytes = office.sink.messages_to(recipient).pop().unwrap();
+        let notice = MessageParser::default().parse(&bytes).unwrap();
+        let text = notice.body_text(0).unwrap();
+        assert!(text.starts_with(ALIAS) && text.contains(&format!("{attendee}: declined")), "{text}");
+    };
+
+    office.save(&[meeting("", &[GUEST])]);
+    let invitation = office.last(GUEST);
+    decline(&invitation, GUEST, ANN);
+    decline(&invitation, ALIAS, ANN);
+    assert_eq!(statuses(&office, GUEST), ["NEEDS-ACTION"]);
+
+    office.send("PUT", &event(&[GUEST]));
+    decline(&invitation, GUEST, GUEST);
+    assert!(office.sink.messages_to(ALIAS).is_empty());
 }
 
 #[test]
