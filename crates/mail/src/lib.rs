@@ -31,7 +31,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use fasti_base::disk::Disk;
-use fasti_model::systems::{Agreed, Attempt, Delivery, SubscriptionId, Target};
+use fasti_model::systems::{Agreed, Attempt, Delivery, SubscriptionId, Target, mailed};
 use fasti_outbound::address::Address;
 use fasti_outbound::error::DeliveryError;
 use fasti_outbound::http::Http;
@@ -305,7 +305,12 @@ impl Mail {
             true => Addressees::attendees(&delivery.event, &self.from),
             false => Addressees::list(&delivery.event, &self.from, &self.to),
         };
-        MailPlan::new(delivery, audience, receipt, now())
+        let mut plan = MailPlan::new(delivery, audience, receipt, now())?;
+
+        let former = delivery.event.get(mailed::FORMER).and_then(Value::as_object);
+        let former = former.filter(|event| self.to.is_empty() && !plan::is_over(event, plan.now));
+        plan.former_audience = former.map(|event| Addressees::attendees(event, &self.from));
+        Some(plan)
     }
 
     /// Apps reply to the organizer, so the sender must take that role if its mailbox is polled.

@@ -56,6 +56,8 @@ pub(super) struct Message {
 pub(super) struct MailPlan<'a> {
     pub(super) delivery: &'a Delivery,
     pub(super) audience: Addressees,
+    /// The audience from before the subscription was added or restored. No receipt records its invitations.
+    pub(super) former_audience: Option<Addressees>,
     pub(super) content: Content,
     pub(super) now: Timestamp,
     /// An event from before this Unix time in milliseconds may have had mail that left no receipt.
@@ -156,6 +158,7 @@ impl<'a> MailPlan<'a> {
         Some(Self {
             delivery,
             audience,
+            former_audience: None,
             content,
             now,
             receipts_since: None,
@@ -184,6 +187,7 @@ impl<'a> MailPlan<'a> {
         if self.cancels_unrecorded_invitations(receipt) {
             self.record_guests(receipt);
         }
+        self.record_former_guests(receipt);
 
         let groups = if self.is_canceled() { Groups::new() } else { self.groups() };
         self.ask_again(receipt);
@@ -196,7 +200,9 @@ impl<'a> MailPlan<'a> {
             is_first = std::mem::take(&mut receipt.is_erased) || receipt.is_unused();
         }
         if is_first && names_organizer {
-            let organizer = self.audience.organizer.as_ref();
+            // An app that removes the last guest also removes the organizer.
+            let former = self.former_audience.as_ref().and_then(|former| former.organizer.as_ref());
+            let organizer = self.audience.organizer.as_ref().or(former);
             receipt.organizer =
                 organizer.and_then(|guest| Some(guest.mailbox()?.email.to_string()));
         }
@@ -281,6 +287,28 @@ impl<'a> MailPlan<'a> {
     fn record_guests(&self, receipt: &mut SentMail) {
         for request in self.requests(&self.groups(), receipt) {
             request.record(receipt, |_| false);
+        }
+    }
+
+    /// Before the first message, records the former guests as invited, so that those who were removed get a cancellation.
+    fn record_former_guests(&self, receipt: &mut SentMail) {
+        let Some(former) = &self.former_audience else { return };
+        if !receipt.is_unused() {
+            return;
+        }
+
+        for (key, mailbox) in &former.recipients {
+            // A guest of the series has no separate invitations to its occurrences.
+            let has_series = former.at(SERIES).contains_key(key);
+            for (scope, guests) in &former.guests {
+                let has_invitation =
+                    if has_series { scope == SERIES } else { guests.contains_key(key) };
+                if has_invitation {
+                    let invited =
+                        Invited { address: mailbox.email.to_string(), ..Invited::default() };
+                    receipt.invited.entry(scope.clone()).or_default().insert(key.clone(), invited);
+                }
+            }
         }
     }
 
@@ -466,7 +494,9 @@ impl<'a> MailPlan<'a> {
         if self.cancels_unrecorded_invitations(receipt) {
             return true;
         }
-        receipt.is_unused() && self.is_before("created", self.receipts_since)
+        let predates_receipts =
+            self.former_audience.is_some() || self.is_before("created", self.receipts_since);
+        receipt.is_unused() && predates_receipts
     }
 
     /// The event's own `SEQUENCE`, unless RFC 5546 (section 2.1.4) requires a higher one.

@@ -13,7 +13,7 @@ use fasti_base::disk::Table;
 use fasti_base::person::Tag;
 use fasti_base::time::MILLISECOND;
 use fasti_model::systems::{
-    Attempt, Delivery, DeliveryState, Format, Owed, Subscription, TargetKind,
+    Attempt, Delivery, DeliveryState, Format, Owed, Subscription, TargetKind, mailed,
 };
 use fasti_policy::{PolicyKind, parts};
 use fasti_replication::log::graph::Index;
@@ -28,7 +28,7 @@ use crate::plan::plan;
 use crate::queue::{Flight, Queue};
 use crate::row::Row;
 use crate::step_cache::StepCache;
-use crate::{Outbox, StepContext, bases, delivery, mailed_terms, revision};
+use crate::{Outbox, StepContext, bases, delivery, mailed_terms, progress, revision};
 
 /// How often an invitation that waits for other offices' notices is checked.
 const MAILER_PAUSE: u64 = 500 * MILLISECOND;
@@ -151,6 +151,11 @@ impl Outbox {
                     return None;
                 }
                 turn.apply(&mut delivery);
+
+                let start = progress::START.get(&self.pages, *id).unwrap_or(0);
+                if let Some(former) = mailers.former_version(&current, subscription, start) {
+                    delivery.event.insert(mailed::FORMER.into(), former.into());
+                }
             }
         }
 

@@ -14,17 +14,20 @@ use std::sync::Arc;
 
 use fasti_base::ids::OfficeId;
 use fasti_base::time::Now;
-use fasti_calendar::Series;
+use fasti_calendar::{Object, Series};
+use fasti_events::event::unflatten;
 use fasti_events::meeting::has_participants;
 use fasti_events::origin::{INVITE, UNMAILED, is_invited_elsewhere};
 use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR};
 use fasti_events::privacy::Privacy;
+use fasti_events::status::Status;
 use fasti_model::command::PutObject;
 use fasti_model::systems::subscription::{Facts, Matches as _};
 use fasti_model::systems::{Delivery, DeliveryState, Owed, Subscription};
 use fasti_query::views::systems::said;
 use fasti_replication::gossip::Gossip;
 use fasti_replication::gossip::known::others;
+use fasti_replication::log::graph::Index;
 use fasti_replication::notice::Topic;
 use fasti_replication::notice::systems::Filter;
 use fasti_replication::replica::Replica;
@@ -190,6 +193,30 @@ impl Mailers {
             || creation.is_some_and(|creation| !creation.has_notices(current.state.log, gossip));
         let may_wait = (0..WAIT_MILLIS_MAX).contains(&now.wall.saturating_sub(owed.since));
         if may_lack_notice && may_wait { Turn::Wait } else { Turn::Send }
+    }
+
+    /// A meeting as it was before the entry `start`, from which a local subscription has receipts. Its guests may have
+    /// invitations from a replaced subscription, or from before a restore.
+    ///
+    /// `None` if it invited no guests then, or another subscription mails them.
+    pub(crate) fn former_version(
+        &self,
+        current: &Current<'_>,
+        subscription: &Subscription,
+        start: Index,
+    ) -> Option<Object> {
+        // The edits of a policy or a proposal can name guests who were never approved.
+        if current.record.is_some() {
+            return None;
+        }
+
+        let fields = history::fields_at(current.state, &current.uid, |edit| edit < start)?;
+        let former = unflatten(&fields);
+        let had_invitations = has_participants(&former)
+            && !is_invited_elsewhere(&former)
+            && Status::of(&former) != Status::Canceled;
+        let wins = || self.is_winner(current, subscription, Creation::of(current).as_ref());
+        (had_invitations && wins()).then_some(former)
     }
 
     /// Whether a local subscription is the best of the known candidates for a meeting.

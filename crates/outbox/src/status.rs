@@ -26,7 +26,9 @@ const NAMED_MAX: usize = 32;
 impl Queue {
     pub(crate) fn state(&self) -> SystemState {
         match self.subscription.pause {
-            Some(Pause::Asked | Pause::UnknownKind | Pause::TokenExpired | Pause::UserLeft) => SystemState::Paused,
+            Some(Pause::Asked | Pause::UnknownKind | Pause::TokenExpired | Pause::UserLeft) => {
+                SystemState::Paused
+            }
             Some(Pause::Gone(_)) => SystemState::Gone,
             None if self.breaker.is_open() || self.failed_test.is_some() => SystemState::Failing,
             None => SystemState::Active,

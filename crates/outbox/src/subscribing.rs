@@ -30,8 +30,7 @@ const NEEDS_KIND: &str =
 /// The problem of a subscription with [`Pause::TokenExpired`].
 const NEEDS_TOKEN: &str = "its API token has expired; to resume it, add a token of the same name";
 /// The problem of a subscription with [`Pause::UserLeft`].
-const NEEDS_CHECK: &str =
-    "the user who set it up was disabled or removed; check its URL, rotate its secret, and resume it";
+const NEEDS_CHECK: &str = "the user who set it up was disabled or removed; check its URL, rotate its secret, and resume it";
 
 impl Outbox {
     /// Finds a subscription by its name or its ID.

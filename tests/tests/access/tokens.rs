@@ -150,7 +150,8 @@ fn a_departed_users_subscription_delivers_nothing_until_an_operator_resumes_it()
     let mut cluster = Cluster::found(&fasti(), "Denver").unwrap();
     let node = &mut cluster.nodes[0];
     let bank = subscribe_for_token(node, "bank");
-    let dana: Value = serde_json::from_str(&run(node, "user add dana --role operator --json")).unwrap();
+    let dana: Value =
+        serde_json::from_str(&run(node, "user add dana --role operator --json")).unwrap();
     let login = format!("dana:{}", dana["password"].as_str().unwrap());
     let dana = format!("Basic {}", data_encoding::BASE64.encode(login.as_bytes()));
     let hers = System::start(0).unwrap();

@@ -512,18 +512,16 @@ fn an_unacknowledged_invitation_is_canceled() {
     wait_for("the cancellation", || Ok(office.last(GUEST).contains("METHOD:CANCEL"))).unwrap();
 }
 
-#[test]
-fn a_replaced_or_restored_subscription_cancels_the_earlier_invitations() {
+/// Invites two guests, loses the subscription's records, and checks that a change cancels the invitation of `GUEST`.
+fn assert_cancels_unrecorded_invitation(change: impl Fn(&Office)) {
     for is_restored in [false, true] {
         let mut office = Office::new(&[]);
         // The move raises the mail's `SEQUENCE` above the event's own.
-        office.save(&[meeting("", &[GUEST])]);
-        office.save(&[meeting("", &[GUEST]).replace("20360310", "20360320")]);
+        office.save(&[meeting("", &[GUEST, BOB])]);
+        office.save(&[meeting("", &[GUEST, BOB]).replace("20360310", "20360320")]);
         let invitation = office.last(GUEST);
 
         if is_restored {
-            // A cancellation within three seconds of a meeting's creation is taken to have replaced its invitation.
-            std::thread::sleep(Duration::from_secs(3));
             let backup = office.cluster.root().join("denver.backup");
             let node = &mut office.cluster.nodes[0];
             node.call(&["backup", backup.to_str().unwrap()]).unwrap();
@@ -535,7 +533,7 @@ fn a_replaced_or_restored_subscription_cancels_the_earlier_invitations() {
             office.node().call(&["system", "remove", "Mail"]).unwrap();
             office.sink = add_mail(office.node(), &[]);
         }
-        office.send("DELETE", &Value::Null);
+        change(&office);
 
         let cancellation = office.last(GUEST);
         assert_eq!(value(&cancellation, "METHOD"), "CANCEL");
@@ -544,6 +542,24 @@ fn a_replaced_or_restored_subscription_cancels_the_earlier_invitations() {
         let sequence = |text: &str| value(text, "SEQUENCE").parse::<i64>().unwrap();
         assert!(sequence(&cancellation) > sequence(&invitation));
     }
+}
+
+#[test]
+fn a_replaced_or_restored_subscription_cancels_the_earlier_invitations() {
+    assert_cancels_unrecorded_invitation(|office| office.send("DELETE", &Value::Null));
+}
+
+#[test]
+fn a_replaced_or_restored_subscription_cancels_a_removed_guests_invitation() {
+    assert_cancels_unrecorded_invitation(|office| {
+        office.send("PUT", &event(&[BOB]));
+        assert_eq!(value(&office.last(BOB), "METHOD"), "REQUEST");
+    });
+}
+
+#[test]
+fn a_replaced_or_restored_subscription_cancels_the_last_guests_invitation() {
+    assert_cancels_unrecorded_invitation(|office| office.send("PUT", &event(&[])));
 }
 
 /// Writes the meeting while Bob is deferred, and pauses the subscription once the other guest has it.

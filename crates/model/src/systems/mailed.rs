@@ -11,6 +11,8 @@ use jiff::tz::TimeZone;
 pub const TERMS: &str = "fasti:mailedTerms";
 /// In such a delivery, this member says that the subscription has already confirmed these terms.
 pub const UNCHANGED: &str = "fasti:unchangedTerms";
+/// In a delivery to attendees, this member has the event as it was before the subscription was added or restored.
+pub const FORMER: &str = "fasti:formerVersion";
 
 /// A day has ended in every time zone this long after it began in UTC.
 const DAY_SECONDS_MAX: i64 = 36 * 3600;

@@ -166,7 +166,10 @@ fn a_reply_from_an_alias_reaches_the_organizer_or_else_the_guest() {
         let bytes = office.sink.messages_to(recipient).pop().unwrap();
         let notice = MessageParser::default().parse(&bytes).unwrap();
         let text = notice.body_text(0).unwrap();
-        assert!(text.starts_with(ALIAS) && text.contains(&format!("{attendee}: declined")), "{text}");
+        assert!(
+            text.starts_with(ALIAS) && text.contains(&format!("{attendee}: declined")),
+            "{text}"
+        );
     };
 
     office.save(&[meeting("", &[GUEST])]);
