@@ -63,6 +63,8 @@ pub struct Reader<'a> {
     viewer: Option<&'a Viewer>,
     /// See [`Self::with_only_mine`].
     only_mine: bool,
+    /// See [`Self::with_calendar`].
+    only_calendar: Option<&'a str>,
     /// See [`Self::with_export`].
     is_export: bool,
     /// See [`Self::with_separate_labels`].
@@ -136,9 +138,12 @@ impl Reader<'_> {
             !page.has_more
         };
 
-        match ranges::candidates(self.disk, from, to, after)? {
+        // The index with fewer events selects the candidates.
+        let in_range = ranges::candidates(self.disk, from, to, after)?;
+        let most = in_range.as_ref().map_or(ranges::CANDIDATES_MAX, |uids| uids.len());
+        match self.selected_uids(version, most)?.or(in_range) {
             Some(uids) => {
-                for uid in uids.into_iter().filter(|uid| is_event(uid)) {
+                for uid in uids.into_iter().filter(|uid| uid.as_str() > after && is_event(uid)) {
                     let Some(view) = self.text_view(&uid, version)? else { continue };
                     if !visit(view) {
                         break;
@@ -188,6 +193,10 @@ impl Reader<'_> {
         stored: Stored,
         version: Version,
     ) -> Result<Option<EventView<EventText>>, DiskError> {
+        if !self.is_in_selected_calendar(uid, &stored, version)? {
+            return Ok(None);
+        }
+
         let outlet = match version {
             Version::Working if self.is_export => Outlet::WorkingCopyExport,
             Version::Working => Outlet::Office,

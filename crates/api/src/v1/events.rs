@@ -75,6 +75,9 @@ pub(crate) struct ListQuery {
     zone: Option<String>,
     /// The version of policies. The default is the effective version.
     version: Option<Version>,
+    /// Only the events in the calendar with this ID.
+    #[schemars(example = &"default")]
+    calendar: Option<String>,
     /// Only the events that you created, organize or are invited to, and your office's policies.
     #[serde(default)]
     mine: bool,
@@ -161,6 +164,7 @@ pub(crate) async fn list(
     let read = move |reader: Reader<'_>| {
         let reader = reader
             .with_only_mine(params.mine)
+            .with_calendar(params.calendar.as_deref())
             .with_export(params.export)
             .with_separate_labels(omits_labels)
             .with_users_private(reads_private);
@@ -239,7 +243,7 @@ async fn expanded(
     let read = move |reader: Reader<'_>| {
         let reader =
             reader.with_users_private(params.include_private).with_separate_labels(omits_labels);
-        let selected = reader.with_only_mine(params.mine);
+        let selected = reader.with_only_mine(params.mine).with_calendar(params.calendar.as_deref());
         let (mut agenda, collision_queries) =
             selected.agenda_with_collisions(&query, Timestamp::now())?;
         let editable = is_staff.then(|| reader.own_events(&agenda.events)).transpose()?;

@@ -131,9 +131,14 @@ impl Reader<'_> {
         version: Version,
         mut candidates: Option<&mut Candidates>,
     ) -> Result<BTreeMap<String, Found>, DiskError> {
+        let mut near = self.spans_near(range)?;
+        if let Some(selected) = self.selected_uids(version, near.len())? {
+            near.retain(|event| selected.contains(&event.uid));
+        }
+
         let mut found = BTreeMap::new();
         let mut bytes_read = 0;
-        for NearEvent { uid, start } in self.spans_near(range)? {
+        for NearEvent { uid, start } in near {
             // A full agenda ends before its range does, so later events need not be read.
             if start > agenda.end().as_second() {
                 continue;

@@ -12,8 +12,8 @@ use fasti_base::error::Object;
 use fasti_calendar::Kind;
 use fasti_events::personal::Personal;
 use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED};
-use fasti_model::Rsvp;
 use fasti_model::lists::Page;
+use fasti_model::{Rsvp, Version};
 use fasti_state::calendars::rows::{EffectiveRow, Placed, Stored, place_key};
 use fasti_state::present::{Access, Outlet, RoomNotes, UserInput, present};
 use serde_json::json;
@@ -130,12 +130,41 @@ impl Reader<'_> {
     ///
     /// It changes nothing if the calendar has more events than the list, so the caller must still check each event's place.
     pub fn narrow_to(&self, calendar: &str, uids: &mut Vec<String>) -> Result<(), DiskError> {
-        let own = self.unfiltered_items(calendar, "", uids.len() + 1)?;
-        if own.len() <= uids.len() {
-            let own: BTreeSet<String> = own.into_iter().map(|head| head.uid).collect();
+        if let Some(own) = self.uids_in(calendar, uids.len())? {
             uids.retain(|uid| own.contains(uid));
         }
         Ok(())
+    }
+
+    /// The UIDs in the [selected](Self::with_calendar) calendar. `None` if there are more than `most`, or no index has them.
+    pub(super) fn selected_uids(
+        &self,
+        version: Version,
+        most: usize,
+    ) -> Result<Option<BTreeSet<String>>, DiskError> {
+        match (self.only_calendar, version) {
+            (Some(calendar), Version::Effective) => self.uids_in(calendar, most),
+            // The index lacks drafts, and the policies for other offices.
+            (Some(_), Version::Working) | (None, _) => Ok(None),
+        }
+    }
+
+    /// True if no calendar is selected. Another user's private calendar seems empty.
+    pub(super) fn is_in_selected_calendar(
+        &self,
+        uid: &str,
+        stored: &Stored,
+        version: Version,
+    ) -> Result<bool, DiskError> {
+        let Some(selected) = self.only_calendar else { return Ok(true) };
+        let calendar = match version {
+            Version::Effective => stored.place.as_ref().map(|(calendar, _)| calendar.clone()),
+            Version::Working => Place::of(uid, &stored.object()).map(|place| place.calendar),
+        };
+        if calendar.as_deref() != Some(selected) {
+            return Ok(false);
+        }
+        Ok(self.visible_calendar(selected, Object::new())?.is_some())
     }
 
     /// An event by its calendar and name.
@@ -164,6 +193,12 @@ impl Reader<'_> {
             false
         })?;
         Ok(found)
+    }
+
+    /// The UIDs of a calendar's events. `None` if there are more than `most`.
+    fn uids_in(&self, calendar: &str, most: usize) -> Result<Option<BTreeSet<String>>, DiskError> {
+        let heads = self.unfiltered_items(calendar, "", most + 1)?;
+        Ok((heads.len() <= most).then(|| heads.into_iter().map(|head| head.uid).collect()))
     }
 
     /// Up to `limit` items after a name, including those that the viewer may not see.

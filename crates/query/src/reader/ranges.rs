@@ -22,7 +22,7 @@ use jiff::civil::DateTime;
 use super::Reader;
 
 /// With more events in a range, scanning in UID order fills a page sooner.
-const CANDIDATES_MAX: usize = 20_000;
+pub(super) const CANDIDATES_MAX: usize = 20_000;
 
 impl Reader<'_> {
     /// The UIDs of the events that may take place in a range. Undated events are omitted.

@@ -82,6 +82,7 @@ impl<'a> Reader<'a> {
             disk,
             viewer,
             only_mine: false,
+            only_calendar: None,
             is_export: false,
             separates_labels: false,
             shows_users_private: false,
@@ -92,6 +93,12 @@ impl<'a> Reader<'a> {
     #[must_use]
     pub fn with_only_mine(self, only_mine: bool) -> Self {
         Self { only_mine, ..self }
+    }
+
+    /// Limits lists and agendas to the calendar with this ID.
+    #[must_use]
+    pub fn with_calendar(self, only_calendar: Option<&'a str>) -> Self {
+        Self { only_calendar, ..self }
     }
 
     /// With true, the node's token reads users' private events in full. It changes nothing for other viewers.

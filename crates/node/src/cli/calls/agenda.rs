@@ -8,6 +8,7 @@ use fasti_model::command::{ConflictKind, StageView, Version};
 use jiff::civil::{Date, DateTime, Time};
 use jiff::{Timestamp, ToSpan as _};
 use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::{Value, json};
 use unicode_width::UnicodeWidthStr as _;
 
@@ -42,6 +43,14 @@ struct Occurrence {
     event: Value,
     #[serde(default)]
     collisions: Vec<Collision>,
+    approval: Option<IgnoredAny>,
+}
+
+impl Occurrence {
+    /// An ordinary event counts as a policy once it is proposed or approved.
+    fn may_be_policy(&self) -> bool {
+        self.approval.is_some() || fasti_policy::candidate_id(&self.uid).is_some()
+    }
 }
 
 pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::Result<String> {
@@ -58,16 +67,16 @@ pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::
     let to = to.as_str();
 
     let client = if json { client } else { &client.without_texts() };
-    let Occurrences::<Occurrence> { mut items, more } =
-        occurrences::fetch(client, from, to, zone.as_str(), Version::Effective)?;
-    let is_selected = calendar::selector(client, args.calendar.as_deref())?;
-    items.retain(|item| is_selected(EventFields::of(&item.fields.event).calendar));
+    let calendar = calendar::id_of(client, args.calendar.as_deref())?;
+    let Occurrences::<Occurrence> { items, more } =
+        occurrences::fetch(client, from, to, zone.as_str(), Version::Effective, calendar.as_deref())?;
     if json {
         let facts = json!({ "zone": zone.as_str(), "from": from, "to": to, "occurrences": items, "more": more });
         return Ok(pretty(&facts));
     }
 
-    let facts = NoteFacts::fetch(client)?;
+    let has_policy = items.iter().any(|item| item.fields.may_be_policy());
+    let facts = NoteFacts::fetch(client, has_policy)?;
     let width =
         terminal_size::terminal_size().map_or(DEFAULT_WIDTH, |(width, _)| usize::from(width.0));
     let mut out = days(items.iter().map(|item| &item.fields), first_day, &facts, width);
@@ -92,11 +101,13 @@ struct NoteFacts {
 }
 
 impl NoteFacts {
-    fn fetch(client: &Client) -> anyhow::Result<Self> {
+    fn fetch(client: &Client, has_policy: bool) -> anyhow::Result<Self> {
         let mut stages = BTreeMap::new();
-        each_line(client, "", |dated| {
-            stages.insert(dated.policy.uid.clone(), dated.stage_view());
-        })?;
+        if has_policy {
+            each_line(client, "", |dated| {
+                stages.insert(dated.policy.uid.clone(), dated.stage_view());
+            })?;
+        }
 
         let mut conflicts = conflicts::all(client)?;
         // The stage already says that a policy has a change pending.

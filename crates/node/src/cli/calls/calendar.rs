@@ -1,7 +1,6 @@
 //! `fasti calendar list`, and the `--calendar` option of other commands, which takes a calendar's ID or title.
 
 use fasti_base::error::Object;
-use fasti_events::collection::DEFAULT_CALENDAR;
 use fasti_state::rules::names::CalendarNames;
 use serde::Deserialize;
 use serde_json::json;
@@ -20,27 +19,16 @@ pub(crate) fn list(client: &Client, json: bool) -> anyhow::Result<String> {
     Ok(table(["ID", "TITLE", "PRIVACY"], rows.map(|row| row.map(cell)).collect()))
 }
 
-/// Returns a test of an event's `fasti:calendar` against a `--calendar` argument. Without the argument, every event passes. Warns
-/// unless it names exactly one calendar, and compares an unknown name as an ID.
-pub(crate) fn selector(
-    client: &Client,
-    name: Option<&str>,
-) -> anyhow::Result<impl Fn(Option<&str>) -> bool + use<>> {
-    let mut wanted = name.map(str::to_owned);
-    if let Some(name) = name {
-        let names = names(client)?;
-        if let Some(namesake) = names.namesake_warning(name) {
-            warning(&namesake.text);
-        }
-        match names.find(name) {
-            Ok(id) => wanted = Some(id.to_owned()),
-            Err(error) => warning(&error.to_string()),
-        }
+/// The ID for a `--calendar` argument. Warns unless it names exactly one calendar, and takes an unknown name as an ID.
+pub(crate) fn id_of(client: &Client, name: Option<&str>) -> anyhow::Result<Option<String>> {
+    let Some(name) = name else { return Ok(None) };
+    let names = names(client)?;
+    if let Some(namesake) = names.namesake_warning(name) {
+        warning(&namesake.text);
     }
-    Ok(move |calendar: Option<&str>| {
-        let id = calendar.unwrap_or(DEFAULT_CALENDAR);
-        wanted.as_deref().is_none_or(|wanted| wanted == id)
-    })
+
+    let found = names.find(name).inspect_err(|error| warning(&error.to_string()));
+    Ok(Some(found.unwrap_or(name).to_owned()))
 }
 
 #[derive(Deserialize)]

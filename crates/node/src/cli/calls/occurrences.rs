@@ -66,16 +66,17 @@ struct ListedCollision {
     collision: Collision,
 }
 
-/// `from` and `to` are local times in `zone`. `version` selects the version of policies.
+/// `from` and `to` are local times in `zone`. `version` selects the version of policies. `calendar` is an ID.
 pub(super) fn fetch<T: DeserializeOwned>(
     client: &Client,
     from: &str,
     to: &str,
     zone: &str,
     version: Version,
+    calendar: Option<&str>,
 ) -> anyhow::Result<Occurrences<T>> {
-    let period = parameters(&[("from", Some(from)), ("to", Some(to)), ("zone", Some(zone))]);
-    let path = format!("/v1/events?expand=true&limit={LIMIT}&version={}{period}", word(version));
+    let query = parameters(&[("from", Some(from)), ("to", Some(to)), ("zone", Some(zone)), ("calendar", calendar)]);
+    let path = format!("/v1/events?expand=true&limit={LIMIT}&version={}{query}", word(version));
     let mut expansion: Expansion = client.fetch(&path)?;
     let recurring = expansion.occurrences.iter().filter(|item| item.fields.recurrence_id.is_some());
     let recurring: BTreeSet<&String> = recurring.map(|item| &item.fields.uid).collect();

@@ -16,7 +16,7 @@ use crate::args::{ExportArgs, ExportFormat};
 use crate::cli::calls::member::counted;
 use crate::cli::calls::{calendar, conflicts};
 use crate::cli::client::{Client, parameters};
-use crate::cli::response::{EventFields, ListedEvent};
+use crate::cli::response::ListedEvent;
 use crate::cli::{file_format, lines, print, streams};
 
 pub(crate) fn export(client: &Client, args: &ExportArgs, json: bool) -> anyhow::Result<String> {
@@ -110,7 +110,7 @@ struct Page {
 }
 
 fn select(client: &Client, args: &ExportArgs) -> anyhow::Result<Selected> {
-    let is_wanted = calendar::selector(client, args.calendar.as_deref())?;
+    let calendar = calendar::id_of(client, args.calendar.as_deref())?;
     let version = print::word(super::version(args.working_copies));
     let mut selected = Selected::default();
     let mut next = Some(String::new());
@@ -118,20 +118,14 @@ fn select(client: &Client, args: &ExportArgs) -> anyhow::Result<Selected> {
         let query = parameters(&[
             ("omit_private", Some(if args.include_private { "false" } else { "true" })),
             ("version", Some(version.as_str())),
+            ("calendar", calendar.as_deref()),
             ("after", Some(after.as_str()).filter(|uid| !uid.is_empty())),
         ]);
         let page: Page =
             client.fetch(&format!("/v1/events?limit={}&export=true{query}", super::PAGE))?;
 
-        for (calendar, count) in &page.omitted_private {
-            if is_wanted(Some(calendar)) {
-                selected.omitted += count;
-            }
-        }
+        selected.omitted += page.omitted_private.values().sum::<u64>();
         for listed in page.events {
-            if !is_wanted(EventFields::of(&listed.event).calendar) {
-                continue;
-            }
             let is_reviewed = listed.is_reviewed();
             let Value::Object(event) = listed.event else { continue };
             selected.private += u64::from(page.private.contains(&listed.uid));
