@@ -2,8 +2,6 @@
 //! taken back, and the replies to the user's own. Its messages are derived from the events that have not ended, and only
 //! their deletions are stored.
 
-use std::collections::BTreeSet;
-
 use fasti_base::disk::DiskError;
 use fasti_calendar::ical::{Component, Line, components_of};
 use fasti_events::address;
@@ -41,13 +39,8 @@ pub(crate) struct Message {
 /// All messages to the addresses in `to`, including those that their user has deleted.
 pub(crate) fn all(reader: Reader<'_>, to: &[String]) -> Result<Vec<Message>, DiskError> {
     let mut all = Vec::new();
-    let addresses: Vec<&str> = to.iter().map(String::as_str).collect();
-    let upcoming = Timestamp::now()..Timestamp::MAX;
-    let mut uids = reader.near_naming(&upcoming, &addresses)?.concat();
-    uids.extend(reader.near_without(&upcoming, to)?);
-    let mut seen = BTreeSet::new();
-    for uid in uids.iter().filter(|uid| seen.insert(*uid)) {
-        all.extend(messages_about(reader, to, uid, None)?);
+    for uid in reader.near_involving(&(Timestamp::now()..Timestamp::MAX), to)? {
+        all.extend(messages_about(reader, to, &uid, None)?);
     }
     Ok(all)
 }

@@ -184,7 +184,7 @@ pub(super) fn of_people(
         let mut own = combine(commitments.by_ref().take(own_addresses.len()));
         // Audiences, stays and successors give each office its own meetings. A local user may have marked some as free.
         if local_name.is_some() {
-            own.appointments.extend(policy_meetings.iter().map(|(uid, _)| uid.clone()));
+            own.appointments.extend_from_slice(&policy_meetings);
         }
         own.meetings.retain(|uid| Some(uid.as_str()) != except);
         own.appointments.retain(|uid| Some(uid.as_str()) != except);

@@ -11,7 +11,6 @@ use fasti_base::disk::{DiskError, Table, Viewer, decoded, scan};
 use fasti_base::person::{Tag, User};
 use fasti_events::address;
 use fasti_events::place::CALENDAR_UIDS;
-use fasti_events::policy_terms::Policy;
 use fasti_model::systems::Subscription;
 use fasti_model::{EventText, EventView, Version};
 use fasti_policy::parts;
@@ -77,25 +76,12 @@ impl<'a> Reader<'a> {
         Ok(found)
     }
 
-    /// The UIDs of this office's policy meetings in a range, each with whether its policy applies to all offices.
+    /// The UIDs of the policy meetings that may take place in a range.
     ///
     /// # Errors
     /// [`DiskError`]
-    pub fn policy_meetings(
-        &self,
-        range: &Range<Timestamp>,
-    ) -> Result<Vec<(String, bool)>, DiskError> {
-        let mut found = Vec::new();
-        for uid in self.near(range)?.into_iter().filter(|uid| parts::is_meeting(uid)) {
-            let Some(meeting) = self.event_in(&uid, Version::Effective)? else { continue };
-            let policy_uid = parts::parent(&meeting.event).unwrap_or_default();
-            let policy = self.event_in(policy_uid, Version::Effective)?;
-            let is_for_all = policy.is_some_and(|policy| {
-                policy.event.get(Policy::FIELD).is_some_and(|terms| terms["offices"].is_null())
-            });
-            found.push((uid, is_for_all));
-        }
-        Ok(found)
+    pub fn policy_meetings(&self, range: &Range<Timestamp>) -> Result<Vec<String>, DiskError> {
+        Ok(self.near(range)?.into_iter().filter(|uid| parts::is_meeting(uid)).collect())
     }
 
     /// The UIDs of those events that this reader's user may change with the role staff.

@@ -11,7 +11,6 @@ use fasti_base::disk::{Disk, DiskError, Table, key_text};
 use fasti_base::person::Tag;
 use fasti_calendar::Span;
 use fasti_events::place::is_calendar;
-use fasti_model::Version;
 use fasti_state::calendars::people::{COMPLETE, read_people};
 use fasti_state::calendars::rows::{
     EFFECTIVE_SPAN, FIRST_OCCURRENCE, UNDATED, local_seconds, time_key, time_of,
@@ -30,42 +29,20 @@ impl Reader<'_> {
         Ok(self.spans_near(range)?.into_iter().map(|event| event.uid).collect())
     }
 
-    /// For each address, the results of [`Self::near`] whose text contains it. That is faster than parsing their participants.
-    pub fn near_naming(
-        &self,
-        range: &Range<Timestamp>,
-        addresses: &[&str],
-    ) -> Result<Vec<Vec<String>>, DiskError> {
-        let mut found = vec![Vec::new(); addresses.len()];
-        for uid in self.near(range)? {
-            let Some(view) = self.text_view(&uid, Version::Effective)? else { continue };
-            if !view.event.0.contains("participants") {
-                continue;
-            }
-
-            let text = view.event.0.to_lowercase();
-            for (address, uids) in addresses.iter().zip(&mut found) {
-                if text.contains(address) {
-                    uids.push(uid.clone());
-                }
-            }
-        }
-        Ok(found)
-    }
-
-    /// The UIDs of the events near a range that [no longer invite](Self::removed_address) a user with these addresses.
+    /// The results of [`Self::near`] that have or had one of these addresses as a guest or as the organizer. Reads no event.
     ///
     /// # Errors
     /// [`DiskError`]
-    #[doc(hidden)]
-    pub fn near_without(
+    pub fn near_involving(
         &self,
         range: &Range<Timestamp>,
         addresses: &[String],
     ) -> Result<Vec<String>, DiskError> {
+        let tags: Vec<Tag> = addresses.iter().map(|address| Tag::of(address)).collect();
         let mut found = Vec::new();
         for uid in self.near(range)? {
-            if self.removed_address(&uid, addresses)?.is_some() {
+            let people = read_people(self.disk, Tag::of(&uid))?;
+            if tags.iter().any(|tag| people.invited.contains(tag) || people.former.contains(tag)) {
                 found.push(uid);
             }
         }
