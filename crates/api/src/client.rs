@@ -227,10 +227,18 @@ impl Client {
 
     /// The node's status. Its conflicts are counted last, so they reflect at least the entries of its frontier.
     pub(crate) async fn status(&self) -> Result<StatusView, CommandError> {
-        let mut status = self.ask(StatusWithoutConflicts).await?;
+        self.with_conflicts(self.ask(StatusWithoutConflicts).await?, None).await
+    }
+
+    /// Adds the numbers of all conflicts, or of one event's, to a status that lacks them.
+    pub(crate) async fn with_conflicts(
+        &self,
+        mut status: StatusView,
+        uid: Option<String>,
+    ) -> Result<StatusView, CommandError> {
         let mut next = Some(ConflictCursor::default());
         while let Some(from) = next {
-            let counts = self.ask(CountConflicts { from }).await?;
+            let counts = self.ask(CountConflicts { from, uid: uid.clone() }).await?;
             status.conflicts += counts.open;
             status.to_decide += counts.to_decide;
             next = counts.next;

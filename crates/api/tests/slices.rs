@@ -145,7 +145,7 @@ fn no_command_of_a_users_request_checks_all_conflicts() {
 fn monitoring_counts_hundreds_of_conflicts_in_one_command() {
     let node = TestNode::start();
     contest_events(&node);
-    let counts = node.ask(CountConflicts { from: ConflictCursor::default() }).unwrap();
+    let counts = node.ask(CountConflicts { from: ConflictCursor::default(), uid: None }).unwrap();
     assert_eq!((counts.open, counts.next), (2 * EVENTS as u64, None));
 }
 

@@ -21,6 +21,8 @@ requests! {
     CountConflicts {
         /// Where the slice starts.
         from: ConflictCursor,
+        /// Limits the count to one event, as in [`ListConflicts`](crate::lists::ListConflicts).
+        uid: Option<String>,
     } for Anyone, query = true;
     /// Resolve a conflict. Each choice states who may make it.
     Resolve {

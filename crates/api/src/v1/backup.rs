@@ -8,7 +8,7 @@ use std::io;
 use axum::body::Body;
 use axum::http::StatusCode;
 use axum::{Extension, Json};
-use fasti_model::command::SkipCatchUp;
+use fasti_model::command::{Members, SkipCatchUp};
 use fasti_state::backup;
 use futures::stream::{self, StreamExt as _};
 use schemars::JsonSchema;
@@ -44,7 +44,7 @@ pub(crate) async fn skip_catch_up(
     app: AppState,
 ) -> Result<(Option<Extension<Did>>, Json<CatchUpSkipped>), Problem> {
     let skipped = is_catching_up(&app).await?;
-    if skipped && !app.handle.status().await?.members.iter().any(|member| member.this) {
+    if skipped && !app.handle.ask(Members).await?.iter().any(|member| member.this) {
         return Err(Problem::unavailable(
             "this node's log does not have its office yet, so nothing can resume; let it sync with another office, or restore a backup",
         ));

@@ -9,7 +9,7 @@ use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_base::person::PersonRole;
 use fasti_base::warning::{Warning, WarningLists};
 use fasti_model::command::{
-    EditMember, FormerMemberView, FormerMembers, MemberView, Members, SeenFields, StatusView,
+    EditMember, FormerMemberView, FormerMembers, MemberView, Members, SeenFields, StatusView, StatusWithoutConflicts,
 };
 use fasti_replication::log::entry::Signature;
 use fasti_replication::membership::ticket::Ticket;
@@ -175,7 +175,8 @@ pub(crate) async fn succeed(
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct StatusQuery {
-    /// A policy ID or an event UID. The response's `policy` then lists the offices and external systems that have it.
+    /// A policy ID or an event UID. The response's `policy` then lists the offices and external systems that have it, and
+    /// `conflicts` and `to_decide` count only its own.
     policy: Option<String>,
     /// Whether to include `topology` in the response.
     #[serde(default)]
@@ -243,11 +244,13 @@ pub(crate) async fn status(
     app: AppState,
     Query(query): Query<StatusQuery>,
 ) -> Result<Json<NodeStatus>, Problem> {
-    let mut core = app.handle.status().await?;
+    let core = app.handle.ask(StatusWithoutConflicts).await?;
     let policy = match query.policy {
         None => None,
         Some(policy) => Some(reach::read(&app, policy, &core).await?),
     };
+    let uid = policy.as_ref().map(|reach| reach.view.uid.clone());
+    let mut core = app.handle.with_conflicts(core, uid).await?;
     if app.handle.viewer.role() < PersonRole::Operator {
         // The reason of a legal hold can name the subject of an investigation.
         for rule in &mut core.kept {

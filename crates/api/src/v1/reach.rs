@@ -17,7 +17,7 @@ use crate::state::AppState;
 #[schemars(rename = "Reach")]
 pub(super) struct PolicyReach {
     #[serde(flatten)]
-    view: ReachView,
+    pub(super) view: ReachView,
     /// Whether a change, a draft or a first proposal awaits approval. A system can then have confirmed without having those terms.
     awaits_approval: bool,
     /// The unconfirmed systems whose delivery of the policy, its meeting or a deadline is or may be dead: it has failed for five

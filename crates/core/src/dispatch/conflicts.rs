@@ -29,7 +29,7 @@ impl Handler<ListConflicts> for Dispatcher<'_> {
 
 impl Handler<CountConflicts> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: CountConflicts) -> Handled<CountConflicts> {
-        Ok(views::conflicts::count(self.context(actor), query.from))
+        Ok(views::conflicts::count(self.context(actor), query.uid.as_deref(), query.from))
     }
 }
 

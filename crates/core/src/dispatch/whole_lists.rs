@@ -86,7 +86,7 @@ impl Handler<Status> for Dispatcher<'_> {
         let mut status = self.handle(actor, StatusWithoutConflicts)?;
         let mut next = Some(ConflictCursor::default());
         while let Some(from) = next {
-            let counts = conflicts::count(self.context(actor), from);
+            let counts = conflicts::count(self.context(actor), None, from);
             status.conflicts += counts.open;
             status.to_decide += counts.to_decide;
             next = counts.next;

@@ -62,10 +62,7 @@ pub fn list(cx: Context<'_>, mut list: ListConflicts) -> Batch<ListConflicts, Co
 
 /// Merges one slice into the list's selection, which keeps the lowest IDs, and moves the list on to the next slice.
 fn select_from_slice(cx: Context<'_>, list: &mut ListConflicts, from: Position) {
-    let (found, next) = match &list.uid {
-        Some(uid) => (conflicts::about(cx.state, uid, cx.now), None),
-        None => conflicts::slice(cx.state, from, SLICE_BUDGET, cx.now),
-    };
+    let (found, next) = slice(cx, list.uid.as_deref(), from, SLICE_BUDGET);
 
     let selected = &mut list.selected.items;
     // One conflict beyond the page is kept, to show that another page follows.
@@ -78,10 +75,23 @@ fn select_from_slice(cx: Context<'_>, list: &mut ListConflicts, from: Position) 
     list.from = next;
 }
 
+/// A slice of the open conflicts, and the position of the next. Those of one event are a single slice.
+fn slice(
+    cx: Context<'_>,
+    uid: Option<&str>,
+    from: Position,
+    budget: usize,
+) -> (Vec<Conflict>, Option<Position>) {
+    match uid {
+        Some(uid) => (conflicts::about(cx.state, uid, cx.now), None),
+        None => conflicts::slice(cx.state, from, budget, cx.now),
+    }
+}
+
 /// Counts the conflicts in one slice.
-pub fn count(cx: Context<'_>, from: ConflictCursor) -> ConflictCounts {
+pub fn count(cx: Context<'_>, uid: Option<&str>, from: ConflictCursor) -> ConflictCounts {
     let budget = if meetings::is_limited(cx.actor) { SLICE_BUDGET } else { PLAIN_COUNT_BUDGET };
-    let (mut open, next) = conflicts::slice(cx.state, from.0, budget, cx.now);
+    let (mut open, next) = slice(cx, uid, from.0, budget);
     open.retain(|conflict| is_visible(cx, conflict));
     let to_decide = open.iter().filter(|conflict| can_decide(cx, conflict)).count() as u64;
     ConflictCounts { open: open.len() as u64, to_decide, next: next.map(ConflictCursor) }
