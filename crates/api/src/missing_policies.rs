@@ -1,6 +1,7 @@
 //! Finds the policies that each external system lacks, and gets only through a replay.
 //!
-//! That takes a scan of all policies, and the web UI asks every second. So a large network's result is reused for a while.
+//! With default settings, no system can lack any. Otherwise it takes a scan of all policies, and the web UI asks every second. So
+//! a large network's result is reused for a while.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,7 +9,7 @@ use std::time::Instant;
 
 use fasti_base::error::CommandError;
 use fasti_base::ids::OfficeId;
-use fasti_model::command::{CheckReadiness, MissingSystem};
+use fasti_model::command::{CheckReadiness, MayNeedReplay, MissingSystem};
 use schemars::JsonSchema;
 use serde::Serialize;
 use tokio::sync::Mutex;
@@ -57,6 +58,10 @@ struct Scan {
 impl MissingPolicies {
     /// The result is the same for every user, because no system is sent a draft.
     pub(crate) async fn read(&self, client: &Client) -> Result<Arc<Lacks>, CommandError> {
+        if !client.ask(MayNeedReplay {}).await? {
+            return Ok(Arc::default());
+        }
+
         // Concurrent requests wait for one scan.
         let mut last = self.0.lock().await;
         if let Some(scan) = last.as_ref().filter(|scan| Instant::now() < scan.expires) {

@@ -317,6 +317,8 @@ commands! {
     SkippedSystems(Vec<SkippedSystem>) for SkippedSystems;
     /// One for each system.
     MissingSystems(Vec<MissingSystem>) for MissingSystems;
+    /// Whether one may.
+    MayNeedReplay(bool) for MayNeedReplay;
     /// In the order of the request.
     Readiness(Vec<PolicyReadiness>) for CheckReadiness;
     /// The count so far.

@@ -81,6 +81,8 @@ requests! {
         /// The policy's event.
         uid: String,
     } for Anyone, query = true;
+    /// Whether [`CheckReadiness`] can find any system that needs a replay. Reads no policy.
+    MayNeedReplay {} for Anyone, query = true;
     /// The present state of policies' systems and rooms.
     CheckReadiness {
         /// The policies' events. Writes wait for the response, so ask for a few dozen at a time.

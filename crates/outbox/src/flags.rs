@@ -80,7 +80,8 @@ fn of_queue(queue: &Queue) -> Vec<EntryHash> {
     flags.into_iter().map(|flag| flag.digest(&queue.subscription.name)).collect()
 }
 
-fn omits_policy_changes(filter: &Filter) -> bool {
+/// Whether a filter can select some changes of a policy, and leave out others.
+pub(crate) fn omits_policy_changes(filter: &Filter) -> bool {
     let takes_all_types = PolicyKind::ALL.iter().all(|kind| filter.accepts(kind.as_str()));
     !takes_all_types || !filter.offices.is_empty()
 }

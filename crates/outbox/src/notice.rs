@@ -92,6 +92,16 @@ impl OfficeStatus {
         self.heads_and_flags.contains(&Flag::LacksMeeting(uid).digest(""))
     }
 
+    /// Whether a flag may be about a single policy. A head that this node lacks looks like such a flag.
+    pub(crate) fn may_flag_policies(&self, log: &Replica) -> bool {
+        let digests = |system: &ReportedSystem| {
+            [Flag::GetsUnended, Flag::NoOtherOutdated].map(|flag| flag.digest(&system.name))
+        };
+        let about_systems: Vec<EntryHash> = self.systems.iter().flat_map(digests).collect();
+        let is_known = |hash: &EntryHash| about_systems.contains(hash) || log.graph().index(hash).is_some();
+        !self.heads_and_flags.iter().all(is_known)
+    }
+
     /// Keeps the systems that are sent policies, or still have some from the time when they were.
     pub(crate) fn retain_policy_holders(&mut self) {
         let mut systems = std::mem::take(&mut self.systems);

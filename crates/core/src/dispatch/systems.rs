@@ -9,7 +9,7 @@ use fasti_model::command::{
 };
 use fasti_model::lists::ListDeliveries;
 use fasti_model::systems::NewSubscription;
-use fasti_model::{CheckReadiness, CountReplay, MissingSystems};
+use fasti_model::{CheckReadiness, CountReplay, MayNeedReplay, MissingSystems};
 use fasti_outbox::refresh_tokens::RefreshTokens;
 use fasti_outbox::{StepContext, backlog, preview, reach, readiness, skipped, status, unconfirmed};
 use fasti_state::State;
@@ -163,6 +163,12 @@ impl Handler<MissingSystems> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, query: MissingSystems) -> Handled<MissingSystems> {
         meetings::check_visible(self.state(), actor, &query.uid)?;
         Ok(reach::missing(self.step_context(), self.outbox, &query.uid))
+    }
+}
+
+impl Handler<MayNeedReplay> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, _: MayNeedReplay) -> Handled<MayNeedReplay> {
+        Ok(readiness::may_need_replay(self.step_context(), self.outbox))
     }
 }
 

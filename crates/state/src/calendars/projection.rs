@@ -122,6 +122,12 @@ impl Projection {
         self.row(uid).map(|row| row.into_working_copy(uid))
     }
 
+    /// An event as this office's calendars showed it after the last step.
+    pub fn shown(&self, uid: &str) -> Option<Event> {
+        let stored = self.row(uid).filter(|stored| stored.place.is_some())?;
+        Some(Event::new(EffectiveRow::read(&self.pages, uid).object(&stored)))
+    }
+
     /// The ETag that calendar apps saw after the last step.
     pub fn item_etag(&self, uid: &str) -> Option<String> {
         Some(self.row(uid)?.item_etag(&EffectiveRow::read(&self.pages, uid)))
