@@ -130,6 +130,29 @@ pub(crate) fn pretty(value: &Value) -> String {
     format!("{value:#}\n")
 }
 
+/// Prints `{"NAME": [...]}` as [`pretty`] would, one item at a time.
+pub(crate) struct JsonList {
+    /// The text before the first item. `None` once that is printed.
+    opening: Option<String>,
+}
+
+impl JsonList {
+    pub(crate) fn new(name: &str) -> Self {
+        Self { opening: Some(format!("{{\n  \"{name}\": [")) }
+    }
+
+    /// `item` is indented JSON.
+    pub(crate) fn add(&mut self, item: &str) -> io::Result<()> {
+        let before = self.opening.take().unwrap_or_else(|| ",".into());
+        out(&format!("{before}\n    {}", item.replace('\n', "\n    ")))
+    }
+
+    pub(crate) fn end(self) -> io::Result<()> {
+        let before = self.opening.unwrap_or_else(|| "\n  ".into());
+        out(&format!("{before}]\n}}\n"))
+    }
+}
+
 /// One fact: alone on its line, or as JSON under its name.
 pub(crate) fn fact(name: &str, value: &str, json: bool) -> String {
     if json { pretty(&json!({ name: value })) } else { format!("{value}\n") }

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 pub(super) use self::facts::title;
 use self::facts::{shown, signatures, stage, term_facts};
 use super::office_zone;
-use super::policy_lines::each_line;
+use super::policy_lines::{each_line, print_json};
 use crate::args::{ApprovalArgs, PolicyCall, PolicyListArgs, ReasonArgs, Switch, TermsQueryArgs};
 use crate::cli::client::{Client, explained_path, parameters, read};
 use crate::cli::print::{
@@ -230,7 +230,8 @@ fn settings(client: &Client, patch: Option<Value>, json: bool) -> anyhow::Result
 fn list(client: &Client, args: PolicyListArgs, json: bool) -> anyhow::Result<String> {
     let query = query([("on", args.on.map(|day| day.to_string())), ("office", args.office)]);
     if json {
-        return Ok(pretty(&client.get(&format!("/v1/policies?{query}"))?));
+        print_json(client, &query)?;
+        return Ok(String::new());
     }
     let mut policies = Vec::new();
     each_line(client, &query, |dated| policies.push(dated))?;

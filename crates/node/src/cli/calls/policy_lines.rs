@@ -1,11 +1,11 @@
-//! Reads all policies for the commands that show at most a line of each.
+//! Reads all policies, one page at a time.
 
 use fasti_model::command::DatedPolicy;
+use fasti_model::read_plan::PLANNED_POLICIES_MAX;
+use serde_json::Value;
 
 use crate::cli::client::Client;
-
-/// The number of policies in one request.
-const PAGE: usize = 500;
+use crate::cli::print::JsonList;
 
 /// Visits each policy without its texts. `query` has the list's other parameters, and may be empty.
 pub(super) fn each_line(
@@ -13,12 +13,20 @@ pub(super) fn each_line(
     query: &str,
     mut visit: impl FnMut(DatedPolicy),
 ) -> anyhow::Result<()> {
-    client.without_texts().each(
-        &format!("/v1/policies?limit={PAGE}&{query}"),
-        "policies",
-        |dated| {
-            visit(dated);
-            Ok(())
-        },
-    )
+    client.without_texts().each(&path(query), "policies", |dated| {
+        visit(dated);
+        Ok(())
+    })
+}
+
+/// Prints the whole policies.
+pub(super) fn print_json(client: &Client, query: &str) -> anyhow::Result<()> {
+    let mut list = JsonList::new("policies");
+    client.each(&path(query), "policies", |policy: Value| Ok(list.add(&format!("{policy:#}"))?))?;
+    Ok(list.end()?)
+}
+
+/// A page is one of the node's batches.
+fn path(query: &str) -> String {
+    format!("/v1/policies?limit={PLANNED_POLICIES_MAX}&{query}")
 }

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::io;
 use std::sync::Arc;
 
 use fasti_base::error::Object;
@@ -12,14 +11,14 @@ use fasti_model::command::Version;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 use jiff::{SignedDuration, Timestamp};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{each, start_text, status, unadopted};
 use crate::args::{Local, Zone};
 use crate::cli::calls::occurrences;
 use crate::cli::calls::office_zone;
 use crate::cli::client::Client;
-use crate::cli::print::{self, DIM, cell, pretty, table};
+use crate::cli::print::{DIM, JsonList, cell, table};
 use crate::cli::response::{EventFields, ListedEvent, Whole};
 
 /// The members of an event that decide the moment of its start.
@@ -36,7 +35,7 @@ struct Row {
     is_all_day: bool,
     status: Option<String>,
     is_reviewed: bool,
-    /// Only for `--json`: the whole item, indented for its place in the output.
+    /// Only for `--json`: the whole item.
     json: String,
 }
 
@@ -52,11 +51,7 @@ impl Row {
             is_all_day: event.is_all_day,
             status: event.status.map(str::to_owned),
             is_reviewed: listed.fields.is_reviewed(),
-            json: if json {
-                format!("{:#}", listed.json).replace('\n', "\n    ")
-            } else {
-                String::new()
-            },
+            json: if json { format!("{:#}", listed.json) } else { String::new() },
             uid: listed.fields.uid,
         }
     }
@@ -93,12 +88,14 @@ pub(super) fn list(
     }
     rows.sort_by(|one, other| one.start.cmp(&other.start));
 
-    if rows.is_empty() {
-        return Ok(if json { pretty(&json!({ "events": [] })) } else { "no events\n".into() });
-    }
     if json {
-        print_json(&rows)?;
+        let mut list = JsonList::new("events");
+        rows.iter().try_for_each(|row| list.add(&row.json))?;
+        list.end()?;
         return Ok(String::new());
+    }
+    if rows.is_empty() {
+        return Ok("no events\n".into());
     }
 
     let has_reviewed = rows.iter().any(|row| row.is_reviewed);
@@ -117,16 +114,6 @@ pub(super) fn list(
         let _ = writeln!(text, "{DIM}times in {}{DIM:#}", zone.as_str());
     }
     Ok(text)
-}
-
-/// Prints `{"events": [...]}` as [`pretty`] would, without a copy of the whole text.
-fn print_json(rows: &[Row]) -> io::Result<()> {
-    let mut before = "{\n  \"events\": [";
-    for row in rows {
-        print::out(&format!("{before}\n    {}", row.json))?;
-        before = ",";
-    }
-    print::out("\n  ]\n}\n")
 }
 
 /// An event's start on the clocks of a zone. `None` if it is the same everywhere, as for a whole day.
