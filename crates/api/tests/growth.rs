@@ -45,12 +45,16 @@ fn add_others(node: &TestNode, numbers: Range<usize>) {
     add_subjects(node, "default", &names);
 }
 
-/// The requests about the subjects that are called `own`, each with its body. `/v1/status?policy=` is not among them, because
-/// its response also counts all conflicts.
+/// The requests about the subjects that are called `own`, each with its body.
 fn requests_for_one() -> Vec<(String, String)> {
     let paths = [
         "/v1/events/own",
         "/v1/events/own/history",
+        "/v1/events?calendar=team",
+        "/v1/events?calendar=team&export=true",
+        "/v1/events?calendar=team&from=2036-04-01&to=2036-04-07",
+        "/v1/events?calendar=team&from=2036-04-01&to=2036-04-07&expand=true",
+        "/v1/status?policy=own",
         "/v1/conflicts?uid=own",
         "/v1/conflicts?uid=policy-own",
         "/v1/bookings?uid=own",
@@ -92,11 +96,12 @@ fn requests_for_one() -> Vec<(String, String)> {
 }
 
 /// The rows that a request reads when it is repeated. The first time also finishes the work of earlier writes.
-fn rows_read(node: &TestNode, (request, body): &(String, String)) -> u64 {
+fn rows_read(user: &User<'_>, (request, body): &(String, String)) -> u64 {
+    let node = user.node;
     let [_, rows] = [(); 2].map(|()| {
         node.take_rows_read();
         let headers = [("depth", "1"), ("content-type", "application/xml")];
-        let got = User::office(node).request(request, &headers, body);
+        let got = user.request(request, &headers, body);
         assert!(got.status < 300, "{request}: {}", got.text);
         node.take_rows_read()
     });
@@ -114,12 +119,12 @@ fn a_request_for_one_item_or_calendar_does_not_read_the_others() {
     let requests = requests_for_one();
 
     add_others(&node, 0..FEW);
-    let among_few: Vec<u64> = requests.iter().map(|request| rows_read(&node, request)).collect();
+    let among_few: Vec<u64> = requests.iter().map(|request| rows_read(&office, request)).collect();
     add_others(&node, FEW..MANY);
 
     let mut growing = Vec::new();
     for (request, few) in requests.iter().zip(among_few) {
-        let many = rows_read(&node, request);
+        let many = rows_read(&office, request);
         // A scan would read at least one row for each new item.
         if many >= few + (MANY - FEW) as u64 / 2 {
             growing.push(format!("{request:?}: {few} rows, and then {many}"));
@@ -132,6 +137,126 @@ fn a_request_for_one_item_or_calendar_does_not_read_the_others() {
         assert_eq!(conflicts.as_array().unwrap().len(), 1, "{conflicts}");
         assert_eq!(conflicts[0]["uid"], uid);
     }
+}
+
+fn rows_of_get(user: &User<'_>, path: &str) -> u64 {
+    rows_read(user, &(format!("GET {path}"), String::new()))
+}
+
+#[test]
+fn a_policys_status_counts_only_its_own_conflicts() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    office.ok("PUT /v1/four-eyes", json!({ "on": false }));
+    let ann = office.add("ann", "editor");
+    add_subjects(&node, "default", &["own".into()]);
+    let alone = rows_of_get(&ann, "/v1/status?policy=own");
+    add_others(&node, 0..2 * FEW);
+
+    let among_others = rows_of_get(&ann, "/v1/status?policy=own");
+    assert!(among_others < alone + 2 * FEW as u64, "{alone} rows, and then {among_others}");
+    let status = ann.get("/v1/status?policy=own");
+    assert_eq!([&status["conflicts"], &status["to_decide"]], [1, 1]);
+    assert_eq!(ann.get("/v1/status")["conflicts"], 2 * (1 + 2 * FEW));
+}
+
+#[test]
+fn a_calendars_list_has_exactly_its_events() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let ann = office.add("ann", "editor");
+    // The other calendar's events are earlier, so they would fill a short agenda.
+    for (uid, calendar, hour) in
+        [("a", "team", 12), ("b", "other", 10), ("c", "team", 13), ("d", "other", 11)]
+    {
+        let event =
+            json!({ "start": format!("2036-04-01T{hour}:00:00"), "fasti:calendar": calendar });
+        office.ok(&format!("PUT /v1/events/{uid}"), event);
+    }
+    ann.publish("A", json!({ "start_date": "2036-04-01", "fasti:review": "draft" }));
+    let uids = |query: &str| {
+        let events = ann.get(&format!("/v1/events?{query}"))["events"].take();
+        Value::from_iter(events.as_array().unwrap().iter().map(|view| view["uid"].clone()))
+    };
+
+    let day = "from=2036-04-01&to=2036-04-01";
+    for version in ["effective", "working"] {
+        let team = format!("calendar=team&version={version}");
+        assert_eq!(uids(&team), json!(["a", "c"]));
+        assert_eq!(uids(&format!("{team}&limit=1")), json!(["a"]));
+        assert_eq!(uids(&format!("{team}&after=a")), json!(["c"]));
+        assert_eq!(uids(&format!("{team}&{day}")), json!(["a", "c"]));
+        assert_eq!(uids(&format!("{team}&{day}&expand=true&limit=2")), json!(["a", "c"]));
+    }
+    assert_eq!(uids("calendar=policies"), json!([]));
+    assert_eq!(uids("calendar=policies&version=working"), json!(["policy-A"]));
+    assert_eq!(uids("calendar=unknown"), json!([]));
+}
+
+#[test]
+fn the_inbox_reads_one_index_row_for_each_meeting_of_others() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let ann = office.add("ann", "editor");
+    let address = ann.get("/v1/me")["address"].take();
+    let meeting = |uid: &str, guest: &str| {
+        let guest = json!({ "email": guest, "sendTo": { "imip": format!("mailto:{guest}") }, "roles": { "attendee": true } });
+        json!({
+            "uid": uid, "start": "2036-04-01T09:00:00",
+            "replyTo": { "imip": "mailto:kim@example.org" }, "participants": { "guest": guest },
+        })
+    };
+    office.ok("POST /v1/events", meeting("own", address.as_str().unwrap()));
+    let inbox = ("PROPFIND /dav/principals/ann/inbox/".to_owned(), String::new());
+    let alone = rows_read(&ann, &inbox);
+
+    let others = (0..MANY).map(|number| meeting(&format!("other-{number}"), "bob@example.org"));
+    office.ok("POST /v1/events", others.collect());
+    let among_others = rows_read(&ann, &inbox);
+    assert!(among_others < alone + 2 * MANY as u64, "{alone} rows, and then {among_others}");
+    let listed = ann.request(&inbox.0, &[("depth", "1")], "").text;
+    assert_eq!(listed.matches(".ics<").count(), 1, "{listed}");
+}
+
+/// Yesterday's policies, and a webhook with default settings that has confirmed none of them.
+fn with_newer_webhook(policies: usize) -> TestNode {
+    let node = TestNode::start_yesterday();
+    let office = User::office(&node);
+    for number in 0..policies {
+        office.publish(&format!("P{number}"), json!({ "start_date": "2020-01-01" }));
+    }
+    node.begin_today();
+    let webhook = json!({ "name": "HR", "callback_url": "https://hr.example.org/hook" });
+    office.ok("POST /v1/subscriptions", webhook);
+    office.publish("P0", json!({ "title": "Revised" }));
+    node
+}
+
+#[test]
+fn the_list_of_systems_reads_no_policy_with_default_settings() {
+    let [few, many] = [FEW, MANY].map(|policies| {
+        let node = with_newer_webhook(policies);
+        let office = User::office(&node);
+        assert_eq!(office.get("/v1/systems")["systems"][0]["condition"], "sending");
+        rows_of_get(&office, "/v1/systems")
+    });
+    assert!(many < few + (MANY - FEW) as u64 / 2, "{few} rows, and then {many}");
+}
+
+#[test]
+fn the_schedule_reads_no_history_to_judge_a_default_webhook() {
+    const SCHEDULE: &str = "/v1/report?schedule=true&format=csv";
+    let node = with_newer_webhook(MANY);
+    let office = User::office(&node);
+    let with_webhook = rows_of_get(&office, SCHEDULE);
+    office.ok("DELETE /v1/subscriptions/HR", Value::Null);
+    let without = rows_of_get(&office, SCHEDULE);
+
+    // A policy's stored versions and its last edit take a few rows.
+    assert!(
+        with_webhook <= without + 6 * MANY as u64,
+        "{with_webhook} rows, and {without} without it"
+    );
 }
 
 #[test]

@@ -98,7 +98,8 @@ impl OfficeStatus {
             [Flag::GetsUnended, Flag::NoOtherOutdated].map(|flag| flag.digest(&system.name))
         };
         let about_systems: Vec<EntryHash> = self.systems.iter().flat_map(digests).collect();
-        let is_known = |hash: &EntryHash| about_systems.contains(hash) || log.graph().index(hash).is_some();
+        let is_known =
+            |hash: &EntryHash| about_systems.contains(hash) || log.graph().index(hash).is_some();
         !self.heads_and_flags.iter().all(is_known)
     }
 

@@ -38,7 +38,8 @@ impl Office {
         let is_complete = |system: &ReportedSystem| {
             let has_flag = |flag| self.status.has_flag(system, flag);
             let gets_older = system.intake.includes(BEGINNING) || has_flag(Flag::GetsUnended);
-            let is_current = !omits_policy_changes(&system.filter) || has_flag(Flag::NoOtherOutdated);
+            let is_current =
+                !omits_policy_changes(&system.filter) || has_flag(Flag::NoOtherOutdated);
             gets_older && is_current
         };
         self.may_flag_policies || !self.status.systems.iter().all(is_complete)
@@ -46,9 +47,8 @@ impl Office {
 
     /// Whether one of its systems may await a delivery of any of these events.
     fn may_await(&self, uids: &[String]) -> bool {
-        let may_await = |system: &ReportedSystem| {
-            uids.iter().any(|uid| system.listing(uid) != Listing::Clear)
-        };
+        let may_await =
+            |system: &ReportedSystem| uids.iter().any(|uid| system.listing(uid) != Listing::Clear);
         self.status.systems.iter().any(may_await)
     }
 }

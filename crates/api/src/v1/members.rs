@@ -9,7 +9,8 @@ use fasti_base::ids::{NetworkId, OfficeId};
 use fasti_base::person::PersonRole;
 use fasti_base::warning::{Warning, WarningLists};
 use fasti_model::command::{
-    EditMember, FormerMemberView, FormerMembers, MemberView, Members, SeenFields, StatusView, StatusWithoutConflicts,
+    EditMember, FormerMemberView, FormerMembers, MemberView, Members, SeenFields, StatusView,
+    StatusWithoutConflicts,
 };
 use fasti_replication::log::entry::Signature;
 use fasti_replication::membership::ticket::Ticket;

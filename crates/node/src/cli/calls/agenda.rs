@@ -68,8 +68,14 @@ pub(crate) fn agenda(client: &Client, args: &AgendaArgs, json: bool) -> anyhow::
 
     let client = if json { client } else { &client.without_texts() };
     let calendar = calendar::id_of(client, args.calendar.as_deref())?;
-    let Occurrences::<Occurrence> { items, more } =
-        occurrences::fetch(client, from, to, zone.as_str(), Version::Effective, calendar.as_deref())?;
+    let Occurrences::<Occurrence> { items, more } = occurrences::fetch(
+        client,
+        from,
+        to,
+        zone.as_str(),
+        Version::Effective,
+        calendar.as_deref(),
+    )?;
     if json {
         let facts = json!({ "zone": zone.as_str(), "from": from, "to": to, "occurrences": items, "more": more });
         return Ok(pretty(&facts));

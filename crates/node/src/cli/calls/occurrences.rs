@@ -75,7 +75,12 @@ pub(super) fn fetch<T: DeserializeOwned>(
     version: Version,
     calendar: Option<&str>,
 ) -> anyhow::Result<Occurrences<T>> {
-    let query = parameters(&[("from", Some(from)), ("to", Some(to)), ("zone", Some(zone)), ("calendar", calendar)]);
+    let query = parameters(&[
+        ("from", Some(from)),
+        ("to", Some(to)),
+        ("zone", Some(zone)),
+        ("calendar", calendar),
+    ]);
     let path = format!("/v1/events?expand=true&limit={LIMIT}&version={}{query}", word(version));
     let mut expansion: Expansion = client.fetch(&path)?;
     let recurring = expansion.occurrences.iter().filter(|item| item.fields.recurrence_id.is_some());

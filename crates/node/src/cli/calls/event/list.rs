@@ -77,7 +77,8 @@ pub(super) fn list(
     let mut rows = Vec::new();
     if let (Some(from), Some(to)) = (&from, &to) {
         let client = if json { client } else { &client.without_texts() };
-        let found = occurrences::fetch(client, from.as_str(), to.as_str(), zone.as_str(), version, None)?;
+        let found =
+            occurrences::fetch(client, from.as_str(), to.as_str(), zone.as_str(), version, None)?;
         anyhow::ensure!(!found.more, "too many results; request fewer days");
         rows.extend(found.items.into_iter().map(|listed| Row::new(listed, &rules, json)));
     } else {
