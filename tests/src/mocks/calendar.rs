@@ -39,6 +39,8 @@ struct Calendar {
     traffic: Traffic,
     /// A property, and the number of characters that are stored of it.
     limit: Option<(&'static str, usize)>,
+    /// The path and text of a resource that a user creates just after the next poll.
+    late: Option<(String, String)>,
 }
 
 impl CalendarServer {
@@ -75,6 +77,11 @@ impl CalendarServer {
     /// Creates a resource, as a user of the server would.
     pub fn add(&self, name: &str, text: String) {
         lock(&self.calendar).store(&format!("{COLLECTION}{name}"), text);
+    }
+
+    /// Creates a resource just after the next poll has listed the calendar.
+    pub fn add_after_poll(&self, name: &str, text: String) {
+        lock(&self.calendar).late = Some((format!("{COLLECTION}{name}"), text));
     }
 
     /// Edits a resource atomically, as a user of the server would. Returning `None` deletes it.
@@ -167,6 +174,9 @@ impl Calendar {
                     "<resourcetype/><getetag>{etag}</getetag><getcontenttype>text/calendar</getcontenttype>"
                 );
                 responses += &found(path, &properties);
+            }
+            if let Some((path, text)) = self.late.take() {
+                self.store(&path, text);
             }
         }
         multistatus(&responses)

@@ -184,6 +184,25 @@ fn the_rest_of_a_refused_split_has_a_note_and_no_room() {
 }
 
 #[test]
+fn the_rest_of_a_split_does_not_wait_for_the_next_regular_poll() {
+    let cluster = office();
+    let node = &cluster.nodes[0];
+    let calendar = with_event("RRULE:FREQ=DAILY;COUNT=6\n");
+    connect(node, "Team", &calendar, &[]);
+    node.call(&["booking", "add", "Hall", "--event", "e"]).unwrap();
+    becomes(node, || held(node, "e"), 6);
+    delivers_all(node);
+    node.call(&["subscription", "edit", "Team", "--option", "look_every_s=3600"]).unwrap();
+    node.call(&["subscription", "pause", "Team"]).unwrap();
+
+    replace(&calendar, "COUNT=6", "COUNT=2");
+    let rest = text_of("rest", "Budget", hour(2, 9), "RRULE:FREQ=DAILY;COUNT=4\n");
+    calendar.add_after_poll("rest.ics", rest);
+    node.call(&["subscription", "resume", "Team"]).unwrap();
+    becomes(node, || [held(node, "e"), held(node, "rest")], [2, 4]);
+}
+
+#[test]
 fn a_moved_stand_in_returns_with_a_note_and_no_details() {
     let (cluster, copy) = (office(), CalendarServer::start().unwrap());
     let node = &cluster.nodes[0];

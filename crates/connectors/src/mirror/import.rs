@@ -21,6 +21,7 @@ mod warnings;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use fasti_base::ids::EntryHash;
@@ -48,6 +49,9 @@ use crate::remote::LISTING_INTERVAL;
 pub(super) const FETCHED_MAX: usize = 100;
 /// The pause after a poll that left items pending, as when their delivery was in progress.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
+/// The pause after a poll that shortened a series. An app saves "this and following" as a shorter series and a new one, and the core
+/// waits three seconds for the new one before it releases the rooms.
+const SPLIT_PAUSE: Duration = Duration::from_secs(1);
 /// The longest `Retry-After` that is honored.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(600);
 /// Deletions wait until half the polling interval passes without new ones, or this long.
@@ -100,6 +104,8 @@ pub struct Importer {
     holds: HeldUids,
     deletions: Deletions,
     added_rooms: AddedRooms,
+    /// Whether the current poll has found a series that ends earlier.
+    has_shortened_series: AtomicBool,
 }
 
 impl Importer {
@@ -119,6 +125,7 @@ impl Importer {
             holds: HeldUids::default(),
             deletions: Deletions::default(),
             added_rooms: AddedRooms::default(),
+            has_shortened_series: AtomicBool::new(false),
         }
     }
 
@@ -156,7 +163,11 @@ impl Importer {
 
         let offices = Reader::office(&*self.mirror.disk).office_count().unwrap_or(1);
         let default = self.mirror.remote.interval(self.token.current(), offices);
-        let interval = options.interval_or(default);
+        let mut interval = options.interval_or(default);
+        if self.has_shortened_series.swap(false, Ordering::Relaxed) {
+            interval = interval.min(SPLIT_PAUSE);
+        }
+
         if self.queue.is_empty() {
             interval
         } else if self.deletions.is_waiting() {

@@ -3,8 +3,11 @@
 //! The core compares a remote item's two versions, decides what the difference may change, and stores the item's new sync record.
 //! For a held change, only the record is stored, and the event stays as it is.
 
+use std::sync::atomic::Ordering;
+
 use fasti_calendar::Object;
 use fasti_events::status::Status;
+use fasti_events::timing;
 use fasti_model::command::{CopyOutcome, CopyOwner, ImportCopy, ImportEdit, Observation};
 use fasti_outbound::import::{Refusal, ask};
 use fasti_outbound::report::Report;
@@ -60,6 +63,9 @@ impl Importer {
         if let Some(event) = &event {
             let before = before.as_ref().map(|before| &before.event);
             self.note_edits(uid, before, event, &mut record);
+            if before.is_some_and(|before| timing::is_shortened(before, event)) {
+                self.has_shortened_series.store(true, Ordering::Relaxed);
+            }
         }
 
         let is_room_calendar = self.subscription.filter.room.is_some();
