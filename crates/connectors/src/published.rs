@@ -51,7 +51,7 @@ use self::unrecorded::add_unrecorded;
 
 /// The member with an event's UID in the feed, which differs from the one in Fasti.
 const KNOWN_AS: &str = "fasti:uid";
-/// In a receipt's state: the fingerprint of the URL that the event came from.
+/// In a receipt's state: the fingerprint of the URL that the event came from, and of the calendar that it went to.
 const URL: &str = "fasti:url";
 
 /// Enough for the 100,000 events that a network is designed for, at about 300 bytes each.
@@ -164,6 +164,11 @@ impl Published {
         let (events, summary) = events_in(&answer, &self.options)?;
         let findings = describe(&summary).map(|text| format!("; {text}")).unwrap_or_default();
         Ok(format!("found a calendar with {} events{findings}", events.len()))
+    }
+
+    /// The calendar for the feed's events.
+    fn calendar<'a>(&'a self, subscription: &'a Subscription) -> &'a str {
+        self.options.calendar.as_ref().unwrap_or(&subscription.name)
     }
 
     /// Fetches the feed, unless it still has the `known` version.
@@ -298,7 +303,7 @@ pub struct Follower {
     published: Arc<Published>,
     subscription: Arc<Subscription>,
     reports: mpsc::UnboundedSender<Report>,
-    /// The fingerprint of the feed's URL.
+    /// The fingerprint of the feed's URL and calendar.
     url: String,
     version: Version,
     /// The findings about that version, which stay while it is unchanged.
@@ -352,7 +357,8 @@ impl Follower {
         subscription: Arc<Subscription>,
         reports: mpsc::UnboundedSender<Report>,
     ) -> Self {
-        let url = ical::fingerprint(&[&published.uri.to_string()]);
+        let calendar = published.calendar(&subscription);
+        let url = ical::fingerprint(&[&published.uri.to_string(), calendar]);
         Self { published, subscription, reports, url, version: Version::default(), findings: None }
     }
 
@@ -448,7 +454,7 @@ impl Follower {
     }
 
     fn calendar(&self) -> &str {
-        self.published.options.calendar.as_ref().unwrap_or(&self.subscription.name)
+        self.published.calendar(&self.subscription)
     }
 
     /// Puts an event in the subscription's calendar, and returns it with its new UID. That UID is specific to the calendar, so
@@ -500,7 +506,7 @@ impl Follower {
         let upcoming: Vec<_> = known.iter().filter(|(_, known)| known.is_upcoming()).collect();
         let is_gone = |uid: &String| !published.contains(uid);
 
-        // A new URL or subscription is an operator's decision, so it may replace all events.
+        // A new URL, calendar or subscription is an operator's decision, so it may replace all events.
         let guarded = upcoming.iter().filter(|(_, known)| known.is_from(&self.url));
         let total = guarded.clone().count();
         let gone = guarded.filter(|(uid, _)| is_gone(uid)).count();

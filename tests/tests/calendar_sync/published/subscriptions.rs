@@ -242,3 +242,24 @@ fn a_feed_that_is_added_again_keeps_users_edits_and_other_feeds_events() {
     assert_eq!(find("County fair")["description"], "Stall 4");
     assert_eq!(conflicts(node), [Value::Null; 0]);
 }
+
+#[test]
+fn a_feed_keeps_its_events_under_a_new_name_and_takes_them_to_a_new_calendar() {
+    let cluster = Cluster::found(&fasti(), "Denver").unwrap();
+    let node = &cluster.nodes[0];
+    let calendars = || {
+        let calendar = |mut event: Value| event["fasti:calendar"].take();
+        events(node).into_iter().map(calendar).collect::<Vec<_>>()
+    };
+    let town = Server::start();
+    town.publish(&[("1", "Fair"), ("2", "Parade"), ("3", "Race")]);
+    node.call(&["subscription", "add", "Town", &town.url, "--option=look_every_s=1"]).unwrap();
+    becomes(node, calendars, ["Town"; 3]);
+
+    node.call(&["subscription", "edit", "Town", "--name", "City"]).unwrap();
+    town.publish(&[("1", "Fair"), ("2", "Parade"), ("3", "Race"), ("4", "Vote")]);
+    becomes(node, calendars, ["Town"; 4]);
+
+    node.call(&["subscription", "edit", "City", "--option=calendar=holidays"]).unwrap();
+    becomes(node, calendars, ["holidays"; 4]);
+}

@@ -13,7 +13,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use super::filter::FilterNames;
+use super::filter::{FilterNames, with_implied_calendar};
 use super::kind::{self, Kind};
 use super::target::{TargetFields, is_read_only, stored_types};
 use super::{NAME, NO_CHANGES, Subscription, destination, find, ownership, parse_start, shown};
@@ -98,6 +98,12 @@ pub(crate) async fn edit(
     let warnings = names.warnings(&filter, new_target.as_ref().unwrap_or(&before.target), name);
 
     let sets_target = new_target.is_some();
+    // A renamed feed keeps its calendar, on which its events' UIDs depend.
+    if *name != before.name {
+        let target = new_target.as_ref().unwrap_or(&before.target);
+        new_target = with_implied_calendar(target, &before).or(new_target);
+    }
+
     let edit = SubscriptionEdit {
         name: body.name,
         target: new_target,

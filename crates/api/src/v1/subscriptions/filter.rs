@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use fasti_base::ids::OfficeId;
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_model::command::Offices;
-use fasti_model::systems::{Target, TargetKind};
+use fasti_model::systems::{Subscription, Target, TargetKind};
 use fasti_replication::notice::systems::Filter;
 use fasti_state::rules::names::{self, CalendarNames, NameError};
 
@@ -109,6 +109,16 @@ fn id_if_new(name: &str, stored: &BTreeSet<String>, found: Result<&str, NameErro
         Ok(id) if !stored.contains(name) => id.to_owned(),
         _ => name.to_owned(),
     }
+}
+
+/// The target with the option `calendar`, if it is a feed that has so far used the calendar with its subscription's name.
+pub(super) fn with_implied_calendar(target: &Target, before: &Subscription) -> Option<Target> {
+    let is_implied = [target, &before.target].iter().all(|one| one.options.calendar().is_none());
+    let calendar = import_calendar(target, &before.name).filter(|_| is_implied)?;
+
+    let mut target = target.clone();
+    target.options.set_calendar(&calendar);
+    Some(target)
 }
 
 /// The name of the calendar for imported events. For a feed, it defaults to the subscription's name.
