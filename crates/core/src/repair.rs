@@ -10,6 +10,7 @@
 //! The result starts like a restored backup.
 
 mod replay;
+mod saved;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -176,12 +176,16 @@ fn a_lost_log_returns_from_a_peer_and_local_data_stays() {
     let before = office.events();
     office.node().stop().unwrap();
     office.spoil("entries", b"");
-    let report = office.repair();
+    let report: Value = serde_json::from_str(&says(office.dir(), &["repair", "--json"])).unwrap();
     assert_eq!(report["entries"], 0);
     let kept = Path::new(report["kept"].as_str().unwrap());
     let text = fs::read_to_string(kept.join("report.txt")).unwrap();
     assert!(text.contains("rescued") && text.contains(&hash), "{text}");
-    assert_eq!(fs::read(kept.join("documents").join(&hash)).unwrap(), b"rules");
+    let rescued = kept.join("documents").join(&hash);
+    assert_eq!(fs::read(&rescued).unwrap(), b"rules");
+    office.resume();
+    wait_for("the document to return to its policy", || Ok(!rescued.exists())).unwrap();
+    assert_eq!(fs::read(office.dir().join("documents").join(&hash)).unwrap(), b"rules");
     assert_eq!(office.events(), before);
     for uid in ["private1", "confidential1"] {
         assert!(office.shows("ann", uid, "Title of") && !office.shows("bob", uid, "Title of"));
@@ -271,6 +275,34 @@ fn lost_private_data_is_named_and_never_revealed() {
         assert!(office.events()[uid].to_string().contains("Title of"));
         assert!(!office.shows("bob", uid, "Title of"));
     }
+}
+
+#[test]
+fn an_erasure_reaches_the_files_of_a_repair_and_spares_other_lost_data() {
+    let mut office = Office::new(&["Core"]);
+    office.write(2);
+    let hearing = json!({
+        "title": "Hearing", "start": "2090-04-01T09:00:00", "privacy": "secret",
+        "participants": { "1": { "name": "Kim Lee" } },
+    });
+    office.node().api().send("PUT", "/v1/events/hearing", &hearing).unwrap();
+    office.node().call(&["event", "erase", "--past", "private2", "--yes"]).unwrap();
+    office.node().stop().unwrap();
+    office.spoil("own", b"");
+    let report = office.repair();
+    let saved = Path::new(report["kept"].as_str().unwrap()).join("events.jsonl");
+    let is_saved = |text| fs::read_to_string(&saved).unwrap().contains(text);
+    assert!(is_saved("Title of private1") && is_saved("Kim Lee"));
+
+    office.node().call(&["event", "erase", "private1", "public1", "--yes"]).unwrap();
+    for text in ["Title of private1", "Title of public1"] {
+        wait_for(text, || Ok(!has(office.dir(), text))).unwrap();
+    }
+    assert!(is_saved("Kim Lee"));
+
+    office.node().call(&["event", "erase", "--person", "Kim Lee", "--yes"]).unwrap();
+    wait_for("the person to leave", || Ok(!is_saved("Kim Lee"))).unwrap();
+    assert!(is_saved("Title of private2") && is_saved("Title of confidential1"));
 }
 
 #[test]

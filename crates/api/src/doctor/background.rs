@@ -90,7 +90,7 @@ pub(super) fn repairs(records: &[RepairRecord]) -> Check {
             list(records.iter().map(describe))
         ),
         "Once the node has caught up, read report.txt there, enter lost data again, and take a backup. Then delete that \
-         directory, because erasures do not reach it.",
+         directory.",
     )
 }
 

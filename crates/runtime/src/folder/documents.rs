@@ -173,7 +173,7 @@ pub fn keep(dir: &Path, kept: &Path) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }
 
-fn named_hash(path: &Path) -> Option<DocumentHash> {
+pub(super) fn named_hash(path: &Path) -> Option<DocumentHash> {
     path.file_stem()?.to_str()?.parse().ok()
 }
 

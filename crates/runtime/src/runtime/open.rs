@@ -24,7 +24,7 @@ use super::engine::Clock;
 use super::error::StartError;
 use super::office_zone::OfficeZone;
 use super::successor;
-use crate::folder::{self, keys, settings, stamp};
+use crate::folder::{self, damaged, keys, settings, stamp};
 
 /// A node's state, loaded from its directory.
 pub(super) struct Opened {
@@ -75,6 +75,8 @@ pub(super) fn open(
     start_new_log_if_copied(&store, dir)?;
     catch_up_if_copied(&store, dir)?;
     log_if_restored(&store)?;
+    // An erasure that arrives at once would leave no sign that a policy had these documents.
+    damaged::remove_returned_documents(dir, &store);
 
     let store = Arc::new(store);
     let seed = seed.map_or_else(|| read_key(&store, dir), Ok)?;

@@ -2,7 +2,7 @@
 //!
 //! A daily integrity check finds damage while good backups still exist. Compaction copies the data to a new file. It
 //! runs when the file has doubled in size, so that all copying costs about as much as the original writes. It also runs
-//! after an erasure, to remove the erased data from the file.
+//! after an erasure, to remove the erased data from the file, and from the files that a repair has kept.
 
 use std::io;
 use std::path::Path;
@@ -14,7 +14,7 @@ use std::time::{Duration, Instant};
 use fasti_store::{ReadError, Store};
 
 use super::services::Background;
-use crate::folder::{self, settings};
+use crate::folder::{self, damaged, settings};
 
 /// How often the thread decides whether a compaction is due.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
@@ -75,6 +75,7 @@ fn run(store: &Store, dir: &Path, results: &Background, stopped: &mpsc::Receiver
             checked = check(store, results).or(checked);
         }
 
+        damaged::remove_returned_documents(dir, store);
         let began = Instant::now();
         let error = compact_if_due(store, dir).err().map(|error| format!("{error:#}"));
         pause = if store.bytes() > SMALL_BYTES_MAX {
@@ -146,6 +147,9 @@ fn compact_if_due(store: &Store, dir: &Path) -> anyhow::Result<()> {
     }
     let after = store.bytes();
     store.set(settings::RENEWED, &after.to_be_bytes())?;
+    if has_erased_data {
+        damaged::remove_erased(dir, store)?;
+    }
     store.set(settings::DESTROYED, &destroyed)?;
     tracing::info!(before, after, seconds = began.elapsed().as_secs(), "compacted the database");
     Ok(())

@@ -134,6 +134,8 @@ impl Cleanup {
     /// Records that this node has carried out a request to erase a person.
     pub fn mark_person_erased(&mut self, request: &EntryHash) {
         self.pages.put_as(Table::Meta, &person_key(request), &true);
+        // The files of a repair can name the person even if no event did.
+        self.note_destroyed();
         self.note_finished(request);
     }
 

@@ -160,9 +160,13 @@ fn install(dir: &Path, result: &Path, kept: &Path, report: &mut Report) -> anyho
             .with_context(|| format!("cannot keep {name}"))?;
     }
     documents::keep(dir, kept).context("cannot keep the documents")?;
-    let mut file = File::create(kept.join(damaged::REPORT))?;
-    file.write_all(report.text(usize::MAX).as_bytes())?;
-    file.sync_all()?;
+    for (name, text) in
+        [(damaged::REPORT, report.text(usize::MAX)), (damaged::ENTRIES, report.entries.to_string())]
+    {
+        let mut file = File::create(kept.join(name))?;
+        file.write_all(text.as_bytes())?;
+        file.sync_all()?;
+    }
     File::open(kept)?.sync_all()?;
     fs::rename(kept, &destination)?;
     File::open(dir)?.sync_all()?;
