@@ -2,7 +2,7 @@
 //!
 //! It keeps the replicated data, and drops the state that only one node can continue, such as the log that it appends to.
 
-use fasti_base::disk::{Disk, DiskError, Table, Write};
+use fasti_base::disk::{Disk, DiskError, Table, Write, scan};
 use fasti_base::ids::OfficeId;
 use fasti_model::systems::{Backlog, PROGRESS_ROWS, Subscription};
 use fasti_replication::log::writer::INCARNATION;
@@ -55,6 +55,23 @@ pub fn row(table: Table, key: &[u8], value: &[u8]) -> Result<Option<Vec<u8>>, Di
 pub fn begin_anew() -> Vec<Write> {
     let forget = |name: &str| Write { table: Table::Meta, key: name.into(), value: None };
     OF_ONE_NODE.into_iter().map(forget).collect()
+}
+
+/// The writes that mark senders' last values in a copied data directory as a backup marks them: they may be outdated.
+///
+/// # Errors
+/// [`DiskError`]
+pub fn mark_sent_values(disk: &dyn Disk) -> Result<Vec<Write>, DiskError> {
+    let mut writes = Vec::new();
+    scan(disk, Table::Meta, sent::ROWS, &[], |rest, row| {
+        let key = [sent::ROWS, rest].concat();
+        if sent::is_values_key(&key) {
+            let value = Some(sent::backed_up_values(row)?);
+            writes.push(Write { table: Table::Meta, key, value });
+        }
+        Ok(true)
+    })?;
+    Ok(writes)
 }
 
 /// Records a key that the node stops using. It identifies the office until the log has the new key.

@@ -4,7 +4,8 @@
 
 use std::path::{Path, PathBuf};
 
-use fasti_tests::{Cluster, Node, fasti_with_faults as fasti};
+use fasti_tests::{Cluster, Node, fasti_with_faults as fasti, wait_for};
+use serde_json::json;
 
 use crate::common::files::copy_dir;
 
@@ -79,6 +80,36 @@ fn a_folder_that_was_copied_while_its_node_was_stopped_goes_on_elsewhere() {
     assert_all_show(&cluster, &["A", "B", "C"], 0);
     let log = std::fs::read_to_string(cluster.nodes[1].log()).unwrap();
     assert!(log.contains("was copied or restored"), "{log}");
+}
+
+#[test]
+fn a_resend_to_a_copied_directory_undoes_no_later_change() {
+    let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let publish = |node: &Node, budget: u32| {
+        let payload = json!({ "policy_id": "A", "start_date": "2090-04-01", "budget": budget });
+        let body = json!({ "type": "policy_start", "payload": payload });
+        node.api().send("POST", "/v1/publish", &body)
+    };
+    publish(&cluster.nodes[1], 1).unwrap();
+    cluster.nodes[1].stop().unwrap();
+    let elsewhere = cluster.root().join("elsewhere");
+    copy_dir(cluster.nodes[1].dir(), &elsewhere);
+
+    cluster.nodes[1].start().unwrap();
+    for (office, budget) in [(1, 2), (0, 3)] {
+        publish(&cluster.nodes[office], budget).unwrap();
+        cluster.wait_until_equal().unwrap();
+    }
+    cluster.nodes[1].kill().unwrap();
+    cluster.nodes[1] = Node::new(&fasti(), "Denver", &elsewhere);
+    cluster.nodes[1].start().unwrap();
+    cluster.wait_until_equal().unwrap();
+    let denver = &cluster.nodes[1];
+    wait_for("the catch-up", || Ok(denver.api().get("/v1/status")?["catching_up"] != true))
+        .unwrap();
+
+    let refusal = publish(denver, 2).unwrap_err().to_string();
+    assert!(refusal.contains("reverts a later change"), "{refusal}");
 }
 
 #[test]

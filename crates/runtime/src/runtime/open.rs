@@ -157,11 +157,15 @@ fn start_new_log_if_copied(store: &Store, dir: &Path) -> Result<(), StartError> 
     Ok(store.set(settings::FILE, file.as_bytes())?)
 }
 
-/// A copied directory may be as old as a backup, and so may admit access that was revoked since.
+/// A copied directory may be as old as a backup, and so may lack later revocations and publications.
 fn catch_up_if_copied(store: &Store, dir: &Path) -> Result<(), StartError> {
-    // A node that already waits may do so in a stricter way.
-    if stamp::is_copy(dir) && !backup::is_catching_up(store)? {
-        store.commit(&[backup::require_catch_up()])?;
+    if stamp::is_copy(dir) {
+        let mut writes = backup::mark_sent_values(store)?;
+        // A node that already waits may do so in a stricter way.
+        if !backup::is_catching_up(store)? {
+            writes.push(backup::require_catch_up());
+        }
+        store.commit(&writes)?;
     }
     // A node must start on a full disk too.
     if let Err(error) = stamp::renew(dir) {

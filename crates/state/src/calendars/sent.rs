@@ -13,7 +13,7 @@ use fasti_base::person::Tag;
 use fasti_policy::last_sent::LastSent;
 use fasti_policy::sender_time::SentTimes;
 
-const ROWS: &[u8] = b"sent/";
+pub(crate) const ROWS: &[u8] = b"sent/";
 const VALUES: &[u8] = b"/values";
 
 /// The limit on the field timestamps that are kept for one policy, over all sources. The oldest are dropped.
