@@ -8,8 +8,8 @@ use fasti_base::ids::OfficeId;
 use fasti_base::person::{Person, PersonRole};
 use fasti_calendar::ical;
 use fasti_model::command::{
-    Call, Erase, KeepReason, PersonErasures, Policy, PolicyState, Put, RequestPersonErasure,
-    SetAccounts,
+    Call, Erase, ImportCopy, ImportEdit, KeepReason, Observation, PersonErasures, Policy, PolicyState, Put, RequestPersonErasure,
+    SetAccounts, Unsubscribe,
 };
 use fasti_model::systems::{Attempt, NewSubscription, Secret, Start, Target};
 use fasti_policy::PolicyEvent;
@@ -407,4 +407,51 @@ fn measure_time_of_a_report_with_4_and_40_amendments() {
     });
     println!("4 amendments: {few:?}; 40 amendments: {many:?}");
     assert!(many < few * 25, "searching each quote again takes about 50 times as long");
+}
+
+#[test]
+fn a_new_subscription_does_not_bring_back_an_erased_person() {
+    for url in ["webcal://calendar.example/clinic.ics", "caldav://calendar.example"] {
+        for class in ["PUBLIC", "PRIVATE", "CONFIDENTIAL"] {
+            let (mut world, admin) = World::new();
+            let mut item = meeting(class, KIM);
+            item["description"] = json!("Kim Lee is ill");
+            let subscribe_and_import = |world: &mut World, item: &Value| {
+                let system = NewSubscription {
+                    name: "clinic".into(),
+                    target: Target { url: url.into(), options: "{}".into() },
+                    filter: Filter::default(),
+                    start: Start::Now,
+                    secret: Secret(vec![7; 32]),
+                };
+                let edit = ImportEdit {
+                    subscription: world.ask(admin, system).unwrap().id,
+                    uid: "a".into(),
+                    event: item.as_object().cloned(),
+                    before: None,
+                    calendar: None,
+                    receipt: vec![1],
+                    owner: Default::default(),
+                };
+                if url.starts_with("webcal") {
+                    world.ask(admin, edit).unwrap();
+                } else {
+                    world.ask(admin, ImportCopy { edit, observed: Observation::default() }).unwrap();
+                }
+                world.ask(admin, Unsubscribe { system: "clinic".into() }).unwrap();
+                world.settle();
+            };
+            subscribe_and_import(&mut world, &item);
+            world.patch(admin, "a", json!({"description": "Redacted"}));
+            erase_person(&mut world, admin, "kim@example.org", &[], false);
+
+            subscribe_and_import(&mut world, &item);
+            for text in ["Kim Lee", ":kim@example"] {
+                assert!(!stores(&world, admin, text), "{url}, {class}: {text}");
+            }
+            let event = json!(world.event(admin, "a").unwrap().event);
+            assert_eq!(event["description"], "Redacted", "{url}, {class}");
+            assert!(event.to_string().contains("Ann Ortega"), "{url}, {class}");
+        }
+    }
 }

@@ -92,8 +92,9 @@ impl<'a> Sender<'a> {
         let observed = self.observed;
         let target = &self.subscription.target;
 
-        if self.is_feed {
-            import::recover_feed_version(tx, edit);
+        let is_recovered = self.is_feed && import::recover_feed_version(tx, edit);
+        if is_recovered || edit.before.is_none() {
+            import::drop_erased_people(tx.state(), edit)?;
         }
         // Fasti cannot erase text in a system that it only reads, so that system must not bring it back.
         if target.is_import_only() {

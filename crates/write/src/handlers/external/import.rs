@@ -32,6 +32,6 @@ pub use self::home::is_forgotten_copy;
 pub use self::item::{ignore, import, restore};
 pub use self::organizer::{is_edited_invitation, overrules_invitees};
 pub use self::partial::keep_whole;
-pub use self::redactions::keep_redactions;
+pub use self::redactions::{drop_erased_people, keep_redactions};
 pub use self::rooms::import_from_room;
 pub use self::table::Role;

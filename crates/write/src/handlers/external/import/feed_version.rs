@@ -19,14 +19,14 @@ use fasti_state::rules::history;
 
 use crate::transaction::Transaction;
 
-/// Sets `edit.before`, unless it already covers all of the feed's edits.
-pub fn recover_feed_version(tx: &Transaction<'_>, edit: &mut ImportEdit) {
+/// Sets `edit.before`, unless it already covers all of the feed's edits. Returns whether it did.
+pub fn recover_feed_version(tx: &Transaction<'_>, edit: &mut ImportEdit) -> bool {
     let state = tx.state();
     let graph = state.log.graph();
     let uid = &edit.uid;
     // An erased history does not show who wrote what.
     if state.event(uid).is_none() || history::was_erased(state, uid) {
-        return;
+        return false;
     }
 
     let edits = history::edits(state, uid);
@@ -38,23 +38,24 @@ pub fn recover_feed_version(tx: &Transaction<'_>, edit: &mut ImportEdit) {
 
     // For example, a file's import created the event.
     if of_feed.is_empty() && !of_users.is_empty() {
-        return;
+        return false;
     }
     // A user has made the event private, and may have added details that no history would bring back.
     let owner = state.calendars.people().of(uid).owner;
     let is_feeds_own = owner.is_some_and(|owner| feed_names.contains(&owner));
     if state.calendars.private().contains(uid) && !is_feeds_own {
-        return;
+        return false;
     }
     if let Some((_, heads)) = &edit.before {
         let known: Vec<Index> = heads.iter().filter_map(|hash| graph.index(hash)).collect();
         if of_feed.iter().all(|at| graph.is_ancestor(*at, &known)) {
-            return;
+            return false;
         }
     }
 
     let version = event::unflatten(&without_users_edits(state, uid, &of_feed, &of_users));
     edit.before = Some((version, latest(state, &of_feed)));
+    true
 }
 
 /// The authors under whose names the feed has been imported, at any office.

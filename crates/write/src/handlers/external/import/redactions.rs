@@ -8,15 +8,18 @@ use std::collections::BTreeSet;
 
 use fasti_base::error::{CommandError, Object};
 use fasti_base::ids::EntryHash;
+use fasti_base::names::Names;
 use fasti_base::person::SYSTEM_PREFIX;
 use fasti_events::event::{self, Flat};
 use fasti_events::overrides::OVERRIDES;
+use fasti_events::people::Search;
 use fasti_events::place::says_when;
 use fasti_events::responses::is_response;
 use fasti_model::ImportEdit;
 use fasti_replication::log::graph::Index;
 use fasti_state::State;
 use fasti_state::rules::history;
+use serde_json::Value;
 
 use crate::transaction::Transaction;
 
@@ -82,6 +85,54 @@ pub fn keep_redactions(
         ));
     }
     Ok(())
+}
+
+/// Removes the people who were erased from an event, in an item whose last version the subscription does not know.
+///
+/// A new or restored subscription finds the item as it was before the erasure. Only the hashes in the request tell the erased
+/// person from a new guest. A text that names them gets the value that it has in Fasti.
+pub fn drop_erased_people(state: State<'_>, edit: &mut ImportEdit) -> Result<(), CommandError> {
+    let uid = &edit.uid;
+    let Some(item) = &mut edit.event else { return Ok(()) };
+    let json = |fields: &Flat| Value::Object(event::unflatten(fields));
+
+    for (request, hashed) in state.calendars.retention().person_requests() {
+        if !may_have_changed(state, request, uid) {
+            continue;
+        }
+        let names = Names::from_hashes(hashed);
+        let original = event::flatten(item)?;
+        let search = Search::new(&names, &json(&original));
+        let stored = state.calendars.local_fields(state.log.graph(), uid);
+        // The erasure kept the event, or a user has invited the person again.
+        if search.remove(&stored)? != stored {
+            continue;
+        }
+
+        let names_person = |fields: &Flat, path: &String| {
+            search.mentions(&Value::Object(event::unflatten(fields.get_key_value(path))))
+        };
+        let mut fields = search.remove(&original)?;
+        let returns = |path: &&String| names_person(&fields, path) && !names_person(&stored, path);
+        let returning: Vec<String> = fields.keys().filter(returns).cloned().collect();
+        for path in returning {
+            fields.remove(&path);
+            fields.extend(stored.get(&path).map(|leaf| (path, leaf.clone())));
+        }
+        if fields != original {
+            *item = event::unflatten(&fields);
+        }
+    }
+    Ok(())
+}
+
+/// Whether a request to erase a person may have changed a stored event.
+fn may_have_changed(state: State<'_>, request: Index, uid: &str) -> bool {
+    let requested_at = state.log.graph().node(request).time;
+    let details = state.calendars.private().get(uid);
+    let had_details = details.is_some_and(|details| details.created() <= requested_at);
+    let is_affected = had_details || history::was_erased(state, uid);
+    is_affected && state.log.is_accepted(request) && state.event(uid).is_some()
 }
 
 /// The source's last version of an event whose history was erased, for a new or restored subscription that has no record of it.
