@@ -455,3 +455,26 @@ fn a_new_subscription_does_not_bring_back_an_erased_person() {
         }
     }
 }
+
+#[test]
+fn erasing_a_person_keeps_a_draft_whose_author_could_then_approve_it() {
+    let (mut world, admin) = World::new();
+    world.ask(admin, FourEyes { on: true }).unwrap();
+    let drafted = json!({"start_date": "2090-04-01", "contact": "Kim Lee"});
+    for (kind, mut payload) in
+        [("policy_start", drafted), ("policy_update", json!({"contact": "Front desk"}))]
+    {
+        payload["policy_id"] = json!("A");
+        payload["fasti:review"] = json!("draft");
+        let draft = PolicyEvent::from_json(json!({"type": kind, "payload": payload})).unwrap();
+        let author = Person { name: "pat".into(), role: PersonRole::Operator };
+        world.call(admin, Call::by(author, draft)).unwrap();
+    }
+
+    let plan = erase_person(&mut world, admin, "Kim Lee", &[], false);
+    assert_eq!(plan.kept[&KeepReason::Approved].count, 1);
+    assert!(stores(&world, admin, "Kim Lee"));
+
+    erase_person(&mut world, admin, "Kim Lee", &["policy-A"], false);
+    assert!(!stores(&world, admin, "Kim Lee"));
+}

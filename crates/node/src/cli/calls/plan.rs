@@ -98,7 +98,7 @@ fn kept_heading(reason: KeepReason) -> &'static str {
         KeepReason::Private => "Private to another office, which applies the rules itself",
         KeepReason::ExpiresSoon => "Expiring within 30 days",
         KeepReason::Approved => {
-            "Kept to preserve approvals and sign-offs, or to stay in force (override with --void-approvals)"
+            "Kept to preserve approvals and sign-offs, the four-eyes rule, or to stay in force (override with --void-approvals)"
         }
         KeepReason::Text => "Still named in text or UID (edit or erase the event, then repeat)",
         KeepReason::Unavailable => "Still named in entries that this node cannot rewrite",

@@ -249,7 +249,7 @@ impl Planner<'_> {
     }
 
     /// A successor keeps its history, or its predecessor would take effect again. Another policy loses its
-    /// signatures, or goes out of force, only if the request names it.
+    /// signatures or its authors' names, or goes out of force, only if the request names it.
     fn check_approvals(
         &self,
         tx: &Transaction<'_>,
@@ -260,7 +260,8 @@ impl Planner<'_> {
             return Err(KeepReason::Supersedes);
         }
         let goes_out_of_force = rewrite.warnings.has_kind(WarningKind::OutOfForce);
-        let needs_consent = goes_out_of_force || policies::has_signatures(tx.state(), uid);
+        let frees_authors = rewrite.warnings.has_kind(WarningKind::AuthorsErased);
+        let needs_consent = goes_out_of_force || frees_authors || policies::has_signatures(tx.state(), uid);
         if needs_consent && !self.request.void_approvals.contains(uid) {
             return Err(KeepReason::Approved);
         }
