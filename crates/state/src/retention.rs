@@ -5,6 +5,8 @@
 //!
 //! This module only records the statements. The sweep in `handlers::erasure::sweep` finds the events that have expired.
 
+mod merge;
+
 use std::collections::BTreeMap;
 
 use fasti_base::ids::EntryHash;
@@ -14,6 +16,7 @@ use fasti_replication::bodies::retention::{Keep, Kept};
 use fasti_replication::log::entry::About;
 use fasti_replication::log::graph::{Graph, Index};
 use fasti_replication::log::row::Verdict;
+use fasti_replication::replica::Replica;
 
 /// Joins the reasons of several holds on one calendar or event.
 pub const SEPARATOR: &str = "; ";
@@ -188,15 +191,15 @@ impl Retention {
     }
 
     /// The rules under the names that admins gave. `holds::rules` has the rules in force.
-    pub fn stored_rules(&self, graph: &Graph) -> Rules {
+    pub fn stored_rules(&self, log: &Replica) -> Rules {
         let mut rules = Rules::default();
         for (what, statements) in &self.statements {
-            let Rule { months, holds } = self.rule(graph, what);
+            let Rule { months, holds } = self.rule(log, what);
             if let (Kept::Calendar(id), Some(months)) = (what, months) {
                 rules.months.insert(id.clone(), months);
             }
             if !holds.is_empty() {
-                let entries = unreleased_holds(graph, statements);
+                let entries = unreleased_holds(log.graph(), statements);
                 rules.holds.insert(what.clone(), Hold { reason: holds.join(SEPARATOR), entries });
             }
         }
@@ -208,17 +211,9 @@ impl Retention {
         self.statements.keys()
     }
 
-    /// The current rule. Of concurrent statements, the longest period applies, and every hold.
-    pub fn rule(&self, graph: &Graph, what: &Kept) -> Rule {
-        let latest = self.statements.get(what).map(|all| graph.standing(all)).unwrap_or_default();
-
-        let is_kept_forever = latest.iter().any(|keep| keep.months.is_none());
-        let longest = latest.iter().filter_map(|keep| keep.months).max();
-        let months = if is_kept_forever { None } else { longest };
-
-        let mut holds = Vec::from_iter(latest.into_iter().filter_map(|keep| keep.hold.clone()));
-        holds.sort();
-        Rule { months, holds: reasons(&holds) }
+    /// The current rule.
+    pub fn rule(&self, log: &Replica, what: &Kept) -> Rule {
+        self.statements.get(what).map(|all| merge::rule(log, all)).unwrap_or_default()
     }
 }
 

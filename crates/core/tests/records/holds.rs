@@ -272,3 +272,36 @@ fn a_release_by_reason_covers_misnamed_holds() {
         assert_eq!(is_listed, left == "case 5");
     }
 }
+
+#[test]
+fn concurrent_changes_of_one_rule_all_apply() {
+    let whole = |edit| EditRetention { only: None, edit, condition: Condition::Always };
+    let place = |reason| whole(hold("default", Some(reason)));
+    let keep = |months| whole(period("default", months));
+    let end = |reason| release("default", reason);
+    for (one, other, expected) in [
+        (vec![end("A")], vec![place("C")], json!([84, ["B", "C"]])),
+        (vec![end("A")], vec![keep(120)], json!([120, ["B"]])),
+        (vec![end("A")], vec![end("B")], json!([84, []])),
+        (vec![keep(12)], vec![place("C")], json!([12, ["A", "B", "C"]])),
+        (vec![keep(12)], vec![keep(24), end("B")], json!([24, ["A"]])),
+        // A release ends no hold that was placed without its knowledge.
+        (vec![end("A")], vec![place("A")], json!([84, ["A", "B"]])),
+        (vec![end("A")], vec![end("A"), place("A")], json!([84, ["B", "A"]])),
+    ] {
+        let (mut world, ids @ [admin, second, _]) = network();
+        for edit in [keep(84), place("A"), place("B")] {
+            world.ask(admin, edit).unwrap();
+        }
+        world.settle();
+
+        isolate(&mut world, second);
+        for (office, edits) in [(admin, one), (second, other)] {
+            edits.into_iter().for_each(|edit| world.ask(office, edit).unwrap());
+        }
+        heal(&mut world);
+        for office in ids {
+            assert_eq!(rules(&mut world, office)["default"], expected);
+        }
+    }
+}

@@ -143,7 +143,7 @@ fn unless_protected(state: State<'_>, rules: &Rules, uid: &str, expiry: Expiry) 
 /// Whether an event that is not stored yet would expire at once.
 pub fn is_past_period(state: State<'_>, uid: &str, event: &Event, clock: i64) -> bool {
     let calendar = Kept::Calendar(event.calendar().to_owned());
-    let months = state.calendars.retention().rule(state.log.graph(), &calendar).months;
+    let months = state.calendars.retention().rule(state.log, &calendar).months;
     let end = months.and_then(|months| months_after(last_second(event)?, months));
     if end.is_none_or(|end| end > clock) {
         return false;

@@ -24,7 +24,7 @@ use crate::retention::{Hold, Rules};
 
 /// The periods and holds in force.
 pub fn rules(state: State<'_>) -> Rules {
-    hold_aliases::apply(state, state.calendars.retention().stored_rules(state.log.graph()))
+    hold_aliases::apply(state, state.calendars.retention().stored_rules(state.log))
 }
 
 /// Refuses to destroy private details while a restored node may lack a hold.
@@ -131,7 +131,7 @@ pub fn check_private_edit(
 
 /// Refuses to rename a private calendar that is held by its title. Other offices do not know its ID, so the hold would end.
 fn check_renaming(state: State<'_>, id: &str) -> Result<(), CommandError> {
-    let stored = state.calendars.retention().stored_rules(state.log.graph());
+    let stored = state.calendars.retention().stored_rules(state.log);
     let calendar = Kept::Calendar(id.into());
     let mut aliases = hold_aliases::find(state, &stored).into_iter();
     match aliases.find(|alias| alias.id == calendar && !alias.is_copied) {

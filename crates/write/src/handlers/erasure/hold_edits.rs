@@ -180,13 +180,13 @@ fn released_reasons(before: &Holds, after: &Holds) -> Vec<String> {
 }
 
 fn aliases(tx: &Transaction<'_>) -> Vec<Alias> {
-    let stored = tx.calendars().retention().stored_rules(tx.log().graph());
+    let stored = tx.calendars().retention().stored_rules(tx.log());
     hold_aliases::find(tx.state(), &stored)
 }
 
 /// The statement that repeats a rule. It is too long if concurrent holds do not fit in one.
 pub(super) fn stored(tx: &Transaction<'_>, what: &Kept) -> Keep {
-    let Rule { months, holds } = tx.calendars().retention().rule(tx.log().graph(), what);
+    let Rule { months, holds } = tx.calendars().retention().rule(tx.log(), what);
     Keep { what: what.clone(), months, hold: join(&holds) }
 }
 

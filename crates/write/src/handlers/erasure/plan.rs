@@ -81,7 +81,7 @@ pub fn retention(
 
 /// The rules as they would be after these statements.
 fn rules_after(tx: &Transaction<'_>, statements: &[Keep]) -> Rules {
-    let mut rules = tx.calendars().retention().stored_rules(tx.log().graph());
+    let mut rules = tx.calendars().retention().stored_rules(tx.log());
     for statement in statements {
         rules.apply(statement.clone());
     }

@@ -167,7 +167,7 @@ impl Sweep {
     pub fn kept(&self, state: State<'_>) -> Vec<KeptView> {
         let view = |subject: &Kept| {
             let Rule { months, holds } =
-                state.calendars.retention().rule(state.log.graph(), subject);
+                state.calendars.retention().rule(state.log, subject);
             let (calendar, event) = match subject {
                 Kept::Calendar(id) => (Some(id.clone()), None),
                 Kept::Event(uid) => (None, Some(uid.clone())),
@@ -199,7 +199,7 @@ impl Sweep {
     }
 
     fn begin_scan(&mut self, tx: &Transaction<'_>, now: Instant) {
-        let rules = tx.calendars().retention().stored_rules(tx.log().graph());
+        let rules = tx.calendars().retention().stored_rules(tx.log());
         self.postponed = false;
         self.has_holds_to_copy = !hold_edits::uncopied(tx).is_empty();
         if rules.months.is_empty() {
