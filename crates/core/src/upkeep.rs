@@ -15,7 +15,7 @@ use fasti_replication::replica::Replica;
 use fasti_state::derive::destroy::finish_erasure;
 use fasti_state::rules::bookings;
 use fasti_state::{CalendarState, State};
-use fasti_write::handlers::erasure::sweep::Sweep;
+use fasti_write::handlers::erasure::sweep::{Contact, Sweep};
 use fasti_write::handlers::external::last_copy;
 use fasti_write::handlers::rooms::claims;
 use fasti_write::transaction::{Notes, Transaction};
@@ -81,8 +81,13 @@ impl Upkeep {
             let has_previews = calendars.projection().unverified() > 0;
             let may_erase =
                 gossip.is_current_with_admins(log, has_previews, now.wall) && try_write(log);
+            let contact = match (may_erase, gossip.reaches_all_writers(log, now.wall)) {
+                (false, _) => Contact::Partial,
+                (true, false) => Contact::Admins,
+                (true, true) => Contact::Writers,
+            };
             let tx = &mut transaction(log, calendars, notes, now);
-            self.sweep.run(tx, now.monotonic, clock, may_erase);
+            self.sweep.run(tx, now.monotonic, clock, contact);
         }
     }
 

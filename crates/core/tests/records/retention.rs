@@ -267,6 +267,29 @@ fn a_restored_or_partitioned_node_expires_nothing_until_it_hears_from_the_admins
 }
 
 #[test]
+fn an_event_that_is_moved_during_a_partition_does_not_expire_under_its_old_date() {
+    let (mut world, [admin, _, boston]) = network();
+    for uid in ["moved", "old"] {
+        world.put(admin, uid, old("Review", "default", "public"));
+    }
+    world.put(admin, "secret", old("Dentist", "default", "secret"));
+    world.settle();
+
+    isolate(&mut world, boston);
+    world.patch(boston, "moved", json!({"start": "2030-04-01T09:00:00"}));
+    set(&mut world, admin, period("default", 12));
+    pass_days(&mut world, 3);
+    assert!(world.event(admin, "secret").is_none(), "no other office can move it");
+
+    heal(&mut world);
+    world.settle();
+    for at in [admin, boston] {
+        assert_eq!(world.event(at, "moved").unwrap().event["start"], "2030-04-01T09:00:00");
+        assert!(world.event(at, "old").is_none());
+    }
+}
+
+#[test]
 fn the_plan_predicts_the_expiry_and_the_audit_log_lists_it() {
     let (mut world, admin) = World::new();
     for number in 0..150 {

@@ -22,8 +22,8 @@ use crate::statement::Role;
 /// erasure, the bodies are requested again.
 const CONTEST_PERIOD_MS: i64 = 30 * 86_400_000;
 
-/// In a network that is not a full mesh, how recently each admin must have been heard from, in milliseconds.
-const ADMIN_SILENCE_MAX: i64 = 2 * 86_400_000;
+/// In a network that is not a full mesh, how recently a reachable office must have been heard from, in milliseconds.
+const SILENCE_MAX: i64 = 2 * 86_400_000;
 
 /// The revoked admin keys that could still overturn their revocation, and until when erasures wait for each.
 pub fn awaited_revoked_keys(
@@ -130,11 +130,8 @@ impl Gossip {
             return false;
         }
 
-        let is_reachable = |office: &OfficeId| {
-            let was_heard_lately = !self.overlay.mesh
-                && self.contacts.last(office) > Some(wall.saturating_sub(ADMIN_SILENCE_MAX));
-            *office == replica.office() || self.is_in_touch(office) || was_heard_lately
-        };
+        let is_reachable =
+            |office: &OfficeId| *office == replica.office() || self.is_reachable(office, wall);
         let members = replica.roster().members().iter();
         let mut admins = members.filter(|(_, member)| member.roles.contains(&Role::Admin));
         if !admins.all(|(office, _)| is_reachable(office)) {
@@ -142,6 +139,17 @@ impl Gossip {
         }
 
         !self.peers.keys().any(|peer| self.has_offer_from(replica, peer))
+    }
+
+    /// Whether every other office that can edit an event is reachable.
+    pub fn reaches_all_writers(&self, replica: &Replica, wall: i64) -> bool {
+        others(replica).all(|office| self.is_reachable(office, wall))
+    }
+
+    fn is_reachable(&self, office: &OfficeId, wall: i64) -> bool {
+        let was_heard_lately =
+            !self.overlay.mesh && self.contacts.last(office) > Some(wall.saturating_sub(SILENCE_MAX));
+        self.is_in_touch(office) || was_heard_lately
     }
 
     /// The offices for which an erasure still waits.

@@ -8,7 +8,8 @@
 //! | Erase a person | Answers an admin's request to erase a person from this office's private events |
 //!
 //! Any admin may have placed a hold that has not arrived yet. So nothing is written until the node has been caught up with every
-//! admin for [`QUIET_TIME`]. Until then, a scan only counts events.
+//! admin for [`QUIET_TIME`]. Until then, a scan only counts events. Any writing office may have moved a shared event, so its expiry
+//! waits for all of them, as the destruction of its entries would.
 //!
 //! A private event keeps its details outside the log, at the offices that made it private. A secret one is not in the log at all.
 
@@ -40,6 +41,17 @@ const QUIET_TIME: u64 = 2 * SECOND;
 /// How long work may be blocked before operators are warned.
 const WARN_AFTER: u64 = 600 * SECOND;
 
+/// The offices with which the node is caught up. Each includes the earlier ones.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Contact {
+    /// It may lack a legal hold.
+    Partial,
+    /// Every admin, so it has all holds.
+    Admins,
+    /// Every writing office, so it has all moves.
+    Writers,
+}
+
 /// The background work of retention: it scans for expired events in batches.
 #[derive(Default)]
 pub struct Sweep {
@@ -51,10 +63,11 @@ pub struct Sweep {
     scan: Option<Scan>,
     /// The result of the last complete scan, by calendar.
     upcoming: BTreeMap<String, Upcoming>,
-    /// A scan skipped expired events because the node was not ready.
-    postponed: bool,
+    /// The least contact for which a scan skipped expired events.
+    postponed: Option<Contact>,
     has_holds_to_copy: bool,
-    caught_up_since: Option<Instant>,
+    /// Since when the node has had each contact without a break.
+    contact_since: BTreeMap<Contact, Instant>,
     /// When to warn operators, if work is blocked because the node is not ready.
     warn_at: Option<Instant>,
     /// The erasure of a person that is in progress.
@@ -101,23 +114,19 @@ impl Sweep {
         tx: &mut Transaction<'_>,
         instant: Instant,
         clock: i64,
-        is_caught_up: bool,
+        contact: Contact,
     ) {
-        if is_caught_up {
-            self.caught_up_since.get_or_insert(instant);
-        } else {
-            self.caught_up_since = None;
-        }
-        let is_ready = self.caught_up_since.is_some_and(|since| since.after(QUIET_TIME) <= instant);
+        let contact = self.steady(contact, instant);
+        let is_ready = contact >= Contact::Admins;
 
-        self.begin_scan_if_due(tx, instant, is_ready);
+        self.begin_scan_if_due(tx, instant, contact);
 
         // A node that is behind could repeat a hold that another admin has released.
         if is_ready && std::mem::take(&mut self.has_holds_to_copy) {
             copy_holds(tx);
         }
 
-        self.scan_batch(tx, clock.div_euclid(1000), is_ready);
+        self.scan_batch(tx, clock.div_euclid(1000), contact);
         if is_ready {
             reinstate(tx);
             self.person = self.person.take().and_then(|scan| scan.advance(tx));
@@ -126,27 +135,39 @@ impl Sweep {
             self.person = PrivateScan::open(tx).next();
         }
 
-        self.schedule(tx, instant, is_ready);
+        self.schedule(tx, instant, contact);
+    }
+
+    /// Records the present contact, and returns the one that has lasted for [`QUIET_TIME`].
+    fn steady(&mut self, present: Contact, instant: Instant) -> Contact {
+        for contact in [Contact::Admins, Contact::Writers] {
+            self.contact_since.entry(contact).or_insert(instant);
+        }
+        self.contact_since.retain(|contact, _| *contact <= present);
+
+        let steady = self.contact_since.iter().rfind(|(_, since)| since.after(QUIET_TIME) <= instant);
+        steady.map_or(Contact::Partial, |(contact, _)| *contact)
     }
 
     /// Sets the time of the next batch, and warns if work has long been blocked.
-    fn schedule(&mut self, tx: &mut Transaction<'_>, instant: Instant, is_ready: bool) {
-        let has_work = self.postponed
-            || self.has_holds_to_copy
+    fn schedule(&mut self, tx: &mut Transaction<'_>, instant: Instant, contact: Contact) {
+        let has_other_jobs = self.has_holds_to_copy
             || self.person.is_some()
             || tx.calendars().cleanup().has_events_to_reinstate();
-        let can_work = has_work && is_ready;
+        let needed = if has_other_jobs { Some(Contact::Admins) } else { self.postponed };
+        let has_work = needed.is_some();
+        let can_work = needed.is_some_and(|needed| needed <= contact);
         self.wake = if self.scan.is_some() || can_work {
             Some(Instant::default())
         } else if has_work {
             Some(instant.after(QUIET_TIME))
         } else {
             // An idle sweep does not see whether the node stays caught up, so the quiet time starts over.
-            self.caught_up_since = None;
+            self.contact_since.clear();
             self.next_scan
         };
 
-        let is_blocked = has_work && !is_ready;
+        let is_blocked = has_work && !can_work;
         if !is_blocked {
             self.warn_at = None;
             return;
@@ -154,12 +175,7 @@ impl Sweep {
         let warn_at = *self.warn_at.get_or_insert(instant.after(WARN_AFTER));
         if warn_at <= instant {
             self.warn_at = Some(instant.after(SCAN_INTERVAL));
-            let awaited = if tx.log().levels().is_below_floor() {
-                "an admin runs `fasti member activate-level`"
-            } else {
-                "this node has caught up with every admin office"
-            };
-            tx.alarm(format!("retention and person erasure are paused until {awaited}"));
+            tx.alarm(pause_alarm(tx.log(), contact).to_owned());
         }
     }
 
@@ -183,12 +199,12 @@ impl Sweep {
         all.filter(|view| view.months.is_some() || !view.holds.is_empty()).collect()
     }
 
-    fn begin_scan_if_due(&mut self, tx: &mut Transaction<'_>, instant: Instant, is_ready: bool) {
+    fn begin_scan_if_due(&mut self, tx: &mut Transaction<'_>, instant: Instant, contact: Contact) {
         let triggers = tx.take_sweep_triggers();
         if triggers.rules_changed {
             self.scan = None;
         }
-        let can_resume = self.postponed && is_ready;
+        let can_resume = self.postponed.is_some_and(|needed| needed <= contact);
         if triggers.rules_changed || triggers.is_requested || can_resume {
             self.next_scan = Some(instant);
         }
@@ -200,7 +216,7 @@ impl Sweep {
 
     fn begin_scan(&mut self, tx: &Transaction<'_>, now: Instant) {
         let rules = tx.calendars().retention().stored_rules(tx.log());
-        self.postponed = false;
+        self.postponed = None;
         self.has_holds_to_copy = !hold_edits::uncopied(tx).is_empty();
         if rules.months.is_empty() {
             self.next_scan = None;
@@ -212,7 +228,7 @@ impl Sweep {
     }
 
     /// Examines the next events of the scan. `clock` is in Unix seconds.
-    fn scan_batch(&mut self, tx: &mut Transaction<'_>, clock: i64, is_ready: bool) {
+    fn scan_batch(&mut self, tx: &mut Transaction<'_>, clock: i64, contact: Contact) {
         let Some(mut scan) = self.scan.take() else { return };
         let mut uids = tx.calendars().projection().events_after(&scan.after, BATCH);
         // A hold can come to match a calendar during the scan.
@@ -238,9 +254,9 @@ impl Sweep {
             }
         }
 
-        if !is_ready {
-            self.postponed |= !expired.is_empty();
-        } else if let Err(error) = expired.carry_out(tx) {
+        let skipped = expired.postpone(contact);
+        self.postponed = self.postponed.into_iter().chain(skipped).min();
+        if let Err(error) = expired.carry_out(tx) {
             tx.alarm(format!("expired events could not be erased: {error}"));
         }
 
@@ -280,8 +296,20 @@ impl Expired {
         }
     }
 
-    fn is_empty(&self) -> bool {
-        self.secret.is_empty() && self.to_request.is_empty() && self.to_erase.is_empty()
+    /// Drops the work that needs more contact, and returns the least that any of it needs.
+    fn postpone(&mut self, contact: Contact) -> Option<Contact> {
+        let mut awaited = None;
+        for (uids, needed) in [
+            (&mut self.to_erase, Contact::Writers),
+            (&mut self.to_request, Contact::Admins),
+            (&mut self.secret, Contact::Admins),
+        ] {
+            if contact < needed && !uids.is_empty() {
+                uids.clear();
+                awaited = Some(needed);
+            }
+        }
+        awaited
     }
 
     fn carry_out(self, tx: &mut Transaction<'_>) -> Result<(), CommandError> {
@@ -308,6 +336,16 @@ impl Expired {
             ));
         }
         Ok(())
+    }
+}
+
+fn pause_alarm(log: &Replica, contact: Contact) -> &'static str {
+    if log.levels().is_below_floor() {
+        "retention and person erasure are paused until an admin runs `fasti member activate-level`"
+    } else if contact == Contact::Partial {
+        "retention and person erasure are paused until this node has caught up with every admin office"
+    } else {
+        "the expiry of shared events is paused until every writing office is reachable or removed"
     }
 }
 
