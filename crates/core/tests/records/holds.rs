@@ -95,8 +95,10 @@ fn a_stored_hold_stays_released_under_either_name() {
             }
             set(&mut world, admin, hold_event(policy, None));
             restart_all(&mut world, ids);
+            // Another office's private calendar may have that title.
+            let on_title = if calendars == ["Procurement"] { json!([]) } else { json!(["case 5"]) };
             let expected =
-                json!({ "Procurement": [1, []], "bids": [12, []], "policies": [12, []] });
+                json!({ "Procurement": [1, on_title], "bids": [12, []], "policies": [12, []] });
             assert_eq!(rules(&mut world, boston), expected);
             assert!(world.event(boston, "policy-YSP").is_none());
             assert!(world.event(boston, "orders").is_some(), "a misnamed period is inert");
@@ -131,6 +133,40 @@ fn renaming_a_private_calendar_does_not_end_a_hold_on_its_title() {
     set(&mut world, admin, hold("Doctors", None));
     world.settle();
     world.ask(boston, calendar("zebra", "Errands", "private")).unwrap();
+}
+
+#[test]
+fn a_later_namesake_does_not_end_a_hold_on_a_private_calendars_title() {
+    for (id, privacy) in [("clinic", "public"), ("Doctors", "public"), ("Doctors", "private")] {
+        let (mut world, ids @ [admin, _, boston]) = network();
+        world.ask(boston, calendar("zebra", "Doctors", "private")).unwrap();
+        world.put(boston, "visit", old("Evidence", "zebra", "secret"));
+        set_unmatched(&mut world, admin, hold("Doctors", Some("case 5")));
+        set_unmatched(&mut world, admin, period("zebra", 12));
+
+        world.confirm(boston, calendar(id, "Doctors", privacy)).unwrap();
+        restart_all(&mut world, ids);
+        if id == "clinic" {
+            set(&mut world, admin, hold(id, None));
+        }
+        assert!(world.event(boston, "visit").is_some(), "{id}, {privacy}");
+
+        set(&mut world, admin, hold("Doctors", None));
+        assert!(world.event(boston, "visit").is_none(), "{id}, {privacy}");
+    }
+}
+
+#[test]
+fn a_hold_on_an_existing_id_spares_a_private_namesake() {
+    let (mut world, [admin, _, boston]) = network();
+    world.ask(boston, calendar("zebra", "Sales", "private")).unwrap();
+    world.put(boston, "visit", old("Lunch", "zebra", "secret"));
+    world.ask(admin, calendar("sales", "Sales team", "public")).unwrap();
+    world.settle();
+    set(&mut world, admin, hold("sales", Some("case 5")));
+
+    world.patch(boston, "visit", json!({ "title": "Dinner" }));
+    assert!(world.ask(admin, EditCalendar { calendar: "sales".into(), patch: None }).is_err());
 }
 
 #[test]
@@ -268,8 +304,8 @@ fn a_release_by_reason_covers_misnamed_holds() {
         restart_all(&mut world, ids);
         assert_eq!(rules(&mut world, admin)["bids"], json!([12, [left]]));
         world.ask(admin, release("orders", "case 5")).unwrap();
-        let is_listed = rules(&mut world, admin)["Procurement"][1] == json!(["case 5"]);
-        assert_eq!(is_listed, left == "case 5");
+        let rules = rules(&mut world, admin);
+        assert_eq!(json!([rules["orders"], rules["Procurement"]]), json!([null, [1, ["case 5"]]]));
     }
 }
 

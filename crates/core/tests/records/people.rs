@@ -8,8 +8,8 @@ use fasti_base::ids::OfficeId;
 use fasti_base::person::{Person, PersonRole};
 use fasti_calendar::ical;
 use fasti_model::command::{
-    Call, Erase, ImportCopy, ImportEdit, KeepReason, Observation, PersonErasures, Policy, PolicyState, Put, RequestPersonErasure,
-    SetAccounts, Unsubscribe,
+    Call, Erase, ImportCopy, ImportEdit, KeepReason, Observation, PersonErasures, Policy,
+    PolicyState, Put, RequestPersonErasure, SetAccounts, Unsubscribe,
 };
 use fasti_model::systems::{Attempt, NewSubscription, Secret, Start, Target};
 use fasti_policy::PolicyEvent;
@@ -436,7 +436,9 @@ fn a_new_subscription_does_not_bring_back_an_erased_person() {
                 if url.starts_with("webcal") {
                     world.ask(admin, edit).unwrap();
                 } else {
-                    world.ask(admin, ImportCopy { edit, observed: Observation::default() }).unwrap();
+                    world
+                        .ask(admin, ImportCopy { edit, observed: Observation::default() })
+                        .unwrap();
                 }
                 world.ask(admin, Unsubscribe { system: "clinic".into() }).unwrap();
                 world.settle();

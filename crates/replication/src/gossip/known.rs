@@ -147,8 +147,8 @@ impl Gossip {
     }
 
     fn is_reachable(&self, office: &OfficeId, wall: i64) -> bool {
-        let was_heard_lately =
-            !self.overlay.mesh && self.contacts.last(office) > Some(wall.saturating_sub(SILENCE_MAX));
+        let was_heard_lately = !self.overlay.mesh
+            && self.contacts.last(office) > Some(wall.saturating_sub(SILENCE_MAX));
         self.is_in_touch(office) || was_heard_lately
     }
 

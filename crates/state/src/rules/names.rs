@@ -258,6 +258,14 @@ impl<'a> HoldNames<'a> {
         !matched.is_empty() && matched.iter().all(is_visible)
     }
 
+    /// The private calendars that have a name, even if it also means another calendar.
+    pub fn private_namesakes(&self, name: &str) -> Vec<Kept> {
+        let name = fold(name);
+        let private = self.names.iter().filter(|(_, _, privacy)| *privacy != Privacy::Public);
+        let named = private.filter(|(id, title, _)| has_name(id, title, &name));
+        named.map(|(id, ..)| Kept::Calendar(id.to_owned())).collect()
+    }
+
     /// Every calendar or event that a name may mean, because holding too much loses nothing.
     pub fn resolve(&self, name: &Kept) -> Vec<Kept> {
         let state = self.state;

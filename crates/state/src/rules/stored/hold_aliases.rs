@@ -6,10 +6,15 @@
 //! to outlast a rename. The original stays until it is released: it dates the
 //! hold, and its name may be the ID of another office's private calendar.
 
+use std::collections::BTreeSet;
+
+use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR};
+use fasti_policy::POLICIES;
 use fasti_replication::bodies::retention::Kept;
 
 use crate::State;
 use crate::retention::{Hold, Rules};
+use crate::rules::history;
 use crate::rules::names::HoldNames;
 
 /// A hold under `name` that applies to `id`.
@@ -32,7 +37,15 @@ pub fn find(state: State<'_>, stored: &Rules) -> Vec<Alias> {
     }
     let names = HoldNames::new(state);
     for (name, hold) in &stored.holds {
-        for id in names.resolve(name).into_iter().filter(|id| id != name) {
+        let mut ids: BTreeSet<Kept> = names.resolve(name).into_iter().collect();
+        // The admin may have meant a private calendar, and a namesake that appeared later must not end its hold.
+        if let Kept::Calendar(name) = name
+            && !was_id(state, name, hold)
+        {
+            ids.extend(names.private_namesakes(name));
+        }
+
+        for id in ids.into_iter().filter(|id| id != name) {
             let is_copied = state.calendars.retention().has_repeated(state.log.graph(), &id, hold);
             let is_released = is_copied && !stored.holds.contains_key(&id);
             if !is_released {
@@ -49,4 +62,12 @@ pub fn apply(state: State<'_>, mut rules: Rules) -> Rules {
         rules.holds.entry(id).and_modify(|own| own.entries.extend(&hold.entries)).or_insert(hold);
     }
     rules
+}
+
+/// Whether the log shows that a calendar had this ID when the hold was placed.
+fn was_id(state: State<'_>, name: &str, hold: &Hold) -> bool {
+    let precedes_hold =
+        |created| hold.entries.iter().all(|at| state.log.graph().is_ancestor(created, &[*at]));
+    let creation = history::first_edit(state, &format!("{CALENDAR_UIDS}{name}"));
+    [DEFAULT_CALENDAR, POLICIES].contains(&name) || creation.is_some_and(precedes_hold)
 }

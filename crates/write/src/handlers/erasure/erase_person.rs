@@ -261,7 +261,8 @@ impl Planner<'_> {
         }
         let goes_out_of_force = rewrite.warnings.has_kind(WarningKind::OutOfForce);
         let frees_authors = rewrite.warnings.has_kind(WarningKind::AuthorsErased);
-        let needs_consent = goes_out_of_force || frees_authors || policies::has_signatures(tx.state(), uid);
+        let needs_consent =
+            goes_out_of_force || frees_authors || policies::has_signatures(tx.state(), uid);
         if needs_consent && !self.request.void_approvals.contains(uid) {
             return Err(KeepReason::Approved);
         }

@@ -5,8 +5,8 @@
 //!
 //! Releases up to 0.2 could store a hold under another name than the ID, such as a calendar's title. That is an [`Alias`], and an
 //! admin's node copies it to each ID that the name matches. For example, a hold on "Board" is copied to the two calendars with that
-//! title. Releasing "Board" ends both copies. Releasing one calendar ends only its copy, and the hold on "Board" ends with the last
-//! one.
+//! title. Releasing "Board" ends both copies. Releasing one calendar ends only its copy, because the hold on "Board" may also cover another
+//! office's private calendar.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -67,12 +67,8 @@ pub(super) fn apply<'a>(
 
 /// The aliases that this office should copy. A private ID stays out of the log.
 pub(super) fn uncopied(tx: &Transaction<'_>) -> Vec<Alias> {
-    let is_private = |id: &Kept| match id {
-        Kept::Calendar(id) => tx.calendars().private().contains(&format!("{CALENDAR_UIDS}{id}")),
-        Kept::Event(uid) => tx.calendars().private().is_secret(uid),
-    };
     let mut aliases = if tx.log().has_role(Role::Admin) { aliases(tx) } else { Vec::new() };
-    aliases.retain(|alias| !alias.is_copied && !is_private(&alias.id));
+    aliases.retain(|alias| !alias.is_copied && !is_private(tx, &alias.id));
     aliases
 }
 
@@ -125,7 +121,7 @@ fn release_one(
         };
         if holds.contains_key(&alias.id)
             && !aliases.iter().any(keeps_reason)
-            && !is_id(names, &alias.name)
+            && ends_with_id(tx, names, alias)
         {
             holds.insert(alias.name.clone(), without(Some(&alias.hold.reason), Some(reason)));
         }
@@ -160,15 +156,26 @@ fn release_all(
     for alias in aliases {
         let mut siblings = aliases.iter().filter(|other| other.name == alias.name);
         let are_all_released = siblings.all(|other| holds.get(&other.id) == Some(&None));
-        if are_all_released && !is_id(names, &alias.name) {
+        if are_all_released && ends_with_id(tx, names, alias) {
             holds.insert(alias.name.clone(), None);
         }
     }
 }
 
-/// Whether an alias's name is also the ID of another calendar or event, which must keep its hold.
-fn is_id(names: &HoldNames<'_>, name: &Kept) -> bool {
-    names.resolve(name).contains(name)
+/// Whether releasing an alias's IDs may end the hold on its name too.
+///
+/// It may not if the name is another ID, or if it may mean another office's private calendar and not this shared namesake.
+fn ends_with_id(tx: &Transaction<'_>, names: &HoldNames<'_>, alias: &Alias) -> bool {
+    let is_id = names.resolve(&alias.name).contains(&alias.name);
+    let is_shared_calendar = matches!(alias.id, Kept::Calendar(_)) && !is_private(tx, &alias.id);
+    !is_id && !is_shared_calendar
+}
+
+fn is_private(tx: &Transaction<'_>, id: &Kept) -> bool {
+    match id {
+        Kept::Calendar(id) => tx.calendars().private().contains(&format!("{CALENDAR_UIDS}{id}")),
+        Kept::Event(uid) => tx.calendars().private().is_secret(uid),
+    }
 }
 
 fn released_reasons(before: &Holds, after: &Holds) -> Vec<String> {

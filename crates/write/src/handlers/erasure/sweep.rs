@@ -145,7 +145,8 @@ impl Sweep {
         }
         self.contact_since.retain(|contact, _| *contact <= present);
 
-        let steady = self.contact_since.iter().rfind(|(_, since)| since.after(QUIET_TIME) <= instant);
+        let steady =
+            self.contact_since.iter().rfind(|(_, since)| since.after(QUIET_TIME) <= instant);
         steady.map_or(Contact::Partial, |(contact, _)| *contact)
     }
 
@@ -182,8 +183,7 @@ impl Sweep {
     /// The periods and holds, with the events that are overdue or expire within a month.
     pub fn kept(&self, state: State<'_>) -> Vec<KeptView> {
         let view = |subject: &Kept| {
-            let Rule { months, holds } =
-                state.calendars.retention().rule(state.log, subject);
+            let Rule { months, holds } = state.calendars.retention().rule(state.log, subject);
             let (calendar, event) = match subject {
                 Kept::Calendar(id) => (Some(id.clone()), None),
                 Kept::Event(uid) => (None, Some(uid.clone())),
