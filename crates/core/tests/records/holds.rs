@@ -3,6 +3,7 @@
 
 use fasti_base::error::{CommandError, Condition};
 use fasti_base::ids::OfficeId;
+use fasti_base::level::Level;
 use fasti_base::person::{Person, PersonRole};
 use fasti_base::warning::WarningList as _;
 use fasti_model::command::{
@@ -11,6 +12,7 @@ use fasti_model::command::{
 };
 use fasti_policy::PolicyEvent;
 use fasti_replication::bodies::retention::Kept;
+use fasti_replication::statement::Role;
 use serde_json::{Value, json};
 
 use crate::common::World;
@@ -340,4 +342,18 @@ fn concurrent_changes_of_one_rule_all_apply() {
             assert_eq!(rules(&mut world, office)["default"], expected);
         }
     }
+}
+
+#[test]
+fn a_stored_statement_of_level_5_keeps_the_hold_that_it_repeats() {
+    let (mut world, admin) = World::at_level(Level(5));
+    let second = world.join_as(admin, 2, &[Role::Admin, Role::Office]);
+    heal(&mut world);
+    set(&mut world, admin, hold("default", Some("A")));
+
+    isolate(&mut world, second);
+    set(&mut world, admin, hold("default", None));
+    set(&mut world, second, period("default", 12));
+    heal(&mut world);
+    assert_eq!(rules(&mut world, admin)["default"], json!([null, ["A"]]));
 }
