@@ -51,7 +51,7 @@ pub use diagnostics::{Diagnostic, diagnose, repair, unknown_zone};
 pub use normalize::{NORMALIZED, normalize};
 pub use object::{ADDED, Kind, Object};
 pub use occurrences::lost::{added, lost, nearest};
-pub use occurrences::{Anchor, Found, Occurrence, Problem, Series, SeriesError};
+pub use occurrences::{Anchor, Found, Occurrence, Problem, Series, SeriesError, Template};
 pub use patch::{PatchError, apply_patch};
 #[doc(hidden)]
 pub use recurrence::local_date_time;

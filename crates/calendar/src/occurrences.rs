@@ -26,7 +26,7 @@ use crate::zone::Zone;
 
 use reading::{OwnZones, Times, overrides, plans, this_and_future};
 use regular::Regular;
-use template::Template;
+pub use template::Template;
 
 /// The most occurrences or periods that are searched, both to find the end of an event's counted rules and for one
 /// query. For a daily rule, that is over 250 years.

@@ -75,9 +75,16 @@ pub(super) fn event(event: &Object) -> Groups {
 /// Whether an override needs a component. An excluded occurrence is an EXDATE instead. One that is merely added is an
 /// RDATE, unless it is among the `imported` components.
 fn is_component(id: &str, patch: &Object, imported: &BTreeSet<&str>) -> bool {
-    let is_gone = patch.get("excluded") == Some(&Value::Bool(true));
-    let is_added = patch.keys().all(|name| ["duration", ADDED].contains(&name.as_str()));
-    !is_gone && (!is_added || imported.contains(id))
+    let is_excluded = patch.get("excluded") == Some(&Value::Bool(true));
+    if is_excluded {
+        return false;
+    }
+
+    let is_merely_added = patch.keys().all(|name| ["duration", ADDED].contains(&name.as_str()));
+    if is_merely_added {
+        return imported.contains(id);
+    }
+    true
 }
 
 /// The occurrence `id` as a standalone event, with its patch applied.

@@ -10,7 +10,7 @@ use crate::recurrence::local_date_time;
 
 /// An event without its recurrence. Its size does not depend on the number of overrides.
 #[derive(Clone, Debug)]
-pub(super) struct Template {
+pub struct Template {
     /// Of the preserved lines, it has only those of the series itself.
     shared: Object,
     /// The preserved lines of each changed occurrence, by recurrence ID.
@@ -18,7 +18,8 @@ pub(super) struct Template {
 }
 
 impl Template {
-    pub(super) fn of(event: &Object) -> Self {
+    /// Removes the rules and overrides of an event.
+    pub fn of(event: &Object) -> Self {
         let recurrence = ["recurrenceRules", "excludedRecurrenceRules", "recurrenceOverrides"];
         let mut shared = without(event, &recurrence);
         let mut own_lines: BTreeMap<DateTime, Object> = BTreeMap::new();
@@ -37,7 +38,7 @@ impl Template {
     }
 
     /// The members of one occurrence, before its times and its patch are applied.
-    pub(super) fn occurrence(&self, id: DateTime) -> Object {
+    pub fn occurrence(&self, id: DateTime) -> Object {
         let mut event = self.shared.clone();
         if let Some(own) = self.own_lines.get(&id)
             && let Some(Value::Object(lines)) = event.get_mut(KEPT)

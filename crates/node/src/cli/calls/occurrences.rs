@@ -3,9 +3,10 @@
 //! An occurrence is one date of an event. The node lists events, occurrences and collisions separately, so that a series is sent
 //! only once. This module joins them, so that each occurrence stands alone.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use fasti_calendar::ical::{KEPT, occurrence_of_lines};
+use fasti_base::error::Object;
+use fasti_calendar::Template;
 use fasti_model::command::Version;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -47,7 +48,7 @@ struct Expansion {
 struct Series {
     uid: String,
     etag: String,
-    event: Value,
+    event: Object,
     approval: Option<Value>,
 }
 
@@ -82,12 +83,7 @@ pub(super) fn fetch<T: DeserializeOwned>(
         ("calendar", calendar),
     ]);
     let path = format!("/v1/events?expand=true&limit={LIMIT}&version={}{query}", word(version));
-    let mut expansion: Expansion = client.fetch(&path)?;
-    let recurring = expansion.occurrences.iter().filter(|item| item.fields.recurrence_id.is_some());
-    let recurring: BTreeSet<&String> = recurring.map(|item| &item.fields.uid).collect();
-    for series in expansion.events.iter_mut().filter(|series| recurring.contains(&series.uid)) {
-        remove_recurrence(&mut series.event);
-    }
+    let expansion: Expansion = client.fetch(&path)?;
 
     let by_uid = BTreeMap::from_iter(expansion.events.iter().map(|series| (&series.uid, series)));
     let mut collisions: BTreeMap<OccurrenceId, Vec<Collision>> = BTreeMap::new();
@@ -95,13 +91,23 @@ pub(super) fn fetch<T: DeserializeOwned>(
         collisions.entry(listed.occurrence).or_default().push(listed.collision);
     }
 
+    let mut templates = BTreeMap::new();
     let mut items = Vec::new();
     for Whole { fields: id, mut json } in expansion.occurrences {
         if let Some(series) = by_uid.get(&id.uid)
             && let Value::Object(occurrence) = &mut json
         {
             // Only an occurrence that differs from its series comes with an event of its own.
-            occurrence.entry("event").or_insert_with(|| instance(&series.event, &id));
+            if !occurrence.contains_key("event") {
+                let event = match &id.recurrence_id {
+                    Some(start) => {
+                        let template = templates.entry(&series.uid).or_insert_with(|| Template::of(&series.event));
+                        instance(template, start)?
+                    }
+                    None => series.event.clone(),
+                };
+                occurrence.insert("event".into(), event.into());
+            }
             occurrence.insert("etag".into(), json!(series.etag));
             if let Some(approval) = &series.approval {
                 occurrence.insert("approval".into(), approval.clone());
@@ -115,23 +121,10 @@ pub(super) fn fetch<T: DeserializeOwned>(
     Ok(Occurrences { items, more: expansion.more })
 }
 
-/// Leaves only the members that a series' regular occurrences share.
-fn remove_recurrence(series: &mut Value) {
-    let Value::Object(event) = series else { return };
-    for rules in ["recurrenceRules", "excludedRecurrenceRules", "recurrenceOverrides"] {
-        event.shift_remove(rules);
-    }
-    if let Some(Value::Object(lines)) = event.get_mut(KEPT) {
-        lines.retain(|key, _| key.contains('#') && occurrence_of_lines(key).is_none());
-    }
-}
-
-/// The event of an occurrence that has no override (RFC 8984, 4.3.5). `series` has passed [`remove_recurrence`].
-fn instance(series: &Value, id: &OccurrenceId) -> Value {
-    let mut event = series.clone();
-    if let (Value::Object(event), Some(start)) = (&mut event, &id.recurrence_id) {
-        event.insert("start".into(), json!(start));
-        event.insert("recurrenceId".into(), json!(start));
-    }
-    event
+/// The event of an occurrence that has no override (RFC 8984, 4.3.5).
+fn instance(template: &Template, start: &str) -> anyhow::Result<Object> {
+    let mut event = template.occurrence(start.parse()?);
+    event.insert("start".into(), json!(start));
+    event.insert("recurrenceId".into(), json!(start));
+    Ok(event)
 }
