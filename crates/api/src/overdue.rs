@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fasti_base::error::CommandError;
-use fasti_model::command::{PolicyRange, PolicySettings, ReadScope, StatusView};
+use fasti_model::command::{AsOf, PolicyRange, PolicySettings, ReadScope, ReportDetail, StatusView};
+use fasti_policy::DutyState;
 use fasti_reports::planned;
 use tokio::sync::Mutex;
 
@@ -80,7 +81,7 @@ impl OverdueCounts {
     }
 }
 
-/// Adds each office's overdue policies to `counts`.
+/// Adds each office's overdue policies to `counts`, from the batches of the overview.
 async fn count(
     client: &Client,
     mut counts: BTreeMap<String, u32>,
@@ -88,11 +89,17 @@ async fn count(
     let mut next = Some(String::new());
     while let Some(after) = next {
         let range = PolicyRange { after, limit: usize::MAX, ..PolicyRange::default() };
-        let batch = client.read_planned(ReadScope::Range(range), planned::overdue_offices).await?;
-        for office in batch.items {
-            *counts.entry(office).or_default() += 1;
+        let reading = client.read_planned(ReadScope::Range(range), |plan, disk| {
+            planned::dated_report(plan, disk, AsOf::Now, None, ReportDetail::Overview)
+        });
+        let batch = reading.await?;
+
+        for office in batch.compliance.into_iter().flatten().flat_map(|policy| policy.offices) {
+            if office.duties.iter().any(|duty| duty.state == DutyState::Overdue) {
+                *counts.entry(office.name).or_default() += 1;
+            }
         }
-        next = batch.next;
+        next = batch.report.next;
     }
     Ok(counts)
 }

@@ -22,7 +22,6 @@ use std::collections::BTreeMap;
 use fasti_base::error::Object;
 use fasti_events::policy_terms::Policy;
 use fasti_model::{ChangedTerm, Compliance, Course, ReportDetail};
-use fasti_policy::duties::{DutyState, Request};
 use fasti_policy::fields::{AMENDMENTS, DEADLINES, END, MEETING, START, TITLE, Term};
 use fasti_policy::{amendments, text};
 use fasti_query::views::{reasons, terms};
@@ -111,24 +110,6 @@ pub(crate) fn of(
         add_history(&mut compliance, record, day);
     }
     compliance
-}
-
-/// The names of the offices that [`of`] would list with an overdue duty.
-pub(crate) fn overdue_offices(
-    record: &PolicyRecord<'_>,
-    offices: &Offices<'_>,
-    day: Date,
-) -> Vec<String> {
-    // An office's own due day is never earlier than the request's.
-    if Request::all(terms::stated(record)).iter().all(|request| day <= request.due) {
-        return Vec::new();
-    }
-
-    let open_offices = open_offices(record, offices, &record.scope.edits(&record.uid));
-    let builder = duties::Builder::new(record, offices, &[], day, ReportDetail::Overview);
-    let mut rows = builder.table(open_offices.into_iter()).current;
-    rows.retain(|row| row.duties.iter().any(|duty| duty.state == DutyState::Overdue));
-    rows.into_iter().map(|row| row.name).collect()
 }
 
 /// A policy that was entered after an office closed never bound it.

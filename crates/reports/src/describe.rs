@@ -136,26 +136,6 @@ pub(crate) fn describe(
     Ok(Described { dated: DatedReport { report, compliance, drafts }, sources })
 }
 
-/// An office's name for each of these policies whose sign-off is overdue there. `cut` must be the whole log.
-pub(crate) fn overdue_offices(
-    state: State<'_>,
-    cut: &Cut,
-    question: &Question,
-    uids: &[String],
-) -> Vec<String> {
-    let selection = Selection::of(uids, ReportDetail::Overview);
-    let builder = Builder::new(Scope::now(state), cut, question, &selection, None);
-
-    let mut names = Vec::new();
-    for uid in uids {
-        let Some(record) = builder.record(uid, &history::edits(state, uid)) else { continue };
-        if !record.lifecycle.is_hidden() {
-            names.extend(compliance::overdue_offices(&record, &builder.offices, builder.day));
-        }
-    }
-    names
-}
-
 /// The facts that all sections of one report share.
 struct Builder<'a> {
     scope: Scope<'a>,

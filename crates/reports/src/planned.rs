@@ -41,7 +41,7 @@ use jiff::civil::Date;
 
 pub(crate) use self::batch::{Batch, select_batch};
 use self::stored::StoredPolicies;
-use crate::describe::{self, Selection, describe};
+use crate::describe::{Selection, describe};
 pub use crate::describe::{Search, Wording};
 use crate::opened::{Opened, ReplayedStatements, open, open_with};
 use crate::past::cut_off_policies;
@@ -152,22 +152,6 @@ pub fn documents(
             }
         }
         Ok(found.into_iter().map(|((at, _), document)| (at, document)).collect())
-    })
-}
-
-/// An office's name for each policy in one batch whose sign-off is overdue there today.
-///
-/// # Errors
-/// If the disk cannot be read.
-pub fn overdue_offices(
-    plan: &ReadPlan,
-    disk: &Arc<dyn Disk>,
-) -> Result<Page<String>, CommandError> {
-    let mut opened = open(plan, disk)?;
-    let (cut, question) = resolve_report_request(plan, &mut opened, AsOf::Now)?;
-    let Batch { uids, next } = report_batch(plan, &opened, &cut, &BTreeSet::new());
-    opened.finish(|state| {
-        Ok(Page { items: describe::overdue_offices(state, &cut, &question, &uids), next })
     })
 }
 
