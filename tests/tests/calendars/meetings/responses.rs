@@ -388,3 +388,66 @@ fn an_apps_new_meeting_keeps_only_the_responses_that_were_given_for_its_time() {
         assert_eq!(ann.responses(uid, CY), ["NEEDS-ACTION"], "{uid}");
     }
 }
+
+#[test]
+fn a_rejection_keeps_each_guests_last_response_to_the_approved_time() {
+    const SECOND: &str = "2090-01-13T10:00:00";
+    let network = Network::start();
+    let Network { ann, bob, .. } = &network;
+    let approver = network.denver().api();
+    let send = |user: &User, request: &str, body: &Value| {
+        let (status, answer) = user.api(request, body);
+        assert!(status < 300, "{request} {body}: {answer}");
+        network.sync();
+    };
+    let series = json!({
+        "title": "Talk", "start": "2090-01-06T10:00:00", "duration": "PT1H", "timeZone": "America/Denver",
+        "recurrenceRules": [{ "frequency": "weekly", "count": 4 }],
+        "replyTo": { "imip": format!("mailto:{ANN}") },
+        "participants": { "bob": { "sendTo": { "imip": format!("mailto:{BOB}") }, "roles": { "attendee": true } } },
+    });
+
+    let rename = (ann, "PATCH", "", json!({ "title": "Walk" }));
+    let move_all = (ann, "PATCH", "", json!({ "start": "2090-01-07T10:00:00", "recurrenceOverrides": null }));
+    let later = json!({ "recurrenceOverrides": { SECOND: { "start": "2090-01-13T15:00:00" } } });
+    let move_second = (ann, "PATCH", "", later);
+    let to_all = |response: &str| (bob, "POST", "/rsvp", json!({ "response": response }));
+    let to_second = |response: &str| (bob, "POST", "/rsvp", json!({ "response": response, "recurrence_id": SECOND }));
+
+    // Bob, in Boston, has accepted before the approval. The later steps, and then his responses to the series and its second date.
+    let cases = [
+        (vec![move_all.clone()], ["accepted", "accepted"]),
+        (vec![to_all("declined"), move_all.clone()], ["declined", "declined"]),
+        (vec![to_all("declined"), move_all.clone(), to_all("tentative")], ["declined", "declined"]),
+        (vec![to_all("declined"), to_all("needs-action"), rename.clone()], ["needs-action"; 2]),
+        (vec![rename, to_second("declined")], ["accepted", "declined"]),
+        (vec![to_second("declined"), move_all], ["accepted", "declined"]),
+        (vec![to_second("declined"), move_second.clone()], ["accepted", "declined"]),
+        (vec![move_second, to_second("declined")], ["accepted", "accepted"]),
+    ];
+    for (number, (steps, expected)) in cases.into_iter().enumerate() {
+        let event = format!("/v1/events/talk-{number}");
+        let decide = |decision: &str, body: Value| {
+            let path = format!("/v1/policies/talk-{number}/{decision}?confirm=true");
+            approver.send("POST", &path, &body).unwrap();
+            network.sync();
+        };
+        send(ann, &format!("PUT {event}"), &series);
+        send(bob, &format!("POST {event}/rsvp"), &json!({ "response": "accepted" }));
+        send(ann, &format!("POST /v1/policies/talk-{number}/propose"), &json!({}));
+        decide("approve", json!({}));
+        for (user, method, route, body) in steps {
+            send(user, &format!("{method} {event}{route}?confirm=true"), &body);
+        }
+        decide("reject", json!({ "reason": "It stays" }));
+
+        for user in [ann, bob] {
+            let shown = user.read(&format!("{event}?version=effective"));
+            let to_series = &shown["participants"]["bob"]["participationStatus"];
+            let own = shown["recurrenceOverrides"][SECOND].get("participants/bob/participationStatus");
+            assert_eq!([to_series, own.unwrap_or(to_series)], expected, "case {number}: {shown}");
+        }
+        let policy = approver.get(&format!("/v1/policies/talk-{number}")).unwrap();
+        assert_eq!(policy["changed"], false, "case {number}");
+    }
+}
