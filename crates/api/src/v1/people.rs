@@ -34,11 +34,13 @@ pub(crate) struct PeopleQuery {
 pub(crate) struct Colleague {
     /// The address by which meetings invite the user.
     address: String,
-    /// The user name. Other offices share only addresses, so there it is the name in the user's internal address, such as
-    /// "Ann Lee" for `ann-lee@denver.fasti.invalid`. Null if no address has it.
+    /// The user name. Null for a user at another office, because offices share only addresses.
     name: Option<String>,
-    /// The office's name. Null if the user is at another office and has an email address.
+    /// The office's name. Null if the user is at another office and has only email addresses.
     office: Option<String>,
+    /// The internal addresses of a user at another office. They have the words of the name, so searches match them too.
+    #[serde(skip)]
+    internal_addresses: Vec<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -90,39 +92,18 @@ async fn all_colleagues(app: &AppState) -> Result<Vec<Colleague>, Problem> {
         address: address::of_account(&user.account, &here).into_iter().next().unwrap_or_default(),
         name: Some(user.name),
         office: Some(own_name.clone()),
+        internal_addresses: Vec::new(),
     });
 
     let primaries = app.handle.ask(RemoteUsers).await?;
     let addresses = app.handle.ask(UserAddresses { addresses: primaries.clone() }).await?;
-    let remote = primaries.into_iter().zip(addresses).map(|(address, all)| Colleague {
-        office: office_by_domain.get(domain(&address)).map(|name| (*name).clone()),
-        name: name_in(&all),
-        address,
+    let remote = primaries.into_iter().zip(addresses).map(|(address, mut internal_addresses)| {
+        internal_addresses.retain(|own| address::is_of_network(own));
+        let office = internal_addresses.iter().find_map(|own| office_by_domain.get(domain(own)));
+        let office = office.map(|name| (*name).clone());
+        Colleague { address, name: None, office, internal_addresses }
     });
     Ok(local.chain(remote).collect())
-}
-
-/// The name in a user's first internal address, which derives from their current user name.
-fn name_in(addresses: &[String]) -> Option<String> {
-    let internal = addresses.iter().find(|own| address::is_of_network(own))?;
-    let (local_part, _) = internal.split_once('@')?;
-    let words: Vec<&str> = local_part.split('-').collect();
-
-    // An address that lacks some of the name's letters ends in a hash, as `ukasz-3f9a1c` does for Łukasz.
-    let is_hash =
-        |word: &&str| word.len() == 6 && word.bytes().all(|byte| byte.is_ascii_hexdigit());
-    if words.last().is_some_and(is_hash) {
-        return None;
-    }
-    Some(words.into_iter().map(capitalized).collect::<Vec<_>>().join(" "))
-}
-
-fn capitalized(word: &str) -> String {
-    let mut word = word.to_owned();
-    if let Some(first) = word.get_mut(..1) {
-        first.make_ascii_uppercase();
-    }
-    word
 }
 
 impl Colleague {
@@ -134,7 +115,10 @@ impl Colleague {
             false => self.address.trim_end_matches(".fasti.invalid"),
         };
         let parts = [Some(address), self.name.as_deref(), self.office.as_deref()];
-        let text = parts.map(Option::unwrap_or_default).join(" ").to_lowercase();
+        let mut parts: Vec<&str> = parts.into_iter().flatten().collect();
+        parts.extend(self.internal_addresses.iter().filter_map(|own| own.split('@').next()));
+
+        let text = parts.join(" ").to_lowercase();
         words.split_whitespace().all(|word| text.contains(word))
     }
 }

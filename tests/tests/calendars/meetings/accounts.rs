@@ -106,24 +106,22 @@ fn a_namesake_inherits_nothing() {
 }
 
 #[test]
-fn a_colleague_with_an_email_address_has_a_name_at_other_offices() {
+fn another_office_finds_a_colleague_by_name_and_invents_none() {
     let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
     let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
     for (name, address) in
-        [("Ann Lee", "a1@example.org"), ("Łukasz", "b2@example.org"), ("cy", "c3@example.org")]
+        [("Mary-Ann McLee", "a1@example.org"), ("Łukasz", "b2@example.org"), ("cy", "c3@example.org")]
     {
         let user = json!({ "name": name, "addresses": [address] });
         denver.api().send("POST", "/v1/users", &user).unwrap();
     }
     denver.api().send("PATCH", "/v1/users/cy", &json!({ "name": "Cy Young" })).unwrap();
 
-    let names = |query: &str| -> Value {
-        let list = boston.api().get(&format!("/v1/people{query}")).unwrap();
-        list["people"].as_array().unwrap().iter().map(|person| person["name"].clone()).collect()
-    };
-    // No address has all letters of the second name.
-    wait_for("Denver's users", || Ok(names("") == json!(["Ann Lee", null, "Cy Young"]))).unwrap();
-    assert_eq!(names("?words=lee"), json!(["Ann Lee"]));
+    let find = |words: &str| boston.api().get(&format!("/v1/people?words={words}")).unwrap()["people"].take();
+    let colleague = |address: &str| json!([{ "address": address, "name": null, "office": "Denver" }]);
+    wait_for("Denver's users", || Ok(find("young") == colleague("c3@example.org"))).unwrap();
+    assert_eq!(find("Ann+McLee"), colleague("a1@example.org"));
+    assert_eq!(find("denver").as_array().unwrap().len(), 3);
 }
 
 #[test]
