@@ -36,7 +36,7 @@ impl Folder {
         // A directory has no options of its own.
         parse_options::<Map<String, Value>>(target)?;
         if reach == Reach::Public {
-            let problem = "this node delivers only to public addresses (fasti run --public-targets-only), not to directories";
+            let problem = "this node delivers only to public addresses (its setting public-targets-only), not to directories";
             return Err(TargetError::url(problem));
         }
 

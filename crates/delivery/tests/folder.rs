@@ -144,7 +144,7 @@ async fn what_is_wrong_is_said() {
         assert!(problem.contains(kind), "{problem}");
     }
     let problem = refused(Reach::Public, "file:///srv", &json!({}));
-    assert!(problem.contains("--public-targets-only"), "{problem}");
+    assert!(problem.contains("public-targets-only"), "{problem}");
 }
 
 #[tokio::test]

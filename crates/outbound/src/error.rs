@@ -212,13 +212,13 @@ pub enum AddressError {
     Reserved(IpAddr),
     /// A private or loopback address, which [`Reach::Public`](crate::reach::Reach::Public) refuses.
     #[error(
-        "{0} is a private address, and this node delivers only to public addresses (fasti run --public-targets-only)"
+        "{0} is a private address, and this node delivers only to public addresses (its setting public-targets-only)"
     )]
     Private(IpAddr),
     /// The node cannot resolve the host name, so it cannot check the address that the proxy would connect to.
     #[error(
         "this node cannot resolve the host name, so it cannot check the address that the proxy would connect to; \
-         give the node DNS, or restrict targets at the proxy and use fasti run --proxy-checks-targets"
+         give the node DNS, or restrict targets at the proxy and turn on the node's setting proxy-checks-targets"
     )]
     Unchecked,
 }
@@ -241,7 +241,7 @@ pub enum OAuthError {
     Rejected(ResponseSummary),
     /// The refresh token has expired or was revoked.
     #[error(
-        "the refresh token has expired or was revoked; give a new one with `fasti subscription edit --oauth` ({0})"
+        "the refresh token has expired or was revoked; edit the subscription and give it new OAuth credentials ({0})"
     )]
     RefreshToken(ResponseSummary),
 }

@@ -26,7 +26,7 @@ use crate::{Outbox, Queue, former, origin, reconcile, restored};
 
 /// The problem of a subscription with [`Pause::UnknownKind`].
 const NEEDS_KIND: &str =
-    "this URL may be a webhook or a feed; edit the subscription with --kind webhook or --kind feed";
+    "this URL may be a webhook or a feed; edit the subscription and choose its kind";
 /// The problem of a subscription with [`Pause::TokenExpired`].
 const NEEDS_TOKEN: &str = "its API token has expired; to resume it, add a token of the same name";
 /// The problem of a subscription with [`Pause::UserLeft`].

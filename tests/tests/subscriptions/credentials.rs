@@ -70,7 +70,7 @@ fn a_rotated_refresh_token_survives_edits_a_crash_and_a_restore() {
     let file = oauth_file(&cluster, &tokens, json!({ "refresh_token": "revoked" }));
     says(&dir, &["system", "edit", "A", "--oauth", &file]);
     let refused = fasti().says(&dir, &["system", "test", "A"]).unwrap();
-    assert!(format!("{refused:?}").contains("fasti subscription edit --oauth"), "{refused:?}");
+    assert!(format!("{refused:?}").contains("give it new OAuth credentials"), "{refused:?}");
 }
 
 /// The assertion's format is that of Microsoft's "Certificate credentials". OpenSSL checks the signature.

@@ -130,7 +130,7 @@ pub(crate) async fn revoke(
 ) -> Result<(Extension<Did>, Json<Revocations>), Problem> {
     let mut all = issued_tickets(&app).await?.into_iter().chain(local(&app));
     let Some(credential) = all.find(|credential| credential.id == id) else {
-        let detail = "credential not found at this office; see fasti user credentials NAME";
+        let detail = "credential not found at this office";
         return Err(Problem::new(StatusCode::NOT_FOUND, "unknown-credential", detail));
     };
     end(&app, &credential).await?;
@@ -248,7 +248,7 @@ async fn end(app: &AppState, credential: &Credential) -> Result<(), Problem> {
         // Without it, the user's app passwords would gain the user's full role.
         Revocable::WebPassword(_) => {
             return Err(Problem::unprocessable(
-                "to replace the password for the web UI, run fasti user reset-password NAME",
+                "to replace the password for the web UI, reset it",
             ));
         }
         Revocable::Session(id) => app.sessions.end(*id),

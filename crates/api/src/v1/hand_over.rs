@@ -183,7 +183,7 @@ async fn successor(app: &AppState, from: &User, text: &str) -> Result<NewOrganiz
     let Some(address) = addresses.into_iter().next() else {
         return Err(invalid(
             "to",
-            format!("no user at this office has the name or address {text:?}; see fasti user list"),
+            format!("no user at this office has the name or address {text:?}"),
         ));
     };
     Ok(NewOrganizer { address, author: local.map(|user| user.account.author().to_owned()) })

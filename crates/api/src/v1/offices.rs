@@ -188,7 +188,7 @@ pub(super) async fn reused_name_warning(
     }
     Ok((!policies.is_empty()).then(|| {
         Warning::new(WarningKind::Name, format!(
-            "these policies list the removed office {name:?}, which is not this one: {}; add this office to them once it is a member; to bring back the removed office instead, use `fasti member replace-key`",
+            "these policies list the removed office {name:?}, which is not this one: {}; add this office to them once it is a member; to bring back the removed office instead, replace its key",
             policies.join(", ")
         ))
     }))

@@ -47,7 +47,7 @@ impl Api {
         if options.oauth.is_none() {
             return Err(TargetError::new(
                 "oauth",
-                "it requires OAuth: pass --oauth FILE (see docs/calendar-sync.md)",
+                "it requires OAuth credentials (see docs/calendar-sync.md)",
             ));
         }
         let origin = format!("{}/", options.api.as_deref().unwrap_or(origin).trim_end_matches('/'));

@@ -28,8 +28,8 @@ use crate::remote::event_in;
 // Warnings about a meeting. Each follows its UID.
 const ONLY_INVITED: &str = "has another time or status in Fasti, but this calendar holds only an invitation: ask the organizer to change the meeting";
 const OWNER_UNKNOWN: &str = "has another time or status in Fasti, which is not written here because this may be its organizer's calendar: set the `address` option";
-const IN_CONFLICT: &str = "has a cancellation that is not sent to its organizer's calendar while a conflict is open: see `fasti conflicts`";
-pub(super) const MAY_BE_A_COPY: &str = "was changed or deleted in this calendar, which may have only a copy, so it is unchanged in Fasti: change the original, or restore the copy with `fasti subscription replay NAME --event UID`. A meeting's organizer needs the `address` option";
+const IN_CONFLICT: &str = "has a cancellation that is not sent to its organizer's calendar while a conflict is open: resolve the conflict";
+pub(super) const MAY_BE_A_COPY: &str = "was changed or deleted in this calendar, which may have only a copy, so it is unchanged in Fasti: change the original, or resend the event to restore the copy. A meeting's organizer needs the `address` option";
 
 impl Mirror {
     pub(super) fn may_write(&self, record: &SyncRecord, uid: &str, event: &Object) -> bool {

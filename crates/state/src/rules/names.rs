@@ -93,7 +93,7 @@ impl CalendarNames {
         Some(Warning::new(
             WarningKind::Name,
             format!(
-                "{name:?} selects only the calendar with that ID, but it is also the title of {}; see fasti calendar list",
+                "{name:?} selects only the calendar with that ID, but it is also the title of {}",
                 others.join(" and ")
             ),
         ))

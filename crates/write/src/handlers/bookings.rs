@@ -273,7 +273,7 @@ fn release_own_part(
     claims::release(tx, uid, booked)?;
     let office = tx.log().current_name(&office_of(tx.state(), uid).first_key());
     tx.warn(Warning::new(WarningKind::Remainder, format!(
-        "the event was not canceled, because it belongs to {office}; to cancel it, use `fasti event cancel`"
+        "the event was not canceled, because it belongs to {office}; to cancel it for all offices, cancel the event itself"
     )));
     Ok(())
 }

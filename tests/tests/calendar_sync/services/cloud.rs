@@ -77,7 +77,7 @@ fn the_check_passes_and_leaves_nothing(node: &Node, there: &StandIn) {
     node.call(&["system", "edit", &name, "--url", &missing]).unwrap();
     let checked = fasti().says(node.dir(), &["system", "check", &name]).unwrap();
     assert!(checked.status == 1 && checked.out.contains("calendar not found"), "{checked:?}");
-    refuses(node.dir(), &["system", "add", "Other", &missing], "pass --oauth FILE");
+    refuses(node.dir(), &["system", "add", "Other", &missing], "requires OAuth credentials");
 }
 
 fn each_side_keeps_what_the_other_has_no_place_for(node: &Node, there: &StandIn) {

@@ -220,6 +220,6 @@ pub(super) async fn resolve_owner(
         return Ok(Some(user.account.author().to_owned()));
     }
     let detail =
-        format!("there is no user {owner:?} at this office; `fasti user list` shows the names");
+        format!("there is no user {owner:?} at this office");
     Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail))
 }

@@ -83,7 +83,7 @@ impl FilterNames {
         });
 
         let offices = filter.offices.difference(&self.offices).map(|key| {
-            (key.to_string(), format!("no member has the key {key}; see fasti member list"))
+            (key.to_string(), format!("no member has the key {key}"))
         });
         named.chain(offices).collect()
     }

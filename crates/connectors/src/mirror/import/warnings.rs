@@ -52,14 +52,14 @@ impl Importer {
         let examples: Vec<_> = self.holds.uids().take(EXAMPLES_MAX).cloned().collect();
         let name = &self.subscription.name;
         let mut warning = format!(
-            "held for a decision: {} (such as {}). Run `fasti subscription resolve {name:?}` with `--keep fasti` or `--keep remote`",
+            "held for a decision: {} (such as {}). An operator can resolve the subscription, and keep Fasti's versions or the remote changes",
             counts.join(", and "),
             examples.join(", ")
         );
         let applied = self.deletions.recent_count();
         if applied > 0 {
             warning += &format!(
-                ". {applied} recent deletions were already applied; see `fasti undo --person \"system:{name}\"`"
+                ". {applied} recent deletions were already applied; to revert them, undo the edits of \"system:{name}\""
             );
         }
         warning

@@ -188,7 +188,7 @@ fn a_lower_capacity_gets_a_warning_and_labels_the_later_booking() {
     offices.plan(1, "later", "09T0930", 60, HALL);
     offices.world.settle();
 
-    let warning = "Hall is now too small for 1 upcoming event; `fasti agenda` shows which";
+    let warning = "Hall is now too small for 1 upcoming event; its schedule shows which";
     assert_eq!(set_capacity(&mut offices, 1), [warning]);
     assert_eq!(titles(&offices), ["first", "[Room taken] later"]);
     assert_eq!(offices.marks(2), ["later Hall"]);

@@ -194,7 +194,7 @@ pub fn of_capacity(state: State<'_>, room: ResourceBookings<'_>, now: i64) -> Op
     };
     Some(Warning::new(
         WarningKind::Collision,
-        format!("{name} is now too small for {events}; `fasti agenda` shows which"),
+        format!("{name} is now too small for {events}; its schedule shows which"),
     ))
 }
 
