@@ -275,6 +275,53 @@ fn a_users_rights_predict_the_nodes_answers() {
     assert!(read(ben, "P")["rights"]["missing_role"].is_null());
 }
 
+#[test]
+fn a_session_predicts_the_nodes_answers() {
+    let node = TestNode::start();
+    let token = User::office(&node);
+    for role in ["reader", "staff", "editor", "approver", "operator"] {
+        let user = token.add(role, role);
+        let event = json!({ "title": "Talk", "start": "2090-01-06T10:00:00" });
+        let requests = [
+            ("book", format!("PUT /v1/events/{role}"), event),
+            ("edit", format!("PATCH /v1/calendars/{role}"), json!({ "title": role })),
+            ("operate", "POST /v1/users".to_owned(), json!({ "name": format!("{role}-guest") })),
+        ];
+
+        let mut passed = Vec::new();
+        for (action, request, body) in requests {
+            if user.send(&request, body).status < 300 {
+                passed.push(action);
+            }
+        }
+        assert_eq!(user.get("/v1/session")["may"], json!(passed), "{role}");
+    }
+}
+
+#[test]
+fn a_policy_offers_only_the_acts_that_its_stage_calls_for() {
+    let node = TestNode::start();
+    let Office { ana, ben, .. } = &Office::of(&node);
+    let offered = || {
+        let policy = read(ben, "P");
+        let may = |action: &str| policy["may"].as_array().unwrap().contains(&json!(action));
+        let mut actions: Vec<&str> = ["propose", "approve", "reject"].into_iter().filter(|action| may(action)).collect();
+        actions.extend((policy["rights"]["revoke"] == true).then_some("revoke"));
+        actions.join(" ")
+    };
+
+    ana.publish("P", json!({ "start_date": "2090-01-01", "fasti:review": "draft" }));
+    assert_eq!(offered(), "propose approve");
+    succeed(act(ana, "P", "save", json!({ "type": "policy_cancel", "terms": {} })));
+    assert_eq!(offered(), "");
+    let restore = json!({ "type": "policy_start", "terms": { "start_date": "2090-01-01" } });
+    succeed(act(ana, "P", "save", restore));
+    succeed(act(ana, "P", "propose", Value::Null));
+    assert_eq!(offered(), "approve reject");
+    succeed(act(ben, "P", "approve", json!({})));
+    assert_eq!(offered(), "revoke");
+}
+
 fn read(user: &User<'_>, id: &str) -> Value {
     user.get(&format!("/v1/policies/{id}"))
 }

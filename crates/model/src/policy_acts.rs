@@ -65,7 +65,7 @@ pub struct RightsView {
     pub missing_role: Option<MissingRole>,
     /// Whether the caller can end an open proposal.
     pub retract: bool,
-    /// Whether the caller can revoke the policy.
+    /// Whether the policy was adopted, and the caller can revoke it.
     pub revoke: bool,
     /// Whether the caller can begin or end a stay.
     pub suspend: bool,

@@ -68,6 +68,8 @@ pub enum Facts {
 pub struct Openings {
     /// Whether it can be proposed or approved.
     pub is_open: bool,
+    /// Whether a proposal awaits a decision.
+    pub is_proposed: bool,
     /// Whether it has anything that an approver could refuse.
     pub can_be_rejected: bool,
     /// Whether it has a version that this office could sign off.

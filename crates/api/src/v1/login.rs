@@ -17,6 +17,7 @@ use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
 use axum::{Extension, Json};
 use fasti_base::ids::OfficeId;
 use fasti_base::person::PersonRole;
+use fasti_model::Right;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use zeroize::Zeroizing;
@@ -125,12 +126,40 @@ pub(crate) struct Session {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "bool")]
     writes: Option<bool>,
+    /// The kinds of actions that the caller may take at this office.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "Vec<SessionAction>")]
+    may: Option<Vec<SessionAction>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "LoginMethod")]
     by: Option<LoginMethod>,
     /// Whether an anonymous caller can use single sign-on at `/sign-on`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     sign_on: bool,
+}
+
+/// A kind of action that needs a role.
+#[derive(Serialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+enum SessionAction {
+    /// Book rooms, and change the caller's own events.
+    Book,
+    /// Change policies, calendars, rooms and other users' events.
+    Edit,
+    /// Manage this node's users, tokens, subscriptions and settings.
+    Operate,
+}
+
+impl SessionAction {
+    /// An auditor's office writes nothing, but its operator still manages its node.
+    fn allowed(role: PersonRole, office_writes: bool) -> Vec<Self> {
+        let actions = [
+            (Self::Book, office_writes && role >= PersonRole::Staff),
+            (Self::Edit, office_writes && role >= Right::Office.of_people()),
+            (Self::Operate, role >= Right::Admin.of_people()),
+        ];
+        actions.into_iter().filter_map(|(action, is_allowed)| is_allowed.then_some(action)).collect()
+    }
 }
 
 /// How the caller was authenticated.
@@ -315,6 +344,7 @@ async fn session(app: &AppState, caller: &Caller, by: By) -> Result<Session, Pro
         office: Some(app.handle.services().network.office()),
         office_name,
         writes: Some(writes),
+        may: Some(SessionAction::allowed(caller.role, writes)),
         by: Some(match by {
             By::Token => LoginMethod::Token,
             By::Password | By::ChosenPassword => LoginMethod::Password,

@@ -12,7 +12,7 @@ use fasti_base::person::PersonRole;
 use fasti_events::parsed::Event;
 use fasti_events::policy_terms::Policy;
 use fasti_model::read_cache::{Openings, Review};
-use fasti_model::{Act, EventView, MissingRole, PolicyState, PolicyView, RightsView};
+use fasti_model::{Act, EventView, MissingRole, PolicyStage, PolicyState, PolicyView, RightsView};
 use fasti_policy::duties::may_sign;
 use fasti_replication::statement::Role;
 use fasti_state::State;
@@ -72,7 +72,11 @@ pub fn openings(record: &PolicyRecord<'_>, actor: &Actor) -> Openings {
     let is_policy = Policy::of(&view.content).is_some()
         || policies::has_approvals(state.calendars, &record.uid);
 
-    let is_open = is_public && !is_settled;
+    // A draft that its author has canceled must be restored first.
+    let is_discarded = record.stage() == PolicyStage::Draft && !record.awaits_approval();
+
+    let is_open = is_public && !is_settled && !is_discarded;
+    let is_proposed = !view.proposed.is_empty();
     let can_be_rejected = is_public && view.can_be_rejected();
     let can_be_signed_off =
         is_public && is_policy && may_sign(record.timeline(), &state.log.origin(), record.today);
@@ -80,7 +84,7 @@ pub fn openings(record: &PolicyRecord<'_>, actor: &Actor) -> Openings {
     // A review is costly, and only an approver's actions depend on it.
     let needs_review = is_open && permissions::is_approving_user(state.log, actor);
     let review = needs_review.then(|| review(record));
-    Openings { is_open, can_be_rejected, can_be_signed_off, review }
+    Openings { is_open, is_proposed, can_be_rejected, can_be_signed_off, review }
 }
 
 /// Whether the facts from another actor's read decide this one's actions. An editor's facts lack the review that
@@ -110,7 +114,7 @@ pub fn actions(
     let may_withdraw = policies::has_approvals(state.calendars, uid)
         && permissions::check_withdrawal(state, actor, uid).is_ok();
     let actions = [
-        (Act::Propose, is_editor && openings.is_open),
+        (Act::Propose, is_editor && openings.is_open && !openings.is_proposed),
         (Act::Approve, is_approver && openings.review.as_ref().is_some_and(passes)),
         (Act::Reject, is_approver && openings.can_be_rejected),
         (Act::Withdraw, may_withdraw),
@@ -133,11 +137,13 @@ pub fn rights(record: &PolicyRecord<'_>, actor: &Actor) -> Option<RightsView> {
         (false, true) => Some(MissingRole::User),
         (false, false) => Some(MissingRole::Office),
     };
+    // Revoking a policy that was never adopted would only be a rejection without a reason.
+    let revoke = record.lifecycle.was_adopted() && permissions::check_revocation(record, actor).is_ok();
     let own = if is_editor { own_changes::of(record, actor) } else { Vec::new() };
     Some(RightsView {
         missing_role,
         retract: is_editor && permissions::withdraws_as_proposer(state, actor, &record.uid),
-        revoke: is_approver && !record.lifecycle.is_refused(),
+        revoke,
         suspend: is_editor && permissions::check_stay(state, &record.uid).is_ok(),
         approvable_changes: if is_approver { approvable(record, actor) } else { Vec::new() },
         own_changes: own.iter().map(|own| own.change.name.clone()).collect(),

@@ -14,12 +14,13 @@ use fasti_base::ids::ResourceId;
 use fasti_base::person::PersonRole;
 use fasti_booking::Key;
 use fasti_events::place::CALENDAR_UIDS;
-use fasti_model::Act;
+use fasti_model::{Act, PolicyStage};
 use fasti_replication::replica::Replica;
 use fasti_replication::statement::{ERASED_MAX, Role};
 
 pub use self::resolving::check_decision;
 pub use self::withdrawals::{check_withdrawal, withdraws_as_proposer};
+use super::record::PolicyRecord;
 use super::{adoption, bookings, holds, policies, record};
 use crate::State;
 
@@ -61,6 +62,22 @@ pub fn may_approve(log: &Replica, actor: &Actor) -> bool {
 /// The same for a user. False for the node itself, which is offered no actions.
 pub fn is_approving_user(log: &Replica, actor: &Actor) -> bool {
     !actor.is_node() && may_approve(log, actor)
+}
+
+/// Checks that the actor may revoke a policy, and that no approver has refused it yet.
+pub fn check_revocation(record: &PolicyRecord<'_>, actor: &Actor) -> Result<(), CommandError> {
+    let state = record.scope.state;
+    check_approver(state.log, actor, "revoke policies")?;
+    check_public(state, &record.uid)?;
+    if !record.lifecycle.is_refused() {
+        return Ok(());
+    }
+
+    let problem = match record.stage() {
+        PolicyStage::Proposed => "is only proposed again; reject that proposal instead".into(),
+        stage => format!("is already {stage}"),
+    };
+    Err(CommandError::NotAllowed(format!("policy {:?} {problem}", record.view().policy)))
 }
 
 /// Checks that this office may begin or end a stay of a policy: it created the policy, or is an approver.

@@ -4788,6 +4788,8 @@ export interface components {
             office_name: string;
             /** @description Whether the office may write. An auditor's node is read-only for every user. */
             writes?: boolean;
+            /** @description The kinds of actions that the caller may take at this office. */
+            may?: ("book" | "edit" | "operate")[];
             by?: components["schemas"]["LoginMethod"];
             /** @description Whether an anonymous caller can use single sign-on at `/sign-on`. */
             sign_on?: boolean;

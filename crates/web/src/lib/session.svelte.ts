@@ -80,11 +80,12 @@ class Login {
   isKnown = $derived(this.now?.role != null);
   /** False for the node's token, which has no calendar of its own. */
   isUser = $derived(this.isKnown && Boolean(this.now?.name));
-  isOperator = $derived(this.now?.role === 'operator');
-  /** Whether the user can book rooms and manage their own events. Readers cannot, nor can an office that is an auditor. */
-  mayBook = $derived(this.isKnown && this.now?.role !== 'reader' && this.now?.writes === true);
+  #may = $derived((this.isKnown && this.now?.may) || []);
+  isOperator = $derived(this.#may.includes('operate'));
+  /** Whether the user can book rooms and manage their own events. */
+  mayBook = $derived(this.#may.includes('book'));
   /** Whether the user can also change policies, calendars, rooms and other users' events. */
-  mayEdit = $derived(this.mayBook && this.now?.role !== 'staff');
+  mayEdit = $derived(this.#may.includes('edit'));
 
   /** What was asked before the last log-in or log-out is answered too late. */
   #asked = 0;

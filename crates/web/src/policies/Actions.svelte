@@ -13,7 +13,6 @@
   import { attempt, savePolicy } from './requests';
   import StayDialog from './StayDialog.svelte';
   import { suspendedOn, type Stay } from './stays';
-  import { withdrawalsOf } from './withdrawal';
 
   interface Props {
     policy: Policy;
@@ -50,7 +49,7 @@
       [isDated, `${t.authoring.replace}…`, () => (dialog = 'replace')],
       [isDated && shown && (maySuspend || !('fasti:suspended' in shown)), `${t.authoring.remove}…`, async () => (await removeAmendment(policy, shownDay!)) && saved(true), true],
       [isDraft && !isDiscarded && policy.proposed.length === 0, t.authoring.discard, () => attempt(() => savePolicy(policy, { type: 'policy_cancel', terms: {} }), t.authoring.discarded), true],
-      [withdrawalsOf(policy).includes('policy'), `${t.withdrawal.policy.button}…`, () => withdraw(policy, 'policy'), true],
+      [policy.rights?.revoke, `${t.withdrawal.policy.button}…`, () => withdraw(policy, 'policy'), true],
     ];
     return all.filter(([isOffered]) => isOffered);
   });

@@ -16,7 +16,6 @@
   import type { Draft } from './proposal';
   import { pendingStayOf, type Stay } from './stays';
   import { t } from './texts';
-  import { withdrawalsOf } from './withdrawal';
 
   interface Props {
     policy: Policy;
@@ -41,7 +40,7 @@
   const approvers = $derived(directory.offices.filter(({ roles }) => roles.includes('approver')));
   const proposals = $derived(isPolicy(policy.content) ? proposalsOf(policy.pending_changes) : []);
   const count = $derived(proposals.length);
-  const mayReject = $derived(policy.may?.includes('reject') && (policy.changed || policy.approved.length === 0));
+  const mayReject = $derived(policy.may?.includes('reject'));
   const blocked = $derived(describeBlocks(conflicts) || (policy.outdated_amendment && t.review.resolveFirst(requestName(policy.outdated_amendment))));
   /** An approver who has withdrawn their own change still cannot sign the whole working copy, but can sign the change that remains. */
   const remaining = $derived(count === 1 && !policy.may?.includes('approve') ? proposals.find((proposal) => mayApprovePart(policy, proposal)) : undefined);
@@ -102,7 +101,7 @@
     {/if}
     {#if isDiscardable}
       {#if hasOwnChange || !mayReject}<button type="button" class="small" aria-disabled={isBusy} onclick={whenIdle(() => discard(hasOwnChange ? 'own' : 'all'))}>{hasOwnChange ? t.withdrawal.request.button : t.policies.drop}</button>{/if}
-    {:else if withdrawalsOf(policy).includes('request')}
+    {:else if policy.rights?.retract}
       <button type="button" class="small" aria-disabled={isBusy} onclick={whenIdle(() => decide(() => withdraw(policy, 'request')))}>{t.withdrawal.request.button}</button>
     {/if}
   </div>

@@ -19,7 +19,6 @@ import { attempt, ifMatch, isStale, pathOf, savePolicy } from './requests';
 import { listOf } from './schedule';
 import { textOf } from './text';
 import { t } from './texts';
-import { verbOf, type Withdrawal } from './withdrawal';
 
 /** With its ETag, the proposal takes over other users' rejected edits. So it shows those first. */
 export async function propose(policy: Policy): Promise<boolean> {
@@ -59,9 +58,12 @@ export function reject(policy: Policy, only: Proposal | undefined, reason: strin
   return attempt(act, t.rejection.rejected(policy.title));
 }
 
-export async function withdraw(policy: Policy, kind: Withdrawal): Promise<boolean> {
-  const [{ title }, { button, done }, path] = [policy, t.withdrawal[kind], `${pathOf(policy)}/${verbOf(kind)}`];
-  const text = kind === 'policy' ? t.policies.sure(title) : kind === 'request' ? t.authoring.retracts : t.rejection.cancels;
+/** `request` ends only a proposal, and `policy` ends the policy. */
+export async function withdraw(policy: Policy, kind: 'request' | 'policy'): Promise<boolean> {
+  const { title } = policy;
+  const { button, done } = t.withdrawal[kind];
+  const path = `${pathOf(policy)}/${kind === 'policy' ? 'revoke' : 'retract'}`;
+  const text = kind === 'policy' ? t.policies.sure(title) : t.authoring.retracts;
   const warnings = await dryRun(policy, path);
   if (!warnings) return false;
   const answer = await confirm({ title, text, warnings, action: button, isDanger: true, hasReason: true });

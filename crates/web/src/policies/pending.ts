@@ -53,11 +53,8 @@ export const authorsOf = (policy: Policy): Signature[] => [...changeAuthorsOf(po
 
 export const awaitsDecision = (policy: Policy): boolean => policy.changed || policy.disputed || proposersOf(policy).length > 0;
 
-/** Approving an unchanged predecessor would silently undo its replacement. A discarded draft must be restored first. */
-const isSettled = (policy: Policy) => (policy.superseded_by !== null && !awaitsDecision(policy)) || (policy.terms?.standing === 'draft' && policy.content.status === 'cancelled' && !awaitsDecision(policy));
-
-export const mayApprove = (policy: Policy): boolean => Boolean(policy.may?.includes('approve')) && !isSettled(policy);
-export const mayPropose = (policy: Policy): boolean => Boolean(policy.may?.includes('propose')) && !isSettled(policy) && policy.proposed.length === 0;
+export const mayApprove = ({ may }: Policy): boolean => may?.includes('approve') ?? false;
+export const mayPropose = ({ may }: Policy): boolean => may?.includes('propose') ?? false;
 
 /** What awaits a decision, and from whom. `authors` leaves out those whose values a conflict hides. */
 export function describeRequest(policy: Policy, authors = changeAuthorsOf(policy)): string {

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 use fasti_base::error::{CommandError, Condition, Object, invalid};
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_events::policy_terms::Policy;
-use fasti_model::{Approve, PolicyStage, SeenPolicy};
+use fasti_model::{Approve, SeenPolicy};
 use fasti_policy::fields::REVIEW;
 use fasti_policy::marks;
 use fasti_policy::selection::{combine, covers, key_of};
@@ -22,7 +22,7 @@ use fasti_state::rules::conflicts::outdated::{self, Outdated};
 use fasti_state::rules::conflicts::rejected;
 use fasti_state::rules::four_eyes::{self, take_over};
 use fasti_state::rules::permissions::{
-    check_admin, check_approver, check_public, check_withdrawal, withdraws_as_proposer,
+    check_admin, check_approver, check_public, check_revocation, check_withdrawal, withdraws_as_proposer,
 };
 use fasti_state::rules::record::{PolicyRecord, pending};
 use fasti_state::rules::{effective, policies, requests};
@@ -187,14 +187,7 @@ fn warn_if_still_pending(tx: &mut Transaction<'_>, uid: &str) {
 pub fn revoke(tx: &mut Transaction<'_>, id: &str) -> Result<(), CommandError> {
     check_approver(tx.log(), tx.actor(), "revoke policies")?;
     let uid = find_public(tx, id, &Condition::Always)?.uid;
-    let record = tx.policy(&uid);
-    if record.lifecycle.is_refused() {
-        let problem = match record.stage() {
-            PolicyStage::Proposed => "is only proposed again; reject that proposal instead".into(),
-            stage => format!("is already {stage}"),
-        };
-        return Err(CommandError::NotAllowed(format!("policy {id:?} {problem}")));
-    }
+    check_revocation(&tx.policy(&uid), tx.actor())?;
     tx.append(Approval::Withdraw(Withdraw { uid })).map(drop)
 }
 
