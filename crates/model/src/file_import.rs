@@ -228,6 +228,17 @@ pub struct ItemImported {
     pub is_pending: bool,
     /// The key under which the source had this row, if its ID changed.
     pub former_key: Option<String>,
+    /// The stored event or policy that the item is about. `None` for a new one.
+    pub base: Option<ItemBase>,
+}
+
+/// An event or policy, as it was before an item was imported.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ItemBase {
+    /// The event's UID.
+    pub uid: String,
+    /// Changes with each edit, proposal and decision.
+    pub revision: String,
 }
 
 /// The effect of importing one item.

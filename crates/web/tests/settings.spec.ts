@@ -154,6 +154,33 @@ test('a spreadsheet of policies reports ambiguous dates and bad rows', async () 
   expect((await core.get('/v1/policies/A-1')).content['fasti:policy'].start).toBe('2031-02-01');
 });
 
+test('an import that a colleague has overtaken shows a new preview', async () => {
+  const { page } = core;
+  const choose = (title: string) => page.locator('input[type=file]').setInputFiles({ name: 'seen.csv', mimeType: 'text/csv', buffer: Buffer.from(`ID,Title,Start\nSEEN,${title},2090-01-01`) });
+  const title = async () => (await core.get('/v1/events/policy-SEEN')).title;
+  await core.go('import');
+  await page.getByLabel('What to import').selectOption('Policies');
+  await choose('Fees');
+  await core.button('Import now').click();
+  await expect(page.getByText('Import complete')).toBeVisible();
+
+  await page.getByLabel('Replace edits made in Fasti').check();
+  await choose('Charges');
+  await expect(core.button('Import now')).toBeEnabled();
+  await core.post('/v1/publish', { type: 'policy_update', payload: { policy_id: 'SEEN', title: 'Dues' } });
+  await core.button('Import now').click();
+  await expect(page.getByRole('alert')).toContainText('Nothing was imported');
+  await expect(core.button('Import now')).toBeEnabled();
+  await look(page, 'import-outdated', true);
+  expect(await title()).toBe('Dues');
+
+  await core.button('Import now').click();
+  await expect(page.getByText('Import complete')).toBeVisible();
+  await expect(page.getByRole('alert')).toHaveCount(0);
+  expect(await title()).toBe('Charges');
+  await page.getByLabel('Replace edits made in Fasti').uncheck();
+});
+
 test('a truncated list cancels its missing rows only after a confirmation', async () => {
   const { page } = core;
   const file = (rows: number) => `ID,Title,Start\n${Array.from({ length: rows }, (_, row) => `CUT-${row},Cut ${row},2090-01-01`).join('\n')}`;

@@ -12,6 +12,7 @@
 mod bodies;
 mod confirmation;
 mod file;
+mod preview;
 mod queries;
 mod source;
 mod write;
@@ -32,9 +33,11 @@ use serde_json::Value;
 
 use self::bodies::{File, Items};
 use self::file::import_file;
+use self::preview::Bases;
 use self::queries::{FileQuery, ItemsQuery};
 pub(crate) use self::source::{SOURCE, source};
 use self::write::{count, note_unconfirmed, write};
+use crate::http::conditions::Precondition;
 use crate::http::extract::Query;
 use crate::http::json::JsonBody;
 use crate::http::operation::Doc;
@@ -72,6 +75,12 @@ pub(crate) struct ImportResult {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(with = "ImportStop")]
     stopped: Option<ImportStop>,
+    /// For a preview. With it in `If-Match`, the import gets 412 if its result would differ, or an event that it changes was edited since.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schemars(with = "String")]
+    etag: Option<String>,
+    #[serde(skip)]
+    bases: Bases,
     /// The rows of a dry run that would change a policy. They decide the effects of removing a missing row.
     #[serde(skip)]
     predicted: Vec<ItemImport>,
@@ -156,9 +165,10 @@ pub(crate) const EVENTS: Doc = Doc::new("importEvents", "Import events from a fi
 pub(crate) async fn events(
     app: AppState,
     Query(query): Query<FileQuery>,
+    Precondition(condition): Precondition,
     file: File,
 ) -> Result<ImportResponse, Problem> {
-    import_file(&app, file, Subject::Events, query).await
+    import_file(&app, file, Subject::Events, query, &condition).await
 }
 
 pub(crate) const POLICIES: Doc = Doc::new("importPolicies", "Import policies from a spreadsheet")
@@ -168,9 +178,10 @@ pub(crate) const POLICIES: Doc = Doc::new("importPolicies", "Import policies fro
 pub(crate) async fn policies(
     app: AppState,
     Query(query): Query<FileQuery>,
+    Precondition(condition): Precondition,
     file: File,
 ) -> Result<ImportResponse, Problem> {
-    import_file(&app, file, Subject::Policies, query).await
+    import_file(&app, file, Subject::Policies, query, &condition).await
 }
 
 pub(crate) const ITEMS: Doc = Doc::new("importItems", "Import items that the client read from a file")
@@ -270,7 +281,10 @@ async fn finish_source(
             note_unconfirmed(&mut report, &place, unconfirmed);
             match outcome.map_err(Problem::from) {
                 Ok(imported) if imported.answer.outcome == SourceOutcome::Unchanged => {}
-                Ok(imported) => count(&mut report, &place, imported),
+                Ok(imported) => {
+ result.bases.add(&imported.answer);
+ count(&mut report, &place, imported);
+}
                 Err(problem) if !problem.is_temporary() => {
                     let reason = format!("cannot cancel a missing item: {}", problem.detail());
                     report.problems.push(file_message(reason));

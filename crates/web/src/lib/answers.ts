@@ -2597,6 +2597,7 @@ export interface components {
         };
         /** @description The result of an import. A dry run predicts it. */
         ImportResult: {
+            etag?: string;
             /**
              * Format: int64
              * @description The number of items that were read.

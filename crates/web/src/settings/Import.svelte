@@ -1,7 +1,7 @@
 <!-- Imports events or policies from a file, after a preview of the result. -->
 <script lang="ts">
   import type { ImportMessage, ImportResult, UserList } from '../lib/answers';
-  import { ask, confirmed, withQuery } from '../lib/api';
+  import { ask, confirmed, Problem, withQuery } from '../lib/api';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import ReasonField from '../lib/ReasonField.svelte';
@@ -33,6 +33,8 @@
   let preview = $state.raw<ImportResult | null>(null);
   let imported = $state.raw<ImportResult | null>(null);
   let problem = $state<string | null>(null);
+  /** The last preview that a colleague's change has outdated. Setting it loads the next one. */
+  let outdated = $state.raw<ImportResult | null>(null);
   let isImporting = $state(false);
   let isDragging = $state(false);
   const result = $derived(imported ?? preview);
@@ -55,7 +57,9 @@
     return [...totals, ...changes].filter(([, count]) => count > 0);
   }
 
-  async function upload(source: File, isPreview: boolean, signal: AbortSignal, isConfirmed = false): Promise<ImportResult> {
+  /** Previews a file, or imports it if its `seen` preview still holds. */
+  async function upload(source: File, signal: AbortSignal, seen?: ImportResult): Promise<ImportResult> {
+    const isPreview = seen === undefined;
     const { subject, calendar, owner, dateOrder, overwrites } = options;
     const query = {
       preview: String(isPreview),
@@ -74,19 +78,21 @@
     };
     if (source.size > BYTES_MAX) throw new Error(t.importing.tooLarge);
     const path = withQuery(`/v1/import/${subject}`, query);
-    return (await ask<ImportResult>('POST', isConfirmed ? confirmed(path) : path, source, {}, signal)).body;
+    const headers: Record<string, string> = seen ? { 'if-match': `"${seen.etag}"` } : {};
+    return (await ask<ImportResult>('POST', seen?.unconfirmed?.length ? confirmed(path) : path, source, headers, signal)).body;
   }
 
   $effect(() => {
     if (!file) return;
+    void outdated;
     [preview, imported, problem] = [null, null, null];
     const stop = new AbortController();
-    upload(file, true, stop.signal).then((answer) => stop.signal.aborted || ([preview, sheets] = [answer, answer.sheets]), (error: unknown) => stop.signal.aborted || (problem = explainImport(error)));
+    upload(file, stop.signal).then((answer) => stop.signal.aborted || ([preview, sheets] = [answer, answer.sheets]), (error: unknown) => stop.signal.aborted || (problem = explainImport(error)));
     return () => stop.abort();
   });
 
   function choose(chosen: File | null | undefined) {
-    if (chosen) [file, listName, choices, sheets] = [chosen, chosen.name, noChoices(), []];
+    if (chosen) [file, listName, choices, sheets, outdated] = [chosen, chosen.name, noChoices(), [], null];
   }
 
   /** Choices about an unchanged file count too, because its source remembers them. */
@@ -105,16 +111,17 @@
     return [message.item && `${message.item}:`, cause, remedy].filter(Boolean).join(' ');
   }
 
-  async function confirm() {
+  async function confirm(seen: ImportResult) {
     [isImporting, problem] = [true, null];
     try {
       // The preview has found these effects, so the file need not be sent twice, and the question does not use up its time.
-      const effects = (preview?.unconfirmed ?? []).slice(0, MESSAGES_MAX).map((message) => worded(inOneLine(message), message.code ?? ''));
+      const effects = (seen.unconfirmed ?? []).slice(0, MESSAGES_MAX).map((message) => worded(inOneLine(message), message.code ?? ''));
       if (effects.length > 0) await confirmEffects(effects);
-      imported = await upload(file!, false, AbortSignal.timeout(IMPORT_MS), effects.length > 0);
-      [file, preview, importReason] = [null, null, ''];
+      imported = await upload(file!, AbortSignal.timeout(IMPORT_MS), seen);
+      [file, preview, outdated, importReason] = [null, null, null, ''];
     } catch (error) {
-      if (!(error instanceof Declined)) problem = explainImport(error);
+      if (error instanceof Problem && error.isStale) outdated = seen;
+      else if (!(error instanceof Declined)) problem = explainImport(error);
     }
     isImporting = false;
   }
@@ -231,7 +238,7 @@
 {#each sheets as sheet (sheet.name)}
   <ImportSheet {sheet} disabled={isImporting || !file} oncolumn={(column, meaning) => (choices.columns[column] = meaning)} onsheet={(isRead) => selectSheet(sheet.name, isRead)} />
 {/each}
-{#if problem}<p class="problem" role="alert">{problem}</p>{/if}
+{#if problem || outdated}<p class="problem" role="alert">{problem ?? t.importing.outdated}</p>{/if}
 <div role="status">
   {#if result}
     <section class="card" aria-labelledby="{id}-result">
@@ -255,7 +262,7 @@
       {:else}
         {#if options.subject === 'policies'}<ReasonField bind:reason={importReason} />{/if}
         <p class="quiet">{t.importing.shared}</p>
-        <button type="button" class="primary" disabled={isImporting || !hasEffect(result)} onclick={confirm}>{isImporting ? t.importing.running : t.importing.confirm}</button>
+        <button type="button" class="primary" disabled={isImporting || !hasEffect(result)} onclick={() => confirm(result)}>{isImporting ? t.importing.running : t.importing.confirm}</button>
       {/if}
     </section>
   {:else if file && !problem}

@@ -1405,6 +1405,7 @@ const de: Texts = {
       events: 'Ein Export aus Outlook oder Google Kalender: .ics, .zip, .csv oder .xlsx, bis 8 MB',
       policies: 'Eine .csv- oder .xlsx-Datei mit den Spalten policy_id, title, start_date und end_date',
     },
+    outdated: 'Es wurde nichts importiert, weil jemand diese Einträge gerade geändert hat. Prüfen Sie die neue Vorschau.',
     tooLarge: 'Die Datei ist größer als 8 MB. Packen Sie sie als Zip, oder exportieren Sie einen kürzeren Zeitraum.',
     calendar: 'In Kalender',
     automatic: 'Automatisch',

@@ -255,6 +255,7 @@ export default {
       events: 'An export from Outlook or Google Calendar: .ics, .zip, .csv or .xlsx, up to 8 MB',
       policies: 'A .csv or .xlsx file with the columns policy_id, title, start_date and end_date',
     },
+    outdated: 'Nothing was imported, because someone has just changed these items. Check the new preview.',
     tooLarge: 'This file is larger than 8 MB. Zip it, or export a shorter date range.',
     calendar: 'Add to calendar',
     automatic: 'Automatic',

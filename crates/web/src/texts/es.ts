@@ -1405,6 +1405,7 @@ const es: Texts = {
       events: 'Una exportación de Outlook o Google Calendar: .ics, .zip, .csv o .xlsx, hasta 8 MB',
       policies: 'Un archivo .csv o .xlsx con las columnas policy_id, title, start_date y end_date',
     },
+    outdated: 'No se importó nada, porque alguien acaba de cambiar estos elementos. Revise la nueva vista previa.',
     tooLarge: 'El archivo supera los 8 MB. Comprímalo en zip o exporte un periodo más corto.',
     calendar: 'Añadir al calendario',
     automatic: 'Automático',

@@ -1405,6 +1405,7 @@ const fr: Texts = {
       events: 'Un export d’Outlook ou de Google Agenda : .ics, .zip, .csv ou .xlsx, jusqu’à 8 Mo',
       policies: 'Un fichier .csv ou .xlsx avec les colonnes policy_id, title, start_date et end_date',
     },
+    outdated: 'Rien n’a été importé, car quelqu’un vient de modifier ces éléments. Vérifiez le nouvel aperçu.',
     tooLarge: 'Ce fichier dépasse 8 Mo. Compressez-le en zip, ou exportez une période plus courte.',
     calendar: 'Ajouter au calendrier',
     automatic: 'Automatique',

@@ -6,10 +6,11 @@
 
 use axum::body::Bytes;
 use axum::http::StatusCode;
+use fasti_base::error::Condition;
 use fasti_import::{Item, Message, Options, Report, Subject, Summary};
 use fasti_model::command::{PolicySettings, Resources};
 use serde_json::Value;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 
 use super::bodies::File;
 use super::queries::{FileQuery, ItemsQuery};
@@ -22,8 +23,8 @@ use crate::http::body::DOORKEEPER;
 use crate::http::problem::{Problem, invalid};
 use crate::state::AppState;
 
-/// After items of this size in JSON, reading a file waits until they are written.
-const UNWRITTEN_BYTES_MAX: usize = 1 << 20;
+/// A batch ends after items of this size in JSON.
+const BATCH_BYTES_MAX: usize = 512 << 10;
 
 /// The members of a mapping that decide how a spreadsheet is read. Imports set the others.
 const CHOICES: [&str; 7] =
@@ -37,12 +38,13 @@ struct Upload {
     is_preview: bool,
 }
 
-/// Imports a file, unless that needs a confirmation which the request lacks.
+/// Imports a file, unless its preview is outdated, or it needs a confirmation which the request lacks.
 pub(super) async fn import_file(
     app: &AppState,
     file: File,
     subject: Subject,
     query: FileQuery,
+    condition: &Condition,
 ) -> Result<ImportResponse, Problem> {
     let is_preview = query.preview;
     let (mut options, mut query) = query.split(subject)?;
@@ -62,17 +64,39 @@ pub(super) async fn import_file(
 
     let has_resources = !app.handle.ask(Resources).await?.is_empty();
     let may_need_confirmation = upload.options.may_need_confirmation(has_resources);
-    if may_need_confirmation && !query.dry_run && !app.handle.is_confirmed {
-        let trial = import(app, upload.clone(), &query.as_dry_run()).await?;
-        confirmation::require(&trial.report)?;
+    let needs_screening = may_need_confirmation && !query.dry_run && !app.handle.is_confirmed;
+    if needs_screening || *condition != Condition::Always {
+        try_first(app, upload.clone(), &query, condition).await?;
     }
 
     let mut result = import(app, upload, &query).await?;
     if query.dry_run && !is_preview {
         confirmation::require(&result.report)?;
     }
+    result.etag = is_preview.then(|| result.bases.etag(&result.report));
     result.report.finish(Vec::from_iter(warning));
     Ok(respond(result))
+}
+
+/// Repeats the preview, and refuses the import as a whole for its result.
+async fn try_first(
+    app: &AppState,
+    upload: Upload,
+    query: &ItemsQuery,
+    condition: &Condition,
+) -> Result<(), Problem> {
+    let mut unconfirmed = app.clone();
+    unconfirmed.handle.is_confirmed = false;
+    let trial = import(&unconfirmed, upload, &query.as_dry_run()).await?;
+
+    if !condition.holds(Some(&trial.bases.etag(&trial.report))) {
+        let detail = "precondition failed: the import's events have changed since its preview";
+        return Err(Problem::new(StatusCode::PRECONDITION_FAILED, "precondition-failed", detail));
+    }
+    if app.handle.is_confirmed {
+        return Ok(());
+    }
+    confirmation::require(&trial.report)
 }
 
 /// Writes items while the file is being read, so that only a few batches are in memory.
@@ -84,7 +108,7 @@ async fn import(
     let has_source = options.source.is_some();
     let requested_mapping = options.mapping.clone();
 
-    let (sender, receiver) = mpsc::channel(BATCH);
+    let (sender, receiver) = mpsc::channel(1);
     let dry_run = query.dry_run;
     let reservation = DOORKEEPER.try_with(Clone::clone);
     let reading = app.handle.aside(move || {
@@ -147,42 +171,47 @@ async fn load_source(
     Ok(())
 }
 
-/// A group of items on its way from the file's reader to the writer, which drops the sender once the items are written.
-type QueuedGroup = (Vec<Item>, oneshot::Sender<()>);
+/// Groups of items on their way from the file's reader to the writer.
+type Batch = Vec<Vec<Item>>;
 
 /// Parses a file and queues its items. It blocks while the writer is behind.
+///
+/// A dry run's items see only those of their batch. The file alone decides the batches, so two previews of it agree.
 fn read_file(
     bytes: &[u8],
     options: &Options,
     dry_run: bool,
-    queue: &mpsc::Sender<QueuedGroup>,
+    queue: &mpsc::Sender<Batch>,
 ) -> Result<Summary, fasti_import::Error> {
-    let mut unwritten_bytes = 0;
-    let send = |group: Vec<Item>| {
-        unwritten_bytes += serde_json::to_vec(&group).map_or(0, |json| json.len());
-        let (until_written, written) = oneshot::channel();
-        let is_open = queue.blocking_send((group, until_written)).is_ok();
-
-        if unwritten_bytes > UNWRITTEN_BYTES_MAX {
-            let _ = written.blocking_recv();
-            unwritten_bytes = 0;
+    let mut batch = Batch::new();
+    let mut batch_bytes = 0;
+    let add = |group: Vec<Item>| {
+        batch_bytes += serde_json::to_vec(&group).map_or(0, |json| json.len());
+        batch.push(group);
+        if batch.len() < BATCH && batch_bytes < BATCH_BYTES_MAX {
+            return true;
         }
-        is_open
+        batch_bytes = 0;
+        queue.blocking_send(std::mem::take(&mut batch)).is_ok()
     };
-    fasti_import::read_file(bytes, options, dry_run, send)
+    let summary = fasti_import::read_file(bytes, options, dry_run, add);
+
+    // This fails only if the writer has stopped, which reports its own error.
+    let _ = queue.blocking_send(batch);
+    summary
 }
 
 /// Writes queued items until the file ends or the import stops. Returning closes the queue, which stops the reader.
 async fn write_received(
     app: &AppState,
-    mut queue: mpsc::Receiver<QueuedGroup>,
+    mut queue: mpsc::Receiver<Batch>,
     query: &ItemsQuery,
 ) -> Result<ImportResult, Problem> {
     let mut result = ImportResult::default();
-    let mut batch = Vec::new();
-    while result.stopped.is_none() && queue.recv_many(&mut batch, BATCH).await > 0 {
-        let (groups, _until_written): (Vec<_>, Vec<_>) = batch.drain(..).unzip();
-        write(app, groups, query, &mut result).await?;
+    while result.stopped.is_none()
+        && let Some(batch) = queue.recv().await
+    {
+        write(app, batch, query, &mut result).await?;
     }
     Ok(result)
 }

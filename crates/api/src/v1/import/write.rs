@@ -83,6 +83,7 @@ async fn write_batch(
         note_unconfirmed(&mut report, &place, unconfirmed);
         match outcome.map_err(Problem::from) {
             Ok(mut imported) => {
+                result.bases.add(&imported.answer);
                 advice.append(&mut imported.answer.advice);
                 let [_, standing_after] = imported.answer.standings;
                 if is_last && let Some(standing) = serde_json::json!(standing_after).as_str() {

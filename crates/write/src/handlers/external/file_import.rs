@@ -75,7 +75,7 @@ fn response(
     outcome: SourceOutcome,
     notes: Notes,
 ) -> ItemImported {
-    let Notes { mut warnings, advice, kept_edits, policy, former_key } = notes;
+    let Notes { mut warnings, advice, kept_edits, policy, former_key, base } = notes;
     let standings @ [_, standing_after] = match policy {
         Some(AffectedPolicy { uid, standing_before }) => {
             [standing_before, lifecycle::standing(tx, &uid)]
@@ -99,5 +99,6 @@ fn response(
         standings,
         is_pending,
         former_key,
+        base,
     }
 }

@@ -43,6 +43,7 @@ pub(super) fn import(
         placement.find(tx, &mut notes.warnings)?
     };
     let Destination { uid, known_as, inherited_privacy } = destination;
+    notes.note_base(tx.state(), &uid);
     let Placement { source, mut incoming, calendar, overwrite, .. } = placement;
 
     // Give the file's event its stored UID. Its own UID is the row's key.

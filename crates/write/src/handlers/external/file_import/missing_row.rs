@@ -77,6 +77,7 @@ pub(super) fn import(
         label = format!("{label}, amendment from {day}");
     }
 
+    notes.note_base(tx.state(), &row.uid);
     let warnings = &mut notes.warnings;
     let is_written = match subject {
         _ if !cancel => false,

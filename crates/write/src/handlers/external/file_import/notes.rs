@@ -4,8 +4,10 @@ use std::collections::BTreeMap;
 
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_calendar::reader::{Advice, Remedy};
-use fasti_model::SourceOutcome;
+use fasti_model::{ItemBase, SourceOutcome};
 use fasti_policy::timeline::Standing;
+use fasti_state::State;
+use fasti_state::rules::policies;
 
 #[derive(Default)]
 pub(super) struct Notes {
@@ -17,6 +19,7 @@ pub(super) struct Notes {
     pub(super) policy: Option<AffectedPolicy>,
     /// The fingerprint of the key that the row had in an earlier import, if its UID or policy ID has changed.
     pub(super) former_key: Option<String>,
+    pub(super) base: Option<ItemBase>,
 }
 
 /// The policy that an item is about.
@@ -27,6 +30,13 @@ pub(super) struct AffectedPolicy {
 }
 
 impl Notes {
+    /// Records the state of the item's event. Call it before any write.
+    pub(super) fn note_base(&mut self, state: State<'_>, uid: &str) {
+        let Some(stored) = state.event(uid) else { return };
+        let revision = policies::revision(state.calendars, &stored);
+        self.base = Some(ItemBase { uid: stored.uid, revision });
+    }
+
     /// Returns the text for a warning, and notes its remedy. `options` says that in the words of the command line.
     pub(super) fn advise(&mut self, cause: &str, remedy: Remedy, options: &str) -> String {
         let text = format!("{cause}; {options}");

@@ -73,6 +73,7 @@ impl<'a> PolicyRow<'a> {
         let today = tx.calendars().today();
         let standing_before = lifecycle::standing(tx, &recorded.uid);
         let period = Period::take(&mut cells, &context.empty, today)?;
+        notes.note_base(tx.state(), &recorded.uid);
         notes.policy = Some(AffectedPolicy { uid: recorded.uid.clone(), standing_before });
         if let Some(status) = context.status
             && let Some(reason) = lifecycle::refusal(tx, status, &cells, period, standing_before)
