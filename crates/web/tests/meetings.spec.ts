@@ -125,8 +125,8 @@ test('Find a time has a row for each attendee, and offers only times when all ar
   await draft(ann, 'Sync 9-10', 'bob', 'carl', 'eve@example.org');
   await ann.button('Find a time').click();
   const dialog = ann.page.getByRole('dialog');
-  await expect(dialog.getByRole('group', { name: 'Bob Lee' }).getByRole('button')).toHaveAccessibleName(/^Busy, 7:00.AM – 10:00/);
-  await expect(dialog.locator('.line .name')).toHaveText(['Ann', 'Bob Lee', 'Carl', 'eve@example.org', 'All attendees']);
+  await expect(dialog.getByRole('group', { name: 'bob-lee' }).getByRole('button')).toHaveAccessibleName(/^Busy, 7:00.AM – 10:00/);
+  await expect(dialog.locator('.line .name')).toHaveText(['Ann', 'bob-lee', 'Carl', 'eve@example.org', 'All attendees']);
   await expect(dialog.getByRole('group', { name: 'eve@example.org' })).toContainText('Availability unknown');
   await look(ann.page, 'find-a-time-people', true);
   await dialog.getByRole('button', { name: /^Everyone is free/ }).first().click();

@@ -230,7 +230,7 @@ test('a guest is invited or the form says why not, and keeps her response and re
   await ann.save();
   await expect(ann.panel.getByRole('alert')).toContainText('“Eve” isn’t invited yet');
   await look(ann.page, 'unpicked-guest', true);
-  await ann.panel.getByRole('button', { name: /^Eve/ }).click();
+  await ann.panel.getByRole('button', { name: /^eve/ }).click();
 
   const privacy = ann.panel.locator('select[id$=privacy]');
   await privacy.selectOption('private');

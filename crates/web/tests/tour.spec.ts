@@ -22,12 +22,12 @@ test('an administrator adds a user, who invites a colleague at another office an
   await page.getByLabel('Add an event').fill('Kickoff tomorrow 2:30p');
   await core.button('More options').click();
   await panel.getByLabel('Invite attendees').fill('bob');
-  await panel.getByRole('button', { name: 'Bob Denver' }).click();
+  await panel.getByRole('button', { name: 'bob Denver' }).click();
   await core.button('Save').click();
   await bob.go('today');
   await bob.page.getByRole('article', { name: 'Kickoff' }).getByRole('button', { name: 'Yes' }).click();
   await core.event('Kickoff').click();
-  await expect(panel.getByRole('listitem')).toHaveText([/Ann.*Organizer/, /Bob.*Accepted/]);
+  await expect(panel.getByRole('listitem')).toHaveText([/Ann.*Organizer/, /bob.*Accepted/]);
 
   await core.go('compliance');
   await expect(page.getByRole('row', { name: /Gym hours/ }).getByRole('cell')).toHaveText(['Received', 'Received']);

@@ -22,16 +22,19 @@ export interface Attendee extends Invitee {
 const INTERNAL = '.fasti.invalid';
 
 const addressIn = (uris: unknown) => (isObject(uris) && typeof uris.imip === 'string' ? uris.imip.trim().toLowerCase().replace(/^mailto:/, '') : '');
-const capitalized = (slug: string) => slug.split('-').map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join(' ');
 
 /** Whether Fasti made the address, for a user who has no email address. */
 export const isInternal = (address: string): boolean => address.endsWith(INTERNAL);
 
-/** Other offices share only addresses, such as ann-lee@denver.fasti.invalid. */
-export const nameOf = (address: string): string => (isInternal(address) ? capitalized(address.split('@')[0]!) : address);
+/** Other offices share only addresses, such as ann-lee@denver.fasti.invalid, whose spelling is not the name's. */
+export const nameOf = (address: string): string => (isInternal(address) ? address.split('@')[0]! : address);
 
 /** The office of an internal address, or the email address itself. */
-export const originOf = (address: string): string => (isInternal(address) ? capitalized(address.slice(address.indexOf('@') + 1, -INTERNAL.length)) : address);
+export function originOf(address: string): string {
+  if (!isInternal(address)) return address;
+  const label = address.slice(address.indexOf('@') + 1, -INTERNAL.length);
+  return directory.offices.find(({ name }) => name.toLowerCase().replaceAll(' ', '-') === label)?.name ?? label;
+}
 
 /** Without rooms. The organizer comes first. */
 export function attendeesOf(event: CalendarEvent): Attendee[] {
@@ -44,7 +47,8 @@ export function attendeesOf(event: CalendarEvent): Attendee[] {
     if (kind === 'location' || kind === 'resource' || address.endsWith('@fasti.invalid')) return [];
     const isOrganizer = organizer === '' ? roles.owner === true : address === organizer;
     const response = RESPONSES.find((known) => known === participationStatus) ?? (isOrganizer ? 'accepted' : 'needs-action');
-    return [{ id, address, name: typeof name === 'string' && name !== '' ? name : nameOf(address), response, isOrganizer, isOptional: roles.optional === true }];
+    const stored = typeof name === 'string' && name !== '' ? name : nameOf(address);
+    return [{ id, address, name: directory.isMe(address) ? directory.me!.name : stored, response, isOrganizer, isOptional: roles.optional === true }];
   });
   return people.sort((a, b) => Number(b.isOrganizer) - Number(a.isOrganizer) || a.name.localeCompare(b.name));
 }

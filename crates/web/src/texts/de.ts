@@ -933,7 +933,6 @@ const de: Texts = {
     ofChange: 'Änderung ablehnen',
     ofProposal: 'Vorlage ablehnen',
     keepsApproved: 'Die Änderung wird verworfen, und die genehmigte Fassung gilt weiter.',
-    cancels: 'Kalender zeigen diese Regelung, ihre Besprechungen und Fristen dann als abgesagt.',
     reason: 'Begründung',
     required: 'Geben Sie eine Begründung ein.',
     visible: 'Alle Ämter können die Begründung lesen.',

@@ -854,7 +854,6 @@ const en = {
     ofChange: 'Reject change',
     ofProposal: 'Reject proposal',
     keepsApproved: 'The change is discarded, and the previous version stands.',
-    cancels: 'Calendars will show this policy, its meetings and its deadlines as canceled.',
     reason: 'Reason',
     required: 'Enter a reason.',
     visible: 'All offices can read the reason.',

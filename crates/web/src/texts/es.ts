@@ -933,7 +933,6 @@ const es: Texts = {
     ofChange: 'Rechazar el cambio',
     ofProposal: 'Rechazar la propuesta',
     keepsApproved: 'El cambio se descarta y la versión aprobada sigue en vigor.',
-    cancels: 'Los calendarios mostrarán esta norma, sus reuniones y sus plazos como cancelados.',
     reason: 'Motivo',
     required: 'Escriba un motivo.',
     visible: 'Todas las oficinas pueden leer el motivo.',

@@ -933,7 +933,6 @@ const fr: Texts = {
     ofChange: 'Rejeter la modification',
     ofProposal: 'Rejeter la proposition',
     keepsApproved: 'La modification est abandonnée et la version approuvée reste en vigueur.',
-    cancels: 'Les calendriers afficheront cette règle, ses réunions et ses échéances comme annulées.',
     reason: 'Motif',
     required: 'Saisissez un motif.',
     visible: 'Tous les bureaux peuvent lire le motif.',
