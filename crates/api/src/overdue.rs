@@ -5,7 +5,9 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use fasti_base::error::CommandError;
-use fasti_model::command::{AsOf, PolicyRange, PolicySettings, ReadScope, ReportDetail, StatusView};
+use fasti_model::command::{
+    AsOf, PolicyRange, PolicySettings, ReadScope, ReportDetail, StatusView,
+};
 use fasti_policy::DutyState;
 use fasti_reports::planned;
 use tokio::sync::Mutex;

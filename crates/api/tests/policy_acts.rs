@@ -305,7 +305,8 @@ fn a_policy_offers_only_the_acts_that_its_stage_calls_for() {
     let offered = || {
         let policy = read(ben, "P");
         let may = |action: &str| policy["may"].as_array().unwrap().contains(&json!(action));
-        let mut actions: Vec<&str> = ["propose", "approve", "reject"].into_iter().filter(|action| may(action)).collect();
+        let mut actions: Vec<&str> =
+            ["propose", "approve", "reject"].into_iter().filter(|action| may(action)).collect();
         actions.extend((policy["rights"]["revoke"] == true).then_some("revoke"));
         actions.join(" ")
     };

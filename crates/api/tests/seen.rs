@@ -91,14 +91,18 @@ fn a_hand_over_covers_the_events_of_its_preview_or_none() {
 #[test]
 fn an_import_changes_only_what_its_preview_saw() {
     // The route, the file's header, and the part of a row after its ID and title.
-    let lists = [("events", "UID,Subject,Start Date", "2090-01-06"), ("policies", "ID,Title,Start", "2090-01-01")];
+    let lists = [
+        ("events", "UID,Subject,Start Date", "2090-01-06"),
+        ("policies", "ID,Title,Start", "2090-01-01"),
+    ];
     for (subject, header, start) in lists {
         let node = TestNode::start();
         let office = User::office(&node);
         let ann = office.add("ann", "editor");
         let eve = office.add("eve", "editor");
         let send = |query: &str, titles: &[&str], etag: Option<&Value>| {
-            let rows = titles.iter().enumerate().map(|(id, title)| format!("R{id},{title},{start}"));
+            let rows =
+                titles.iter().enumerate().map(|(id, title)| format!("R{id},{title},{start}"));
             let file = [vec![header.to_owned()], rows.collect()].concat().join("\n");
             let etag = etag.map(Value::to_string);
             let mut headers = vec![("content-type", "application/octet-stream")];
@@ -106,7 +110,9 @@ fn an_import_changes_only_what_its_preview_saw() {
             ann.request(&format!("POST /v1/import/{subject}?source=list&{query}"), &headers, &file)
         };
         assert_eq!(send("", &["One", "Two", "Three"], None).json()["created"], 3);
-        let path = |row: usize| format!("/v1/events/{}R{row}", if subject == "policies" { "policy-" } else { "" });
+        let path = |row: usize| {
+            format!("/v1/events/{}R{row}", if subject == "policies" { "policy-" } else { "" })
+        };
 
         // The options, the file, the row that Eve edits after the preview, and whether the import would change that row.
         let cases: [(&str, &[&str], usize, bool); 5] = [
@@ -118,7 +124,9 @@ fn an_import_changes_only_what_its_preview_saw() {
         ];
         for (number, (options, titles, row, is_affected)) in cases.into_iter().enumerate() {
             let preview = || send(&format!("{options}&preview=true"), titles, None).json();
-            let import = |seen: &Value| send(&format!("{options}&confirm=true"), titles, Some(&seen["etag"]));
+            let import = |seen: &Value| {
+                send(&format!("{options}&confirm=true"), titles, Some(&seen["etag"]))
+            };
             let mut seen = preview();
             let by_eve = format!("Eve {number}");
             eve.ok(&format!("PATCH {}", path(row)), json!({ "title": by_eve }));

@@ -66,10 +66,10 @@ pub enum Facts {
 
 /// The facts about a policy that decide which actions a user may take.
 pub struct Openings {
-    /// Whether it can be proposed or approved.
+    /// Whether it can be approved.
     pub is_open: bool,
-    /// Whether a proposal awaits a decision.
-    pub is_proposed: bool,
+    /// Whether it has a version for which no approval has been requested yet.
+    pub can_be_proposed: bool,
     /// Whether it has anything that an approver could refuse.
     pub can_be_rejected: bool,
     /// Whether it has a version that this office could sign off.

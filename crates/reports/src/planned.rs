@@ -41,8 +41,8 @@ use jiff::civil::Date;
 
 pub(crate) use self::batch::{Batch, select_batch};
 use self::stored::StoredPolicies;
-use crate::describe::{Selection, describe};
 pub use crate::describe::{Search, Wording};
+use crate::describe::{Selection, describe};
 use crate::opened::{Opened, ReplayedStatements, open, open_with};
 use crate::past::cut_off_policies;
 use crate::{Cut, look, stands_alone, uid_candidates, uids};

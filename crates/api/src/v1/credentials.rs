@@ -247,9 +247,7 @@ async fn end(app: &AppState, credential: &Credential) -> Result<(), Problem> {
         }
         // Without it, the user's app passwords would gain the user's full role.
         Revocable::WebPassword(_) => {
-            return Err(Problem::unprocessable(
-                "to replace the password for the web UI, reset it",
-            ));
+            return Err(Problem::unprocessable("to replace the password for the web UI, reset it"));
         }
         Revocable::Session(id) => app.sessions.end(*id),
         Revocable::Stream(stream) => stream.revoked.notify_one(),

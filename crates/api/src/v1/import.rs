@@ -282,9 +282,9 @@ async fn finish_source(
             match outcome.map_err(Problem::from) {
                 Ok(imported) if imported.answer.outcome == SourceOutcome::Unchanged => {}
                 Ok(imported) => {
- result.bases.add(&imported.answer);
- count(&mut report, &place, imported);
-}
+                    result.bases.add(&imported.answer);
+                    count(&mut report, &place, imported);
+                }
                 Err(problem) if !problem.is_temporary() => {
                     let reason = format!("cannot cancel a missing item: {}", problem.detail());
                     report.problems.push(file_message(reason));

@@ -158,7 +158,10 @@ impl SessionAction {
             (Self::Edit, office_writes && role >= Right::Office.of_people()),
             (Self::Operate, role >= Right::Admin.of_people()),
         ];
-        actions.into_iter().filter_map(|(action, is_allowed)| is_allowed.then_some(action)).collect()
+        actions
+            .into_iter()
+            .filter_map(|(action, is_allowed)| is_allowed.then_some(action))
+            .collect()
     }
 }
 

@@ -76,7 +76,9 @@ pub fn openings(record: &PolicyRecord<'_>, actor: &Actor) -> Openings {
     let is_discarded = record.stage() == PolicyStage::Draft && !record.awaits_approval();
 
     let is_open = is_public && !is_settled && !is_discarded;
-    let is_proposed = !view.proposed.is_empty();
+    // Only an approver undoes a supersession, so an unchanged predecessor has nothing to propose.
+    let is_replaced = record.has_successor() && !view.changed && !view.disputed;
+    let can_be_proposed = is_open && !is_replaced && view.proposed.is_empty();
     let can_be_rejected = is_public && view.can_be_rejected();
     let can_be_signed_off =
         is_public && is_policy && may_sign(record.timeline(), &state.log.origin(), record.today);
@@ -84,7 +86,7 @@ pub fn openings(record: &PolicyRecord<'_>, actor: &Actor) -> Openings {
     // A review is costly, and only an approver's actions depend on it.
     let needs_review = is_open && permissions::is_approving_user(state.log, actor);
     let review = needs_review.then(|| review(record));
-    Openings { is_open, is_proposed, can_be_rejected, can_be_signed_off, review }
+    Openings { is_open, can_be_proposed, can_be_rejected, can_be_signed_off, review }
 }
 
 /// Whether the facts from another actor's read decide this one's actions. An editor's facts lack the review that
@@ -114,7 +116,7 @@ pub fn actions(
     let may_withdraw = policies::has_approvals(state.calendars, uid)
         && permissions::check_withdrawal(state, actor, uid).is_ok();
     let actions = [
-        (Act::Propose, is_editor && openings.is_open && !openings.is_proposed),
+        (Act::Propose, is_editor && openings.can_be_proposed),
         (Act::Approve, is_approver && openings.review.as_ref().is_some_and(passes)),
         (Act::Reject, is_approver && openings.can_be_rejected),
         (Act::Withdraw, may_withdraw),
@@ -138,7 +140,8 @@ pub fn rights(record: &PolicyRecord<'_>, actor: &Actor) -> Option<RightsView> {
         (false, false) => Some(MissingRole::Office),
     };
     // Revoking a policy that was never adopted would only be a rejection without a reason.
-    let revoke = record.lifecycle.was_adopted() && permissions::check_revocation(record, actor).is_ok();
+    let revoke =
+        record.lifecycle.was_adopted() && permissions::check_revocation(record, actor).is_ok();
     let own = if is_editor { own_changes::of(record, actor) } else { Vec::new() };
     Some(RightsView {
         missing_role,

@@ -35,8 +35,8 @@ class Directory {
 
   me = $derived.by(() => this.#me.value);
   isMe = (address: string) => address === this.me?.address || (this.me?.addresses?.includes(address) ?? false);
-  /** Whether this office can change the network's settings. */
-  isAdmin = $derived.by(() => this.offices.some(({ self, roles }) => self && roles.includes('admin')));
+  /** Whether this user, at this office, can change the network's offices and settings. */
+  isAdmin = $derived.by(() => this.offices.some(({ may }) => may?.includes('edit')));
   /** The time zone in which policies' days begin. Undefined until it is read, or if the browser does not know it. */
   dayZone = $derived.by(() => (this.#dayZone.value && isKnownZone(this.#dayZone.value) ? this.#dayZone.value : undefined));
   rooms = $derived.by(() => this.#rooms.value ?? []);

@@ -2,10 +2,10 @@
 <script lang="ts">
   import type { RemovalPreview } from '../lib/answers';
   import { get, segment } from '../lib/api';
+  import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
   import { reading } from '../lib/read.svelte';
   import { scrolls } from '../lib/scrolls';
-  import { login } from '../lib/session.svelte';
   import State from '../lib/State.svelte';
   import { t } from './texts';
   import { ago, atMoment } from '../lib/time';
@@ -46,14 +46,13 @@
     return member.connected ? 'linked' : 'away';
   }
 
-  const isAdmin = $derived(status.value?.members.find((it) => it.self)?.roles.includes('admin') ?? false);
-  const mayEdit = $derived(login.isOperator && isAdmin);
+  const mayEdit = $derived(directory.isAdmin);
   const mayRemove = (member: Member) => !member.self && (member.may?.includes('remove') ?? false);
 </script>
 
 <header class="bar">
   <h1>{t.menu.offices}</h1>
-  {#if login.isOperator && isAdmin}<button type="button" class={['end', { primary: !isInviting }]} aria-expanded={isInviting} onclick={() => (isInviting = !isInviting)}>{t.network.invite}</button>{/if}
+  {#if mayEdit}<button type="button" class={['end', { primary: !isInviting }]} aria-expanded={isInviting} onclick={() => (isInviting = !isInviting)}>{t.network.invite}</button>{/if}
 </header>
 <!-- No dialog: a click beside it would take the ticket. -->
 {#if isInviting}<section class="card" aria-label={t.network.invite}><Invite bind:this={invite} /></section>{/if}

@@ -1,6 +1,7 @@
 <!-- The first minutes: an office, a person and their calendar app, a system. Each step stands for itself and can be left out. -->
 <script lang="ts">
   import type { PolicySettings } from '../lib/answers';
+  import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
   import { href } from '../lib/route.svelte';
   import { login } from '../lib/session.svelte';
@@ -17,7 +18,6 @@
   const others = $derived((status.value?.members ?? []).filter((it) => !it.self));
 
   const admins = $derived(others.filter((it) => it.roles.includes('admin')).map((it) => it.name).join(', '));
-  const isAdmin = $derived(status.value?.members.find((it) => it.self)?.roles.includes('admin') ?? false);
   const finish = () => localStorage.setItem('fasti-started', 'yes');
 </script>
 
@@ -31,7 +31,7 @@
 <ol class="steps">
   <li class="card">
     {@render head(t.network.invite, others.length)}
-    {#if isAdmin}<Invite />{:else if admins !== ''}<p>{t.start.letIn(admins)}</p>{/if}
+    {#if directory.isAdmin}<Invite />{:else if admins !== ''}<p>{t.start.letIn(admins)}</p>{/if}
   </li>
   <li class="card">
     {@render head(t.start.person, users.value?.length)}

@@ -109,16 +109,21 @@ fn a_namesake_inherits_nothing() {
 fn another_office_finds_a_colleague_by_name_and_invents_none() {
     let cluster = Cluster::of(&fasti(), &["Denver", "Boston"]).unwrap();
     let [denver, boston] = &cluster.nodes[..] else { unreachable!() };
-    for (name, address) in
-        [("Mary-Ann McLee", "a1@example.org"), ("Łukasz", "b2@example.org"), ("cy", "c3@example.org")]
-    {
+    for (name, address) in [
+        ("Mary-Ann McLee", "a1@example.org"),
+        ("Łukasz", "b2@example.org"),
+        ("cy", "c3@example.org"),
+    ] {
         let user = json!({ "name": name, "addresses": [address] });
         denver.api().send("POST", "/v1/users", &user).unwrap();
     }
     denver.api().send("PATCH", "/v1/users/cy", &json!({ "name": "Cy Young" })).unwrap();
 
-    let find = |words: &str| boston.api().get(&format!("/v1/people?words={words}")).unwrap()["people"].take();
-    let colleague = |address: &str| json!([{ "address": address, "name": null, "office": "Denver" }]);
+    let find = |words: &str| {
+        boston.api().get(&format!("/v1/people?words={words}")).unwrap()["people"].take()
+    };
+    let colleague =
+        |address: &str| json!([{ "address": address, "name": null, "office": "Denver" }]);
     wait_for("Denver's users", || Ok(find("young") == colleague("c3@example.org"))).unwrap();
     assert_eq!(find("Ann+McLee"), colleague("a1@example.org"));
     assert_eq!(find("denver").as_array().unwrap().len(), 3);

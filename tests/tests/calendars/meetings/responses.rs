@@ -408,11 +408,14 @@ fn a_rejection_keeps_each_guests_last_response_to_the_approved_time() {
     });
 
     let rename = (ann, "PATCH", "", json!({ "title": "Walk" }));
-    let move_all = (ann, "PATCH", "", json!({ "start": "2090-01-07T10:00:00", "recurrenceOverrides": null }));
+    let move_all =
+        (ann, "PATCH", "", json!({ "start": "2090-01-07T10:00:00", "recurrenceOverrides": null }));
     let later = json!({ "recurrenceOverrides": { SECOND: { "start": "2090-01-13T15:00:00" } } });
     let move_second = (ann, "PATCH", "", later);
     let to_all = |response: &str| (bob, "POST", "/rsvp", json!({ "response": response }));
-    let to_second = |response: &str| (bob, "POST", "/rsvp", json!({ "response": response, "recurrence_id": SECOND }));
+    let to_second = |response: &str| {
+        (bob, "POST", "/rsvp", json!({ "response": response, "recurrence_id": SECOND }))
+    };
 
     // Bob, in Boston, has accepted before the approval. The later steps, and then his responses to the series and its second date.
     let cases = [
@@ -444,7 +447,8 @@ fn a_rejection_keeps_each_guests_last_response_to_the_approved_time() {
         for user in [ann, bob] {
             let shown = user.read(&format!("{event}?version=effective"));
             let to_series = &shown["participants"]["bob"]["participationStatus"];
-            let own = shown["recurrenceOverrides"][SECOND].get("participants/bob/participationStatus");
+            let own =
+                shown["recurrenceOverrides"][SECOND].get("participants/bob/participationStatus");
             assert_eq!([to_series, own.unwrap_or(to_series)], expected, "case {number}: {shown}");
         }
         let policy = approver.get(&format!("/v1/policies/talk-{number}")).unwrap();

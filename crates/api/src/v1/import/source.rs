@@ -219,7 +219,6 @@ pub(super) async fn resolve_owner(
     if let Ok(user) = app.people.current(owner) {
         return Ok(Some(user.account.author().to_owned()));
     }
-    let detail =
-        format!("there is no user {owner:?} at this office");
+    let detail = format!("there is no user {owner:?} at this office");
     Err(Problem::new(StatusCode::UNPROCESSABLE_ENTITY, "invalid", detail))
 }

@@ -82,9 +82,10 @@ impl FilterNames {
             Err(error) => Some((name.clone(), error.to_string())),
         });
 
-        let offices = filter.offices.difference(&self.offices).map(|key| {
-            (key.to_string(), format!("no member has the key {key}"))
-        });
+        let offices = filter
+            .offices
+            .difference(&self.offices)
+            .map(|key| (key.to_string(), format!("no member has the key {key}")));
         named.chain(offices).collect()
     }
 

@@ -101,7 +101,9 @@ pub(super) fn fetch<T: DeserializeOwned>(
             if !occurrence.contains_key("event") {
                 let event = match &id.recurrence_id {
                     Some(start) => {
-                        let template = templates.entry(&series.uid).or_insert_with(|| Template::of(&series.event));
+                        let template = templates
+                            .entry(&series.uid)
+                            .or_insert_with(|| Template::of(&series.event));
                         instance(template, start)?
                     }
                     None => series.event.clone(),

@@ -189,9 +189,7 @@ fn unknown_name_warning(name: &Kept, visible: &CalendarNames, rule: Unmatched) -
         )),
         (Kept::Event(name), Unmatched::Hold) => Some(Warning::new(
             WarningKind::RuleUnmatched,
-            format!(
-                "no event or policy at this office has the ID {name:?}"
-            ),
+            format!("no event or policy at this office has the ID {name:?}"),
         )),
         (Kept::Event(_), Unmatched::Period) => None,
     }

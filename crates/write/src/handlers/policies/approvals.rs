@@ -22,7 +22,8 @@ use fasti_state::rules::conflicts::outdated::{self, Outdated};
 use fasti_state::rules::conflicts::rejected;
 use fasti_state::rules::four_eyes::{self, take_over};
 use fasti_state::rules::permissions::{
-    check_admin, check_approver, check_public, check_revocation, check_withdrawal, withdraws_as_proposer,
+    check_admin, check_approver, check_public, check_revocation, check_withdrawal,
+    withdraws_as_proposer,
 };
 use fasti_state::rules::record::{PolicyRecord, pending};
 use fasti_state::rules::{effective, policies, requests};

@@ -46,7 +46,9 @@ fn keep_responses(state: State<'_>, uid: &str, content: &Object, wanted: &mut Fl
             match leaf {
                 Some(leaf) => written.insert(path, leaf),
                 // The occurrence follows the response to its series again.
-                None if Slot::parse(&path).is_some_and(|slot| slot.occurrence.is_some()) => wanted.remove(&path),
+                None if Slot::parse(&path).is_some_and(|slot| slot.occurrence.is_some()) => {
+                    wanted.remove(&path)
+                }
                 None => None,
             };
         }
