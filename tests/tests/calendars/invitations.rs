@@ -562,6 +562,37 @@ fn a_replaced_or_restored_subscription_cancels_the_last_guests_invitation() {
     assert_cancels_unrecorded_invitation(|office| office.send("PUT", &event(&[])));
 }
 
+#[test]
+fn a_former_guest_learns_nothing_of_a_meeting_that_became_private() {
+    assert_cancels_unrecorded_invitation(|office| {
+        let private = meeting("CLASS:PRIVATE\n", &[BOB]).replace("Budget", "Dismissal");
+        office.save(&[private]);
+
+        let text = |address: &str| {
+            let message = office.sink.messages_to(address).pop().unwrap();
+            String::from_utf8(message).unwrap() + &office.last(address)
+        };
+        let (to_guest, to_bob) = (text(GUEST), text(BOB));
+        assert!(!to_guest.contains("Dismissal") && !to_guest.contains(BOB), "{to_guest}");
+        assert!(to_bob.contains("Dismissal"), "{to_bob}");
+        assert!(!to_bob.contains("Budget") && !to_bob.contains(GUEST), "{to_bob}");
+    });
+}
+
+#[test]
+fn a_new_subscription_mails_no_erased_guest() {
+    let mut office = Office::new(&[]);
+    office.send("PUT", &event(&[BOB, GUEST]));
+    office.node().call(&["system", "remove", "Mail"]).unwrap();
+    office.sink = add_mail(office.node(), &[]);
+
+    office.node().call(&["event", "erase", "--person", GUEST, "--yes"]).unwrap();
+    office.send("PATCH", &json!({ "start": "2036-03-11T16:00:00" }));
+
+    assert!(office.sink.messages_to(GUEST).is_empty());
+    assert!(!office.last(BOB).contains(GUEST));
+}
+
 /// Writes the meeting while Bob is deferred, and pauses the subscription once the other guest has it.
 fn send_partly(office: &Office, method: &str, body: &Value) {
     let (node, count) = (office.node(), office.methods(GUEST).len());
