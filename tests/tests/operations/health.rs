@@ -50,6 +50,8 @@ fn an_erasure_shows_what_keeps_its_text_on_disk() {
     assert_check(dir, "erasures", "warning", "Denver (1)");
     assert_check(dir, "peers", "error", "Connection refused");
     assert_eq!(metric(cluster.nodes[0].api(), "fasti_erasures_waiting"), 1);
+    says(dir, &["retention", "default", "7y", "--yes"]);
+    assert_check(dir, "peers", "error", "expires until these return or are removed: Denver.");
 
     // A compaction cannot create its file.
     fs::create_dir(dir.join("fasti.renewed")).unwrap();

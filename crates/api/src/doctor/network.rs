@@ -137,7 +137,8 @@ fn admin_names(status: &StatusView) -> BTreeSet<&str> {
 }
 
 pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
-    let check = with_stalls(status, reachability(status, facts));
+    let mut check = with_stalls(status, reachability(status, facts));
+    check.summary.extend(paused_expiry(status, facts));
     if facts.address_errors.is_empty() {
         return check;
     }
@@ -146,6 +147,21 @@ pub(super) fn peers(status: &StatusView, facts: &Facts) -> Check {
         summary: format!("{} Entered addresses that fail: {}.", check.summary, list(errors)),
         ..check
     }
+}
+
+/// A note on the unreachable offices that may have moved an event, if any calendar has a retention period.
+fn paused_expiry(status: &StatusView, facts: &Facts) -> Option<String> {
+    let others = status.members.iter().filter(|member| is_other_office(member, facts));
+    let awaited = others.filter(|member| !member.connected && member.roles != [Role::Auditor]);
+    let names = list(awaited.map(|member| &member.name));
+
+    let has_period = status.kept.iter().any(|rule| rule.months.is_some());
+    (has_period && !names.is_empty())
+        .then(|| format!(" No shared event expires until these return or are removed: {names}."))
+}
+
+fn is_other_office(member: &MemberView, facts: &Facts) -> bool {
+    !member.this && !member.unused_key && !facts.own_keys.contains(&member.office)
 }
 
 /// Puts the links that keep breaking before any other finding. Their offices are reachable half of the time.
@@ -177,10 +193,8 @@ fn reachability(status: &StatusView, facts: &Facts) -> Check {
     const REMEDY: &str = "Check that their nodes are running and that firewalls allow the peer port. If an address \
                           changed or there is a new hub, run `fasti member address ADDRESS`. Behind an HTTPS proxy, \
                           the address is /dns/HOST/tcp/443/tls/ws, and not HOST:443.";
-    let is_other_office = |member: &&MemberView| {
-        !member.this && !member.unused_key && !facts.own_keys.contains(&member.office)
-    };
-    let others: Vec<_> = status.members.iter().filter(is_other_office).collect();
+    let others: Vec<_> =
+        status.members.iter().filter(|member| is_other_office(member, facts)).collect();
     let away: Vec<_> =
         others.iter().filter(|member| !member.connected && !member.stalled).collect();
     let names = list(away.iter().map(|member| match facts.host.dial_errors.get(&member.office) {
