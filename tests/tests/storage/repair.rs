@@ -294,7 +294,16 @@ fn an_erasure_reaches_the_files_of_a_repair_and_spares_other_lost_data() {
     let is_saved = |text| fs::read_to_string(&saved).unwrap().contains(text);
     assert!(is_saved("Title of private1") && is_saved("Kim Lee"));
 
+    // The damaged database may have the only copy of held data.
+    let hold = ["retention", "--event", "public2"];
+    office.node().call(&[&hold[..], &["--hold", "case 2"]].concat()).unwrap();
     office.node().call(&["event", "erase", "private1", "public1", "--yes"]).unwrap();
+    wait_for("the saved event to leave", || Ok(!is_saved("Title of private1"))).unwrap();
+    office.node().call(&[&hold[..], &["--release", "--yes"]].concat()).unwrap();
+    office.node().stop().unwrap();
+    assert!(saved.with_file_name(DATABASE).exists());
+
+    office.resume();
     for text in ["Title of private1", "Title of public1"] {
         wait_for(text, || Ok(!has(office.dir(), text))).unwrap();
     }

@@ -1,4 +1,4 @@
-//! Decides whether an erasure covers an event that a repair saved in a file.
+//! Decides whether an erasure or a legal hold covers the data that a repair saved in files.
 
 use fasti_base::names::Names;
 use fasti_events::parsed::Event;
@@ -12,6 +12,11 @@ use serde_json::Value;
 use crate::Core;
 
 impl Core {
+    /// Whether any legal hold is in force.
+    pub fn has_holds(&self) -> bool {
+        !holds::rules(State::new(&self.log, &self.calendars)).holds.is_empty()
+    }
+
     /// Whether a saved version, in JSCalendar, has content that was erased since the log had this many `entries`.
     pub fn has_erased(&self, saved: &Value, entries: u64) -> bool {
         let state = State::new(&self.log, &self.calendars);

@@ -1,7 +1,7 @@
 //! The directories in which `fasti repair` keeps the damaged files and its report.
 //!
-//! They may have the only copy of lost data, so an erasure removes only what it covers. The damaged database is an exception: it
-//! cannot be edited, and the repair has taken all readable data from it.
+//! They may have the only copy of lost data, so an erasure removes only what it covers. The damaged database is an exception,
+//! because it cannot be edited. It goes whole, unless a legal hold may cover some of its data.
 
 use std::fs::{self, File};
 use std::io::{BufRead as _, BufReader, BufWriter, Write as _};
@@ -10,7 +10,9 @@ use std::sync::Arc;
 
 use fasti_api::services::RepairRecord;
 use fasti_base::disk::{Disk, Table};
+use fasti_core::Core;
 use fasti_query::Reader;
+use fasti_state::backup;
 use fasti_store::Store;
 use serde::Deserialize;
 
@@ -23,6 +25,8 @@ pub const REPORT: &str = "report.txt";
 pub const EVENTS: &str = "events.jsonl";
 /// The number of log entries after the repair. An erasure among those is older than the saved events.
 pub const ENTRIES: &str = "entries";
+/// Exists while the directory may have data that the node has destroyed.
+const OUTDATED: &str = "outdated";
 
 #[derive(Deserialize)]
 struct Event {
@@ -38,18 +42,46 @@ pub(crate) fn repairs(dir: &Path, disk: &dyn Disk) -> Vec<RepairRecord> {
     directories(dir).into_iter().map(record).collect()
 }
 
-/// Removes erased data from every repair's directory. Call it whenever the node has destroyed data.
-pub(crate) fn remove_erased(dir: &Path, store: &Store) -> anyhow::Result<()> {
+/// Removes erased data from every repair's directory, after the node has destroyed data.
+pub(crate) fn remove_erased(dir: &Path, store: &Store) {
     for kept in directories(dir) {
-        for path in Store::FILES.map(|name| kept.join(name)).iter().filter(|path| path.exists()) {
-            fs::remove_file(path)?;
+        if let Err(error) = File::create(kept.join(OUTDATED)) {
+            tracing::warn!(%error, "cannot write to a repair's directory");
         }
-        if kept.join(EVENTS).exists() {
-            remove_erased_events(dir, &kept, store)?;
-        }
-        File::open(kept)?.sync_all()?;
     }
-    Ok(())
+    retry_removals(dir, store);
+}
+
+/// Repeats the removals that have failed, or that a legal hold has prevented.
+pub(crate) fn retry_removals(dir: &Path, store: &Store) {
+    for kept in directories(dir).iter().filter(|kept| kept.join(OUTDATED).exists()) {
+        if let Err(error) = remove_erased_from(dir, kept, store) {
+            tracing::warn!(
+                error = format!("{error:#}"),
+                "erased data stays in a repair's directory"
+            );
+        }
+    }
+}
+
+fn remove_erased_from(dir: &Path, kept: &Path, store: &Store) -> anyhow::Result<()> {
+    // A node that is catching up may lack a hold.
+    let snapshot = store.snapshot()?;
+    if backup::is_catching_up(&snapshot)? {
+        return Ok(());
+    }
+    let key = keys::read(dir)?;
+    let core = trial::open_core(Arc::new(snapshot), store.meta().network, &key)?;
+
+    if kept.join(EVENTS).exists() {
+        remove_erased_events(kept, &core)?;
+    }
+    if !core.has_holds() {
+        let database = Store::FILES.map(|name| kept.join(name));
+        database.iter().filter(|path| path.exists()).try_for_each(fs::remove_file)?;
+        fs::remove_file(kept.join(OUTDATED))?;
+    }
+    Ok(File::open(kept)?.sync_all()?)
 }
 
 /// Removes the documents that a policy has again, which from then on are kept and erased with that policy.
@@ -80,9 +112,7 @@ fn directories(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// Rewrites the file of saved events without the erased ones, and removes the rescued documents that only those have.
-fn remove_erased_events(dir: &Path, kept: &Path, store: &Store) -> anyhow::Result<()> {
-    let key = keys::read(dir)?;
-    let core = trial::open_core(Arc::new(store.snapshot()?), store.meta().network, &key)?;
+fn remove_erased_events(kept: &Path, core: &Core) -> anyhow::Result<()> {
     let entries = fs::read_to_string(kept.join(ENTRIES)).unwrap_or_default();
     let entries = entries.parse().unwrap_or_default();
 

@@ -73,6 +73,7 @@ fn run(store: &Store, dir: &Path, results: &Background, stopped: &mpsc::Receiver
         let is_check_due = checked.is_none_or(|last| last.elapsed() >= CHECK_INTERVAL);
         if is_check_due {
             checked = check(store, results).or(checked);
+            damaged::retry_removals(dir, store);
         }
 
         damaged::remove_returned_documents(dir, store);
@@ -148,7 +149,7 @@ fn compact_if_due(store: &Store, dir: &Path) -> anyhow::Result<()> {
     let after = store.bytes();
     store.set(settings::RENEWED, &after.to_be_bytes())?;
     if has_erased_data {
-        damaged::remove_erased(dir, store)?;
+        damaged::remove_erased(dir, store);
     }
     store.set(settings::DESTROYED, &destroyed)?;
     tracing::info!(before, after, seconds = began.elapsed().as_secs(), "compacted the database");

@@ -135,6 +135,7 @@ impl Report {
             None => lines.push("renamed the damaged files to HASH.damaged; check the disk, start the node, and run `fasti doctor`".into()),
             Some(kept) => {
                 lines.push(format!("repaired; the damaged files and {REPORT} are in {kept}"));
+                lines.push("unless a legal hold is in force, the node deletes the damaged database there when it next erases, expires or destroys any data".into());
                 if self.lost.contains_key(&Loss::DocumentPolicies) {
                     lines.push("documents/ there has the rescued documents, named by their hashes".into());
                 }
