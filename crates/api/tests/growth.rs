@@ -199,12 +199,10 @@ fn the_inbox_reads_one_index_row_for_each_meeting_of_others() {
     let office = User::office(&node);
     let ann = office.add("ann", "editor");
     let address = ann.get("/v1/me")["address"].take();
+    let person = |address: &str, role: &str| json!({ "sendTo": { "imip": format!("mailto:{address}") }, "roles": { role: true } });
     let meeting = |uid: &str, guest: &str| {
-        let guest = json!({ "email": guest, "sendTo": { "imip": format!("mailto:{guest}") }, "roles": { "attendee": true } });
-        json!({
-            "uid": uid, "start": "2036-04-01T09:00:00",
-            "replyTo": { "imip": "mailto:kim@example.org" }, "participants": { "guest": guest },
-        })
+        let participants = json!({ "host": person("kim@example.org", "owner"), "guest": person(guest, "attendee") });
+        json!({ "uid": uid, "start": "2036-04-01T09:00:00", "participants": participants })
     };
     office.ok("POST /v1/events", meeting("own", address.as_str().unwrap()));
     let inbox = ("PROPFIND /dav/principals/ann/inbox/".to_owned(), String::new());
