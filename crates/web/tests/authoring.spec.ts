@@ -202,6 +202,24 @@ test('a policy is suspended, resumed and replaced', async () => {
   await expect(page.locator('.difference')).toHaveText([/Suspended at Jan 1, 2021 to Dec 31, 2021\s+Denver → none/, /Status Denver · Jan 1, 2021 to Dec 31, 2021\s+Suspended → In force/]);
 });
 
+test('an approver undoes a mistaken replacement after a confirmation', async () => {
+  await publish('KEPT', { description: 'Lock the gate.' });
+  await expect.poll(async () => (await core.api.get('/v1/policies/KEPT')).ok()).toBe(true);
+  await core.post('/v1/policies/KEPT/approve', {});
+  await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'WRONG', start_date: '2090-01-01' } });
+  await core.post('/v1/policies/WRONG/approve?confirm=true', { supersedes: ['KEPT'] });
+
+  await approver.go('policies/KEPT');
+  await approver.more('Review for approval');
+  await approver.button('Approve').waitFor();
+  await look(approver.page, 'predecessor-review');
+  await approver.button('Approve').click();
+  await expect(approver.page.getByRole('dialog')).toContainText('WRONG');
+  await look(approver.page, 'predecessor-confirmation');
+  await approver.button('Continue anyway').click();
+  await expect.poll(async () => (await core.get('/v1/policies/KEPT')).superseded_by).toBeNull();
+});
+
 test('the review predicts each office’s due date, and the table shows what is owed', async () => {
   const { page } = author;
   await publish('OWED', { description: 'Lock the gazebo.', 'fasti:offices': ['Denver'], 'fasti:implement_by': dayFromToday(-5) });

@@ -1,7 +1,7 @@
 <!-- Edits an integration. Its signing secret, its queue and all settings that the form does not change are kept. -->
 <script lang="ts">
   import { untrack } from 'svelte';
-  import { ask, explain, get } from '../lib/api';
+  import { ask, explain, get, Problem } from '../lib/api';
   import Dialog from '../lib/Dialog.svelte';
   import { directory } from '../lib/directory.svelte';
   import { notices } from '../lib/notices.svelte';
@@ -20,6 +20,7 @@
   const isOffered = $derived(['', 'policies', ...directory.calendars.map((calendar) => calendar.id)].includes(before.calendar));
   let problem = $state<string | null>(null);
   let isBusy = $state(false);
+  let asksKind = $state(needsKind(system));
   const path = `/v1/subscriptions/${system.id}`;
   const nameOf = (value: string) => t.setup.directions[value as Subscription['direction']] ?? directory.calendars.find(({ id }) => id === value)?.title;
   const fields = new SeenFields(system, () => get<Subscription>(path), nameOf);
@@ -41,7 +42,10 @@
       saved(body, 'callback_url' in changes || 'set_options' in changes);
       close();
     } catch (error) {
-      problem = explain(error);
+      // The node does not guess the kind of another target's new HTTP URL.
+      const lacksKind = error instanceof Problem && error.path === 'kind' && !asksKind;
+      if (lacksKind) asksKind = true;
+      else problem = explain(error);
     } finally {
       isBusy = false;
     }
@@ -60,7 +64,7 @@
       <input id="{id}-url" inputmode="url" required aria-describedby={service === 'caldav' ? undefined : `${id}-hidden`} bind:value={setup.url} autocomplete="off" autocapitalize="none" spellcheck="false" />
       {#if service !== 'caldav'}<p class="quiet" id="{id}-hidden">{t.editing.hidden}</p>{/if}
     {/if}
-    {#if needsKind(system)}
+    {#if asksKind}
       {#each ['webhook', 'feed'] as const as kind (kind)}
         <label><input type="radio" name="{id}-kind" required value={kind} bind:group={setup.kind} /> {t.setup.services[kind]} <span class="quiet">{t.setup.purposes[kind]}</span></label>
       {/each}
