@@ -78,6 +78,8 @@ pub struct ItemContext {
     pub namesakes: Option<Vec<String>>,
     /// The UIDs of the private events of which the row may be a revision.
     pub may_revise: Vec<String>,
+    /// Whether to return [`ItemImported::base`], which takes another read of the event.
+    pub wants_base: bool,
 }
 
 /// The status of a policy's row.
@@ -228,7 +230,7 @@ pub struct ItemImported {
     pub is_pending: bool,
     /// The key under which the source had this row, if its ID changed.
     pub former_key: Option<String>,
-    /// The stored event or policy that the item is about. `None` for a new one.
+    /// The stored event or policy that the item is about. `None` for a new one, and unless the context asks for it.
     pub base: Option<ItemBase>,
 }
 

@@ -187,6 +187,7 @@ impl ItemsQuery {
             moves: self.moves,
             overwrites: self.overwrite,
             amends: self.amend,
+            wants_base: self.dry_run,
             keeps_former_ids: self.changed_ids.map(|choice| choice == ChangedIds::Keep),
             ..ItemContext::default()
         }

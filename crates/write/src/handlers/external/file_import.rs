@@ -44,7 +44,7 @@ pub fn import(tx: &mut Transaction<'_>, request: ItemImport) -> Result<ItemImpor
     }
 
     let source = Source::new(tx, &request.context)?;
-    let mut notes = Notes::default();
+    let mut notes = Notes { wants_base: request.context.wants_base, ..Notes::default() };
     let outcome = match *request.item {
         SourceItem::Policy(cells) => policy_row::import(tx, &source, cells, &mut notes)?,
         SourceItem::Event { incoming, former_uid, calendar, overwrite } => {
@@ -75,7 +75,7 @@ fn response(
     outcome: SourceOutcome,
     notes: Notes,
 ) -> ItemImported {
-    let Notes { mut warnings, advice, kept_edits, policy, former_key, base } = notes;
+    let Notes { mut warnings, advice, kept_edits, policy, former_key, base, .. } = notes;
     let standings @ [_, standing_after] = match policy {
         Some(AffectedPolicy { uid, standing_before }) => {
             [standing_before, lifecycle::standing(tx, &uid)]

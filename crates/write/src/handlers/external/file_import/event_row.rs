@@ -43,7 +43,6 @@ pub(super) fn import(
         placement.find(tx, &mut notes.warnings)?
     };
     let Destination { uid, known_as, inherited_privacy } = destination;
-    notes.note_base(tx.state(), &uid);
     let Placement { source, mut incoming, calendar, overwrite, .. } = placement;
 
     // Give the file's event its stored UID. Its own UID is the row's key.
@@ -126,7 +125,10 @@ pub(super) fn import(
         _ => None,
     };
     let outcome = match changed {
-        Some(event) => store::write_event(tx, source, &uid, event, stored, &mut notes.warnings)?,
+        Some(event) => {
+            notes.note_base(tx.state(), &uid);
+            store::write_event(tx, source, &uid, event, stored, &mut notes.warnings)?
+        }
         None => SourceOutcome::Unchanged,
     };
 

@@ -19,6 +19,7 @@ pub(super) struct Notes {
     pub(super) policy: Option<AffectedPolicy>,
     /// The fingerprint of the key that the row had in an earlier import, if its UID or policy ID has changed.
     pub(super) former_key: Option<String>,
+    pub(super) wants_base: bool,
     pub(super) base: Option<ItemBase>,
 }
 
@@ -30,8 +31,11 @@ pub(super) struct AffectedPolicy {
 }
 
 impl Notes {
-    /// Records the state of the item's event. Call it before any write.
+    /// Records the state of the item's event, if the request asks for it. Call it before any write.
     pub(super) fn note_base(&mut self, state: State<'_>, uid: &str) {
+        if !self.wants_base {
+            return;
+        }
         let Some(stored) = state.event(uid) else { return };
         let revision = policies::revision(state.calendars, &stored);
         self.base = Some(ItemBase { uid: stored.uid, revision });
