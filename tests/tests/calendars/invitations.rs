@@ -565,8 +565,10 @@ fn a_replaced_or_restored_subscription_cancels_the_last_guests_invitation() {
 #[test]
 fn a_former_guest_learns_nothing_of_a_meeting_that_became_private() {
     assert_cancels_unrecorded_invitation(|office| {
-        let private = meeting("CLASS:PRIVATE\n", &[BOB]).replace("Budget", "Dismissal");
-        office.save(&[private]);
+        let mut private = event(&[BOB]);
+        private["privacy"] = json!("private");
+        private["title"] = json!("Dismissal");
+        office.send("PUT", &private);
 
         let text = |address: &str| {
             let message = office.sink.messages_to(address).pop().unwrap();
