@@ -37,6 +37,7 @@ pub(super) enum NewValue {
 #[derive(Clone, Serialize, Deserialize)]
 pub(super) struct WholeValue {
     /// Canonical JSON.
+    #[serde(with = "serde_bytes")]
     pub(super) json: Vec<u8>,
     /// For a long string, the number of whole writes in a row that end with this one. Otherwise 0.
     ///

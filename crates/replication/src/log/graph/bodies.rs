@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use fasti_base::disk::Table;
 use serde::{Deserialize, Serialize};
+use serde_bytes::Bytes;
 
 use crate::log::block::{BLOCK, Index};
 use crate::log::entry::{About, Body, Erased, Signature};
@@ -67,7 +68,7 @@ struct Columns<'a> {
     #[serde(borrow)]
     people: Vec<&'a str>,
     #[serde(borrow)]
-    statements: Vec<&'a [u8]>,
+    statements: Vec<&'a Bytes>,
 }
 
 fn encode(all: &[Said]) -> Vec<u8> {
@@ -81,7 +82,7 @@ fn encode(all: &[Said]) -> Vec<u8> {
             Ok(Body { salt, person, statement }) => {
                 columns.salts.push(*salt);
                 columns.people.push(person);
-                columns.statements.push(statement);
+                columns.statements.push(Bytes::new(statement));
             }
             Err(erased) => {
                 columns.erased.insert(place, *erased);
