@@ -2,6 +2,7 @@
 //!
 //! Also validates paths, UIDs and the names of calendars and events.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize, Serializer};
@@ -69,10 +70,14 @@ impl Leaf {
 
 /// Splits a path into its keys, and unescapes them as in a JSON Pointer.
 pub fn keys(path: &str) -> impl DoubleEndedIterator<Item = String> {
-    path.split('/').map(|part| match part.contains('~') {
-        true => part.replace("~1", "/").replace("~0", "~"),
-        false => part.to_owned(),
-    })
+    path.split('/').map(|part| unescaped(part).into_owned())
+}
+
+fn unescaped(part: &str) -> Cow<'_, str> {
+    match part.contains('~') {
+        true => part.replace("~1", "/").replace("~0", "~").into(),
+        false => part.into(),
+    }
 }
 
 /// Canonical JSON: no spaces, keys sorted, arrays in their order.
@@ -148,16 +153,10 @@ pub fn unflatten<'a>(fields: impl IntoIterator<Item = (&'a String, &'a Leaf)>) -
     let mut object = Object::with_capacity(14);
     for (path, leaf) in fields {
         let mut at = &mut object;
-        let mut keys = keys(path);
-        let Some(mut key) = keys.next() else { continue };
-        for next in keys {
-            let slot = at.entry(key).or_insert(Value::Null);
-            if !slot.is_object() {
-                *slot = Value::Object(Object::new());
-            }
-            let Value::Object(inner) = slot else { unreachable!("made an object above") };
-            at = inner;
-            key = next;
+        let mut keys = path.split('/').map(unescaped);
+        let Some(key) = keys.next_back() else { continue };
+        for parent in keys {
+            at = member_object(at, parent);
         }
         let slot = at.entry(key).or_insert(Value::Null);
         // In sorted order, a leaf precedes the fields below it, with few exceptions.
@@ -166,6 +165,23 @@ pub fn unflatten<'a>(fields: impl IntoIterator<Item = (&'a String, &'a Leaf)>) -
         }
     }
     object
+}
+
+/// The object under a key, which replaces any other value there.
+fn member_object<'a>(object: &'a mut Object, key: Cow<'_, str>) -> &'a mut Object {
+    // Among sorted fields it is usually the last member, which is found without copying or hashing the key.
+    let is_last = object.keys().next_back().is_some_and(|last| *last == key);
+    let slot = match is_last {
+        true => object.values_mut().next_back(),
+        false => Some(object.entry(key).or_insert(Value::Null)),
+    };
+    let Some(slot) = slot else { unreachable!("the object has a last member") };
+
+    if !slot.is_object() {
+        *slot = Value::Object(Object::new());
+    }
+    let Value::Object(inner) = slot else { unreachable!("made an object above") };
+    inner
 }
 
 /// Whether a string is a valid name for a calendar, or for an event in one.
