@@ -42,7 +42,7 @@ const WHEN: [&str; 14] = [
 
 /// Whether a field belongs to a member that determines when or whether the event takes place.
 pub fn says_when(path: &str) -> bool {
-    event::keys(path).next().is_some_and(|member| WHEN.contains(&member.as_str()))
+    path.split('/').next().is_some_and(|member| WHEN.contains(&member))
 }
 
 /// The member that holds the UID that apps see, if an event in another calendar already has that UID. CalDAV requires

@@ -3,6 +3,8 @@
 
 use fasti_base::error::CommandError;
 
+use crate::origin::INVITE;
+
 /// Properties of events and tasks (RFC 8984, sections 4 and 5), and Fasti's own.
 const PROPERTIES: [&str; 48] = [
     "@type",
@@ -60,7 +62,8 @@ const TYPOS_MAX: usize = 2;
 
 /// Refuses an unknown property name, unless it has a vendor prefix (RFC 8984, section 3.3).
 pub(crate) fn check(name: &str) -> Result<(), CommandError> {
-    if PROPERTIES.contains(&name) {
+    // Every imported meeting has this one, and the search for misspellings is slow.
+    if PROPERTIES.contains(&name) || name == INVITE {
         return Ok(());
     }
     if let Some(nested) = nested_form(name) {

@@ -23,10 +23,8 @@ pub fn normalize(before: &Flat, edits: &mut FieldEdits) -> Result<(), CommandErr
 
     // Build the series' schedule as it is after the edit, and normalize that.
     let is_relevant = |path: &String| says_when(path) && !path.starts_with("recurrenceOverrides/");
-    let unchanged = before.iter().filter(|(path, _)| !edits.contains_key(*path));
-    let edited = edits.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?)));
     let mut schedule =
-        event::unflatten(unchanged.chain(edited).filter(|(path, _)| is_relevant(path)));
+        event::unflatten(event::each_edited(before, edits).filter(|(path, _)| is_relevant(path)));
     fasti_calendar::normalize(&mut schedule);
     schedule.retain(|name, _| written.contains(&name.as_str()));
 

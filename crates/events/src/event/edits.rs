@@ -22,6 +22,16 @@ pub fn edited(mut fields: Flat, edits: &FieldEdits) -> Flat {
     fields
 }
 
+/// Like [`edited`], without copying, and in no particular order.
+pub fn each_edited<'a>(
+    fields: &'a Flat,
+    edits: &'a FieldEdits,
+) -> impl Iterator<Item = (&'a String, &'a Leaf)> {
+    let unchanged = fields.iter().filter(|(path, _)| !edits.contains_key(*path));
+    let written = edits.iter().filter_map(|(path, leaf)| Some((path, leaf.as_ref()?)));
+    unchanged.chain(written)
+}
+
 /// The edits that turn `present` into `wanted`.
 pub fn replace(present: &Flat, wanted: &Flat) -> FieldEdits {
     let gone =

@@ -13,6 +13,7 @@ use fasti_booking::ResourceBookings;
 use fasti_calendar::{Kind, Zone};
 use fasti_events::event::{self, Leaf};
 use fasti_events::parsed::Event;
+use fasti_events::place::says_when;
 use fasti_events::schedule::ZONE;
 use fasti_events::time_fields::START;
 use fasti_state::State;
@@ -45,10 +46,14 @@ pub(super) fn record(
         return Ok(None);
     }
 
+    let times = event::each_edited(target.fields(), edits).filter(|(path, _)| says_when(path));
+    if !room_zones::has_floating_time(&Event::new(event::unflatten(times))) {
+        return Ok(None);
+    }
+
     let before = target.current().map(|copy| &copy.event);
     let mut after = Event::new(event::unflatten(&event::edited(target.fields().clone(), edits)));
-    if !room_zones::has_floating_time(&after) || after.is_canceled() || after.kind() != Kind::Event
-    {
+    if after.is_canceled() || after.kind() != Kind::Event {
         return Ok(None);
     }
     // Of several rooms, one decides: a booked one, or else an invited one.
