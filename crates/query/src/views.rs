@@ -44,11 +44,14 @@ const ITEMS_PER_STEP: usize = 2;
 
 /// An event as an actor sees it, including the writes of this step.
 pub fn event(state: State<'_>, actor: &Actor, uid: &str) -> Result<EventView, CommandError> {
-    let presented = state.event(uid).and_then(|copy| {
-        let user = meetings::user_input(state, actor, uid);
-        present(effective::versions(state, copy).with_user(user), Outlet::Office)
-    });
-    presented.map(Presented::into_view).ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))
+    let view = state.event(uid).and_then(|copy| of_working_copy(state, actor, copy));
+    view.ok_or_else(|| CommandError::UnknownEvent(uid.to_owned()))
+}
+
+/// Like [`event`], for one that is already loaded. `None` if the actor must not learn of it.
+pub fn of_working_copy(state: State<'_>, actor: &Actor, copy: WorkingCopy) -> Option<EventView> {
+    let user = meetings::user_input(state, actor, &copy.uid);
+    present(effective::versions(state, copy).with_user(user), Outlet::Office).map(Presented::into_view)
 }
 
 /// An event's title, or an empty string. The node's token gets that of a user's private event as her colleagues do.

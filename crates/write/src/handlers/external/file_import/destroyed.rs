@@ -45,7 +45,7 @@ pub(super) fn event_refusal(
     let uid = row.uid;
     let is_new = history::has_expired(tx.state(), uid) || !tx.state().has_event(uid);
     if !is_new {
-        return refusal(tx, row, false, overwrite, notes);
+        return Ok(None);
     }
 
     // The date decides too, because another office, or a new UID, does not find the destroyed event.
@@ -105,5 +105,5 @@ fn is_erased(tx: &Transaction<'_>, Row { source, key, uid }: Row<'_>) -> bool {
     if history::is_erased_by_user(tx.state(), uid) {
         return true;
     }
-    source.is_row_erased(tx, key) && tx.working_copy(uid).is_none()
+    source.is_row_erased(tx, key) && !tx.state().has_event(uid)
 }

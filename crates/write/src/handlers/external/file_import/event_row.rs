@@ -42,7 +42,7 @@ pub(super) fn import(
     } else {
         placement.find(tx, &mut notes.warnings)?
     };
-    let Destination { uid, known_as, inherited_privacy } = destination;
+    let Destination { uid, stored, known_as, inherited_privacy } = destination;
     let Placement { source, mut incoming, calendar, overwrite, .. } = placement;
 
     // Give the file's event its stored UID. Its own UID is the row's key.
@@ -54,7 +54,7 @@ pub(super) fn import(
         incoming.event.insert(KNOWN_AS.to_owned(), json!(known_as));
     }
 
-    let stored = store::view(tx, &uid);
+    let stored = stored.and_then(|copy| store::view(tx, copy));
     let recorded = source.row(tx, key).filter(|row| row.uid == uid);
 
     // A new event must not disclose the private event that it may duplicate.
@@ -157,7 +157,7 @@ fn find_list_row(
     notes: &mut Notes,
 ) -> Result<Destination, CommandError> {
     let found = placement.find(tx, &mut notes.warnings)?;
-    if tx.state().has_event(&found.uid) {
+    if found.stored.is_some() {
         return Ok(found);
     }
 
@@ -166,7 +166,8 @@ fn find_list_row(
         notes.former_key = former.key_fingerprint;
         // The warnings so far were about adding a new event.
         notes.warnings.clear();
-        return Ok(Destination { uid: former.uid, known_as: None, ..found });
+        let stored = tx.state().event(&former.uid);
+        return Ok(Destination { uid: former.uid, stored, known_as: None, ..found });
     }
 
     if found.known_as.is_none() {

@@ -51,7 +51,8 @@ pub(super) fn import(
     let Some(KeyedRow { key_fingerprint, row }) = source.missing_row(tx, key) else {
         return Ok(SourceOutcome::Unchanged);
     };
-    let Some(event) = store::view(tx, &row.uid) else { return Ok(SourceOutcome::Unchanged) };
+    let stored = tx.state().event(&row.uid).and_then(|copy| store::view(tx, copy));
+    let Some(event) = stored else { return Ok(SourceOutcome::Unchanged) };
     if Status::of(&event) == Status::Canceled {
         return Ok(SourceOutcome::Unchanged);
     }

@@ -9,7 +9,7 @@
 //!
 //! | Step | Question | If so, the UID is |
 //! |---|---|---|
-//! | 1. `recorded_uid` | Did an earlier import of this source place the row? | The recorded one |
+//! | 1. `recorded_event` | Did an earlier import of this source place the row? | The recorded one |
 //! | 2. `identify` | Has the row no UID, or one like `1` that another owner uses? | A namesake's, or a scoped one |
 //! | 3. `copy_uid` | Does the event stay in another calendar? | A hash of the UID and the calendar |
 //! | 4. `is_taken` | Does a different event have the UID? | A hash of the UID, title and start |
@@ -34,6 +34,7 @@ use fasti_events::event;
 use fasti_events::parsed::Event;
 use fasti_events::place::uid_beside;
 use fasti_events::privacy::Privacy;
+use fasti_state::calendars::working_copy::WorkingCopy;
 use fasti_state::rules::meetings;
 use serde_json::Value;
 
@@ -60,6 +61,8 @@ pub(super) struct Placement<'a> {
 /// Where an imported event is stored.
 pub(super) struct Destination {
     pub(super) uid: String,
+    /// The event that has this UID, if any.
+    pub(super) stored: Option<WorkingCopy>,
     /// The UID for calendar apps, if it differs.
     pub(super) known_as: Option<String>,
     /// The strictest privacy of the stored events that it may duplicate. A new event gets it, unless the file states one.
@@ -97,9 +100,14 @@ impl Placement<'_> {
         tx: &Transaction<'_>,
         warnings: &mut Vec<Warning>,
     ) -> Result<Destination, CommandError> {
-        if let Some(uid) = self.recorded_uid(tx) {
-            check_visible(tx, &uid)?;
-            return Ok(Destination { uid, known_as: None, inherited_privacy: Privacy::Public });
+        if let Some(recorded) = self.recorded_event(tx) {
+            check_visible(tx, &recorded.uid)?;
+            return Ok(Destination {
+                uid: recorded.uid.clone(),
+                stored: Some(recorded),
+                known_as: None,
+                inherited_privacy: Privacy::Public,
+            });
         }
 
         let Identity { uid: original_uid, inherited_privacy } = self.identify(tx, warnings)?;
@@ -110,7 +118,7 @@ impl Placement<'_> {
         if self.overwrite || !self.is_taken(tx, &uid) {
             // Calendar apps see a copy under the original's UID.
             let known_as = copy_uid.is_some().then_some(original_uid);
-            return Ok(Destination { uid, known_as, inherited_privacy });
+            return Ok(Destination { stored: tx.state().event(&uid), uid, known_as, inherited_privacy });
         }
 
         // The UID belongs to a different event. Only the import that first stores both warns.
@@ -124,7 +132,7 @@ impl Placement<'_> {
                 stored.title()
             )));
         }
-        Ok(Destination { uid: other, known_as: None, inherited_privacy })
+        Ok(Destination { stored: tx.state().event(&other), uid: other, known_as: None, inherited_privacy })
     }
 
     /// Whether the imported event is the stored one. A scheduling message about it and an export of it always are, and so is
@@ -162,20 +170,21 @@ impl Placement<'_> {
     }
 
     /// The event that this row became in the source's last import, if it still is that event.
-    fn recorded_uid(&self, tx: &Transaction<'_>) -> Option<String> {
+    fn recorded_event(&self, tx: &Transaction<'_>) -> Option<WorkingCopy> {
         let row = self.source.row(tx, self.text("uid"))?;
+        let stored = tx.state().event(&row.uid)?;
 
         let is_same = match (self.is_list(), row.is_foreign) {
             // A list's UID column decides alone for the list's own events, however much the row was edited.
-            (true, false) => tx.state().has_event(&row.uid),
+            (true, false) => true,
             // Another owner's event must still resemble the row. So must a download's, because unrelated downloads can share
             // a file name and a UID.
             (true, true) | (false, false) => {
-                self.is_same_event(tx.working_copy(&row.uid)?.object(), Matching::Lenient)
+                self.is_same_event(stored.event.object(), Matching::Lenient)
             }
             (false, true) => false,
         };
-        is_same.then_some(row.uid)
+        is_same.then_some(stored)
     }
 
     /// Whether the event is a row of a named list, and not a download, which has a modification time.

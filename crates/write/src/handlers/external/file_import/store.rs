@@ -15,6 +15,7 @@ use fasti_policy::fields::AMENDMENTS;
 use fasti_policy::{self as policy, PolicyEvent, PolicyKind, outcomes};
 use fasti_query::views;
 use fasti_state::calendars::imports::SourceRow;
+use fasti_state::calendars::working_copy::WorkingCopy;
 use serde_json::{Value, json};
 
 use super::source::Source;
@@ -25,8 +26,8 @@ use crate::transaction::Transaction;
 const NEEDS_OWNER: &str = "a private event needs an owner; add --owner USER, or --whole-office to show it to all of this office's users";
 
 /// The event as the importing user sees it. An earlier import put the file's alarms into their personal data.
-pub(super) fn view(tx: &Transaction<'_>, uid: &str) -> Option<Object> {
-    Some(views::event(tx.state(), tx.actor(), uid).ok()?.event)
+pub(super) fn view(tx: &Transaction<'_>, copy: WorkingCopy) -> Option<Object> {
+    Some(views::of_working_copy(tx.state(), tx.actor(), copy)?.event)
 }
 
 /// A policy's original terms, as in a payload. `None` if there is no such policy.
