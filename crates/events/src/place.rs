@@ -6,7 +6,6 @@ pub use fasti_base::field::{NAME_BYTES_MAX, is_name};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use crate::event::{self};
 use crate::origin::INVITE;
 use crate::schedule::ZONE;
 use crate::status::Status;
