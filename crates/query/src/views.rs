@@ -51,7 +51,8 @@ pub fn event(state: State<'_>, actor: &Actor, uid: &str) -> Result<EventView, Co
 /// Like [`event`], for one that is already loaded. `None` if the actor must not learn of it.
 pub fn of_working_copy(state: State<'_>, actor: &Actor, copy: WorkingCopy) -> Option<EventView> {
     let user = meetings::user_input(state, actor, &copy.uid);
-    present(effective::versions(state, copy).with_user(user), Outlet::Office).map(Presented::into_view)
+    present(effective::versions(state, copy).with_user(user), Outlet::Office)
+        .map(Presented::into_view)
 }
 
 /// An event's title, or an empty string. The node's token gets that of a user's private event as her colleagues do.

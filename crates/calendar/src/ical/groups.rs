@@ -14,6 +14,32 @@ pub use crate::object::KEPT;
 /// Unfolded lines, by place (see [`component_path`]) and group name (see [`group`]).
 pub(super) type Groups = BTreeMap<(String, String), Vec<String>>;
 
+/// A group's lines in two versions of an event. They are empty where a version lacks the group.
+pub(super) struct Pair<'a> {
+    pub(super) key: &'a (String, String),
+    pub(super) lines: [&'a [String]; 2],
+}
+
+/// The groups of both versions, sorted by key. One pass over both spares a search for each group.
+pub(super) fn pairs<'a>(one: &'a Groups, other: &'a Groups) -> Vec<Pair<'a>> {
+    let only_other = |(key, lines): (&'a (String, String), &'a Vec<String>)| Pair {
+        key,
+        lines: [&[], lines.as_slice()],
+    };
+    let mut others = other.iter().peekable();
+    let mut pairs = Vec::new();
+    for (key, lines) in one {
+        while let Some(earlier) = others.next_if(|(other_key, _)| *other_key < key) {
+            pairs.push(only_other(earlier));
+        }
+        let same = others.next_if(|(other_key, _)| *other_key == key);
+        let other_lines = same.map(|(_, lines)| lines.as_slice()).unwrap_or_default();
+        pairs.push(Pair { key, lines: [lines.as_slice(), other_lines] });
+    }
+    pairs.extend(others.map(only_other));
+    pairs
+}
+
 /// The place of an occurrence or of one of its alarms. `occurrence` is empty for the main component.
 pub(super) fn component_path(occurrence: &str, alarm: &str) -> String {
     match alarm {

@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
-use super::groups::{self, Groups, KEPT};
+use super::groups::{self, Groups, KEPT, Pair};
 use super::lines::{self, Component, Line};
 use super::reading;
 use super::values::Clock;
@@ -143,11 +143,8 @@ pub(super) fn keep(original: &Groups, event: &mut Object) {
 
     // Those entries are stored first, because they decide which overrides the writer gives a component.
     let generated = writing::event(event);
-    let nothing = Vec::new();
-    for key in original.keys().chain(generated.keys()).collect::<BTreeSet<_>>() {
+    for Pair { key, lines: [original, generated] } in groups::pairs(original, &generated) {
         let (_, group) = key;
-        let original = original.get(key).unwrap_or(&nothing);
-        let generated = generated.get(key).unwrap_or(&nothing);
         // A component that came without a UID is written with the one that it was given.
         let is_new_uid = group == "UID" && original.is_empty();
         if original != generated && !is_new_uid {

@@ -118,7 +118,12 @@ impl Placement<'_> {
         if self.overwrite || !self.is_taken(tx, &uid) {
             // Calendar apps see a copy under the original's UID.
             let known_as = copy_uid.is_some().then_some(original_uid);
-            return Ok(Destination { stored: tx.state().event(&uid), uid, known_as, inherited_privacy });
+            return Ok(Destination {
+                stored: tx.state().event(&uid),
+                uid,
+                known_as,
+                inherited_privacy,
+            });
         }
 
         // The UID belongs to a different event. Only the import that first stores both warns.
@@ -132,7 +137,12 @@ impl Placement<'_> {
                 stored.title()
             )));
         }
-        Ok(Destination { stored: tx.state().event(&other), uid: other, known_as: None, inherited_privacy })
+        Ok(Destination {
+            stored: tx.state().event(&other),
+            uid: other,
+            known_as: None,
+            inherited_privacy,
+        })
     }
 
     /// Whether the imported event is the stored one. A scheduling message about it and an export of it always are, and so is
