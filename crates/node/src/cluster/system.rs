@@ -181,8 +181,8 @@ async fn take(
     let mut inner = inner.lock().unwrap_or_else(PoisonError::into_inner);
     let header = |name: &str| headers.get(name)?.to_str().ok();
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_secs();
-    let state = match inner.receiver.read(header, &body, now as i64) {
-        Ok(Message::State(delivery)) => delivery.data,
+    let (state, attributes) = match inner.receiver.read(header, &body, now as i64) {
+        Ok(Message::State(delivery)) => (delivery.data, delivery.more),
         Ok(Message::Test) => return (StatusCode::OK, String::new()),
         Err(refused) => {
             inner.taken.refused += 1;
@@ -204,7 +204,7 @@ async fn take(
             let word = word.as_str().unwrap_or_default().to_owned();
             let event = Value::Object(state.event.clone().into_iter().collect());
             inner.taken.events.insert(state.uid.clone(), (state.version, word, event));
-            if let Some(Value::String(base)) = state.policy.get("base") {
+            if let Some(Value::String(base)) = attributes.get("base") {
                 inner.taken.bases.insert(state.uid.clone(), base.clone());
             }
         }
