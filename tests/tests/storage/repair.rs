@@ -315,6 +315,19 @@ fn an_erasure_reaches_the_files_of_a_repair_and_spares_other_lost_data() {
 }
 
 #[test]
+fn an_erasure_from_the_time_of_a_repair_reaches_its_files() {
+    let mut office = Office::new(&["Core", "Denver"]);
+    office.node().call(&["member", "edit", "Denver", "--role", "admin"]).unwrap();
+    office.cluster.wait_until_equal().unwrap();
+    office.node().stop().unwrap();
+    office.cluster.nodes[1].call(&["event", "erase", "private1", "--yes"]).unwrap();
+    office.spoil("own", b"private1");
+    office.repair();
+
+    wait_for("the text to leave", || Ok(!has(office.dir(), "Title of private1"))).unwrap();
+}
+
+#[test]
 fn a_deleted_confidential_event_leaves_the_disk() {
     let mut office = Office::new(&["Core"]);
     office.write(2);

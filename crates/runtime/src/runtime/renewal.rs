@@ -11,6 +11,7 @@ use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use fasti_state::backup;
 use fasti_store::{ReadError, Store};
 
 use super::services::Background;
@@ -67,14 +68,20 @@ fn run(store: &Store, dir: &Path, results: &Background, stopped: &mpsc::Receiver
     // Sleeps, and returns false as soon as the node stops.
     let is_running_after = |pause| stopped.recv_timeout(pause) == Err(RecvTimeoutError::Timeout);
     let mut checked: Option<Instant> = None;
+    let mut was_catching_up = false;
     // Reading a large file would slow down the first requests.
     let mut pause = if store.bytes() > SMALL_BYTES_MAX { POLL_INTERVAL } else { Duration::ZERO };
     while is_running_after(pause) {
         let is_check_due = checked.is_none_or(|last| last.elapsed() >= CHECK_INTERVAL);
         if is_check_due {
             checked = check(store, results).or(checked);
+        }
+        // Erasures often arrive while a repaired node catches up, and their removals wait for that.
+        let is_catching_up = backup::is_catching_up(store).unwrap_or_default();
+        if is_check_due || was_catching_up {
             damaged::retry_removals(dir, store);
         }
+        was_catching_up = is_catching_up;
 
         damaged::remove_returned_documents(dir, store);
         let began = Instant::now();
