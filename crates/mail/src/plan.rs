@@ -292,23 +292,10 @@ impl<'a> MailPlan<'a> {
 
     /// Before the first message, records the former guests as invited, so that those who were removed get a cancellation.
     fn record_former_guests(&self, receipt: &mut SentMail) {
-        let Some(former) = &self.former_audience else { return };
-        if !receipt.is_unused() {
-            return;
-        }
-
-        for (key, mailbox) in &former.recipients {
-            // A guest of the series has no separate invitations to its occurrences.
-            let has_series = former.at(SERIES).contains_key(key);
-            for (scope, guests) in &former.guests {
-                let has_invitation =
-                    if has_series { scope == SERIES } else { guests.contains_key(key) };
-                if has_invitation {
-                    let invited =
-                        Invited { address: mailbox.email.to_string(), ..Invited::default() };
-                    receipt.invited.entry(scope.clone()).or_default().insert(key.clone(), invited);
-                }
-            }
+        if let Some(former) = &self.former_audience
+            && receipt.is_unused()
+        {
+            receipt.assume_invited(former);
         }
     }
 

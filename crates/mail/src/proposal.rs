@@ -13,7 +13,7 @@ use super::Mail;
 use super::audience::Addressees;
 use super::invitation::describe_times;
 use super::receipt::SentMail;
-use super::rsvp::{Reply, ReplyMethod, unescape};
+use super::rsvp::{Reply, ReplyMethod, as_event, unescape};
 
 /// The limit on the guest's own words that are quoted.
 const QUOTE_CHARS_MAX: usize = 4000;
@@ -115,14 +115,7 @@ fn proposed_times(reply: &Reply) -> Vec<String> {
 }
 
 fn proposed_time(calendar: &ical::Component, part: &ical::Component) -> Option<String> {
-    // Read the component as an event of its own, with the calendar's time zones.
-    let mut single = part.clone();
-    single.lines.retain(|line| line.name != "RECURRENCE-ID");
-    let mut calendar = calendar.clone();
-    calendar.components.retain(|other| other.name == "VTIMEZONE");
-    calendar.components.push(single);
-    let (_, event) = ical::read_parsed(&[calendar]).events.pop()?;
-
+    let event = as_event(calendar, part)?;
     let time = describe_times(&event, Timestamp::now(), false)?;
     let replaced: Option<Date> =
         part.line("RECURRENCE-ID").and_then(|line| line.value.get(..8)?.parse().ok());

@@ -14,7 +14,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{mpsc, oneshot};
 
-use super::audience::{SERIES, key};
+use super::audience::{Addressees, SERIES, key};
 
 /// Stored as JSON with the last confirmed delivery, and with an incomplete one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -100,13 +100,13 @@ impl SentMail {
         self.unrecorded_until = i64::MAX;
     }
 
-    /// Empty if no message was sent.
+    /// Empty if no message was sent and no reply was applied.
     pub(super) fn encode(&self) -> Vec<u8> {
         // These order later messages about the same UID.
         let Self { sequence, stamp, canceled_at, replay, .. } = *self;
         let state =
             Self { sequence, stamp, canceled_at, replay, is_erased: true, ..Self::default() };
-        if self.is_unused() {
+        if self.is_unused() && self.replies.is_empty() {
             Vec::new()
         } else {
             SplitReceipt { state, content: Some(self) }.encode()
@@ -126,6 +126,23 @@ impl SentMail {
         reports.send(Report::Mailing(request, reply)).map_err(|_| ImportError::NotReady)?;
         let result = saved.await.map_err(|_| ImportError::NotReady)?;
         result.map(drop).map_err(|error| ImportError::Rejected(Box::new(error)).into())
+    }
+
+    /// Records an audience as invited, by mail that left no receipt.
+    pub(super) fn assume_invited(&mut self, audience: &Addressees) {
+        for (key, mailbox) in &audience.recipients {
+            // A guest of the series has no separate invitations to its occurrences.
+            let has_series = audience.at(SERIES).contains_key(key);
+            for (scope, guests) in &audience.guests {
+                let has_invitation =
+                    if has_series { scope == SERIES } else { guests.contains_key(key) };
+                if has_invitation {
+                    let invited =
+                        Invited { address: mailbox.email.to_string(), ..Invited::default() };
+                    self.invited.entry(scope.clone()).or_default().insert(key.clone(), invited);
+                }
+            }
+        }
     }
 
     /// Whether no message was sent.

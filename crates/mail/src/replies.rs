@@ -5,6 +5,9 @@
 //!
 //! [`Replies::examine`] handles each message, from a Maildir or from [`imap`]. It checks the sender against the event's
 //! `SentMail`, which records who was invited, and passes the changed participation status to the core as an edit.
+//!
+//! A missing receipt does not mean that no invitation was sent. A meeting that is older than the subscription's receipts may have
+//! had mail from a replaced subscription, or before a restore. The meeting itself then shows who was invited, and to which times.
 
 mod imap;
 
@@ -15,12 +18,12 @@ use std::time::Duration;
 
 use fasti_calendar::Object;
 use fasti_events::policy_terms::Policy;
-use fasti_model::command::ImportEdit;
+use fasti_model::command::{EarlierInvitation, EarlierMeeting, ImportEdit};
 use fasti_model::systems::{Subscription, Target};
 use fasti_outbound::address::Address;
 use fasti_outbound::error::{DeliveryError, MailError};
 use fasti_outbound::file_access::FileAccess;
-use fasti_outbound::import::{Refusal, import};
+use fasti_outbound::import::{Refusal, ask, import};
 use fasti_outbound::oauth::Tokens;
 use fasti_outbound::reach::Reach;
 use fasti_outbound::report::Report;
@@ -30,7 +33,7 @@ use tokio::sync::mpsc;
 
 use super::login::Login;
 use super::receipt::SentMail;
-use super::rsvp::{Context, Reply, ReplyMethod};
+use super::rsvp::{Context, Reply, ReplyMethod, Unrecorded};
 use super::{Mail, maildir, proposal};
 
 const EXAMPLE: &str = "imaps://name:password@mail.example.org or maildir:///var/mail/calendar";
@@ -186,16 +189,28 @@ impl Replies {
         let unmatched = |outcome| if is_sending { Outcome::Later } else { outcome };
 
         let (stored, agreed) = self.mail.receipt(subscription, uid)?;
+        if is_sending && stored.is_unused() {
+            return Ok(Outcome::Later);
+        }
+        let Ok(earlier) = self.earlier_meeting(uid, &stored).await else {
+            return Ok(Outcome::Later);
+        };
+        let sent = self.with_assumed_guests(&stored, earlier.as_deref());
+        let heads = match &earlier {
+            Some(earlier) if stored.is_unused() => Some(earlier.heads.clone()),
+            _ => agreed.map(|agreed| agreed.heads),
+        };
+
         let event = Reader::office(&*self.mail.disk).event(uid)?;
         let is_reply = reply.method == ReplyMethod::Reply;
-        // The event is unknown, or has had no confirmed delivery.
-        let (Some(agreed), Some(before)) = (agreed, event.map(|view| view.event)) else {
+        // The event is unknown, or has had no mail.
+        let (Some(heads), Some(before)) = (heads, event.map(|view| view.event)) else {
             return Ok(unmatched(if is_reply { Outcome::Done } else { Outcome::Other }));
         };
 
         if !is_reply {
             // A read message was passed on before, or a person has seen it.
-            if is_read || !proposal::is_from_guest(&self.mail, &reply, &before, &stored) {
+            if is_read || !proposal::is_from_guest(&self.mail, &reply, &before, &sent) {
                 return Ok(unmatched(Outcome::Other));
             }
             let passed_on = proposal::pass_on(&self.mail, &reply, &before).await;
@@ -207,30 +222,63 @@ impl Replies {
         }
 
         let mut event = before.clone();
-        let mut receipt = stored.clone();
-        let context = Context { is_list: !self.mail.to.is_empty(), is_read };
+        let mut receipt = sent.clone();
+        let until =
+            fasti_outbox::receipts_since(&*self.mail.disk, subscription)?.unwrap_or(0) / 1000;
+        let unrecorded =
+            earlier.as_ref().map(|earlier| Unrecorded { versions: &earlier.versions, until });
+        let context = Context { is_list: !self.mail.to.is_empty(), is_read, unrecorded };
         let is_from_guest = reply.apply(&mut event, &mut receipt, &context);
         if !is_from_guest {
             // A read message was reported before, or a person has seen it. A canceled meeting needs no responses.
-            if is_sending || is_read || !stored.has_recipients() {
+            if is_sending || is_read || !sent.has_recipients() {
                 return Ok(unmatched(Outcome::Other));
             }
-            return Ok(self.report_unverified(&reply, &before, &stored).await);
+            return Ok(self.report_unverified(&reply, &before, &sent).await);
         }
-        if event == before && receipt == stored {
-            return Ok(unmatched(Outcome::Done));
+        if event == before && receipt == sent {
+            // Without a receipt, a reply that does not count may still be for the current time, so it is left for a person.
+            return Ok(unmatched(if stored.is_unused() { Outcome::Other } else { Outcome::Done }));
         }
 
+        // Only mail records an invitation.
+        receipt.invited = stored.invited;
         let edit = ImportEdit {
             subscription,
             uid: uid.to_owned(),
             event: Some(event),
-            before: Some((before, agreed.heads)),
+            before: Some((before, heads)),
             calendar: None,
             receipt: receipt.encode(),
             owner: Default::default(),
         };
         self.submit(uid, edit).await
+    }
+
+    /// Asks the core about a meeting that may have invitations besides those in `stored`. Fails while a restored node catches up.
+    async fn earlier_meeting(
+        &self,
+        uid: &str,
+        stored: &SentMail,
+    ) -> Result<Option<Box<EarlierMeeting>>, Refusal> {
+        let query = EarlierInvitation { subscription: self.subscription.id, uid: uid.to_owned() };
+        let earlier =
+            ask::<EarlierInvitation>(&self.reports, |reply| Report::Replied(query, reply)).await?;
+        // A meeting without a history, such as a confidential one, adds nothing to a receipt.
+        Ok(earlier.filter(|earlier| stored.is_unused() || !earlier.versions.is_empty()))
+    }
+
+    /// Until its first message, a subscription takes the recipients of an earlier meeting as invited.
+    fn with_assumed_guests(&self, stored: &SentMail, earlier: Option<&EarlierMeeting>) -> SentMail {
+        let mut sent = stored.clone();
+        if let Some(earlier) = earlier
+            && stored.is_unused()
+            && let Some(plan) = self.mail.plan(&earlier.delivery, stored)
+            && !plan.is_canceled()
+        {
+            sent.assume_invited(&plan.audience);
+        }
+        sent
     }
 
     /// Reports a reply from an address that was not invited.

@@ -2,7 +2,7 @@
 //!
 //! A reply changes only the participation status of its sender. It can answer for the whole series, and for single
 //! occurrences by their recurrence IDs. The event's [`SentMail`] records who was invited to which times, and which
-//! replies were applied.
+//! replies were applied. For an invitation from before the subscription was added or restored, [`Unrecorded`] takes its place.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,6 +10,7 @@ use std::sync::Arc;
 use fasti_calendar::ical::{self, Component, Line};
 use fasti_calendar::{Object, Series, Zone};
 use fasti_events::privacy::Privacy;
+use fasti_events::timing::is_same_time;
 use jiff::SignedDuration;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
@@ -51,15 +52,28 @@ pub(super) enum ReplyMethod {
 }
 
 /// What a subscription knows about a reply, besides its content.
-pub(super) struct Context {
+pub(super) struct Context<'a> {
     /// The subscription has a `to` option, whose addresses may be mailing lists.
     pub(super) is_list: bool,
     /// The message is marked as read, by a person or by an earlier run.
     pub(super) is_read: bool,
+    /// `None` if the receipt records all of the event's invitations.
+    pub(super) unrecorded: Option<Unrecorded<'a>>,
+}
+
+/// The past of an event that is older than its subscription's receipts.
+#[derive(Clone, Copy)]
+pub(super) struct Unrecorded<'a> {
+    /// The versions that invitations may have had. Empty if they are unknown.
+    pub(super) versions: &'a [Object],
+    /// Replies up to this Unix time may have been applied without a record.
+    pub(super) until: i64,
 }
 
 /// One attendee's response to a series or an occurrence.
-struct Response {
+struct Response<'a> {
+    /// The component that has the response.
+    part: &'a Component,
     address: String,
     name: Option<String>,
     status: String,
@@ -93,7 +107,7 @@ impl Reply {
         &self,
         event: &mut Object,
         receipt: &mut SentMail,
-        context: &Context,
+        context: &Context<'_>,
     ) -> bool {
         let schedules = Content::of(event).schedules();
         let mut is_from_guest = false;
@@ -110,11 +124,21 @@ impl Reply {
             };
             is_from_guest = true;
 
-            if response.is_for_other_times(receipt, &schedules, sent) {
+            let is_current = match context.unrecorded {
+                Some(Unrecorded { versions, .. })
+                    if !response.answers_recorded_mail(receipt, sent) =>
+                {
+                    response.can_only_mean(event, versions, &self.calendar)
+                }
+                _ => !response.is_for_other_times(receipt, &schedules, sent),
+            };
+            if !is_current {
                 tracing::debug!(event = self.uid, "ignoring a reply to an earlier schedule");
                 continue;
             }
-            if !response.is_new(receipt, context.is_read) {
+            if !response.is_new(receipt, context.is_read)
+                || response.may_be_overruled(event, context)
+            {
                 continue;
             }
             let is_applied = response.write(event, context.is_list);
@@ -160,7 +184,7 @@ impl Reply {
             && lists.any(|list| domain(list) == domain(key))
     }
 
-    fn responses(&self, event: &Object) -> Vec<Response> {
+    fn responses(&self, event: &Object) -> Vec<Response<'_>> {
         let ids = ical::recurrence_ids(event, &self.calendar);
         let parts = self.calendar.components.iter().zip(ids);
         let is_same_event =
@@ -180,6 +204,7 @@ impl Reply {
             let lines = part.lines_of("ATTENDEE").filter(|line| key(&line.value) == self.sender);
             responses.extend(lines.filter_map(|line| {
                 Some(Response {
+                    part,
                     address: without_mailto(&line.value).to_owned(),
                     name: line.param("CN").map(str::to_owned),
                     status: status_of(line)?,
@@ -194,7 +219,60 @@ impl Reply {
     }
 }
 
-impl Response {
+impl Response<'_> {
+    /// Whether the receipt shows which times the attendee answered: they answered their last invitation, or it records a move.
+    fn answers_recorded_mail(&self, receipt: &SentMail, sent: i64) -> bool {
+        let has_moved = receipt.schedules.get(SERIES).is_some_and(|mailed| mailed.since > 0);
+        !receipt.is_unused() && (self.sequence >= sent || has_moved)
+    }
+
+    /// Whether every version that the attendee can have answered has the times of `event`.
+    ///
+    /// Most apps repeat the invitation's times in a reply. One without them can answer any of the `versions`, so it counts only if
+    /// the meeting has never moved.
+    fn can_only_mean(&self, event: &Object, versions: &[Object], calendar: &Component) -> bool {
+        let answered = self.part.line("DTSTART").and_then(|_| as_event(calendar, self.part));
+        if answered.is_none() && versions.is_empty() {
+            return false;
+        }
+        let fits = |version: &Object| {
+            answered.as_ref().is_none_or(|answered| self.has_time_of(answered, version))
+        };
+        let times = |version: &Object| {
+            let schedules = Content::of(version).schedules();
+            [SERIES, self.scope.as_str()].map(|scope| schedules.get(scope).cloned())
+        };
+
+        let current = times(event);
+        let mut candidates = versions.iter().filter(|version| fits(version));
+        fits(event) && candidates.all(|version| times(version) == current)
+    }
+
+    /// Whether `answered`, which is the response's component, has the time that a version has in the response's scope.
+    fn has_time_of(&self, answered: &Object, version: &Object) -> bool {
+        let mut invited = match self.scope.as_str() {
+            SERIES => version.clone(),
+            id if has_occurrence(version, id) => Content::of(version).occurrence(id),
+            _ => return false,
+        };
+        if !answered.contains_key("duration") {
+            invited.remove("duration");
+        }
+        is_same_time(&invited, answered, None)
+    }
+
+    /// Whether a read reply may have been applied before the receipts began. The guest's status can be newer, as after a call.
+    fn may_be_overruled(&self, event: &Object, context: &Context<'_>) -> bool {
+        let is_earlier = context.unrecorded.is_some_and(|past| self.stamp <= past.until);
+        let has_status = || {
+            let guest = guests_at(event, &self.scope).remove(&key(&self.address));
+            guest.is_some_and(|guest| {
+                guest.fields[STATUS].as_str().is_some_and(|status| status != "needs-action")
+            })
+        };
+        context.is_read && is_earlier && has_status()
+    }
+
     /// Whether the attendee answered other times than the event's current `schedules`. `sent` is the `SEQUENCE` of their last
     /// invitation.
     ///
@@ -295,9 +373,20 @@ pub fn apply_mail_reply(
     let invited = invited.iter().map(|address| (key(address), Default::default()));
     receipt.invited.insert(SERIES.into(), invited.collect());
     let mut event = event.clone();
-    let context = Context { is_list: false, is_read: false };
+    let context = Context { is_list: false, is_read: false, unrecorded: None };
     let reply = Reply::parse(message).filter(|reply| reply.method == ReplyMethod::Reply)?;
     reply.apply(&mut event, &mut receipt, &context);
+    Some(event)
+}
+
+/// Reads one component as an event of its own, with the calendar's time zones.
+pub(super) fn as_event(calendar: &Component, part: &Component) -> Option<Object> {
+    let mut single = part.clone();
+    single.lines.retain(|line| line.name != "RECURRENCE-ID");
+    let mut calendar = calendar.clone();
+    calendar.components.retain(|other| other.name == "VTIMEZONE");
+    calendar.components.push(single);
+    let (_, event) = ical::read_parsed(&[calendar]).events.pop()?;
     Some(event)
 }
 

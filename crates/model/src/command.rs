@@ -280,6 +280,8 @@ commands! {
     FirstDeliveries((Vec<systems::Delivery>, Option<String>)) for FirstDeliveries;
     /// The subscription and the delivery.
     Delivery((Arc<Subscription>, systems::Delivery)) for Delivery;
+    /// `None` if the subscription's receipts cover the whole meeting, or the subscription does not mail it.
+    EarlierMeeting(Option<Box<EarlierMeeting>>) for EarlierInvitation;
     /// The deliveries by system, oldest first, and the number of others that the office did not list.
     Unconfirmed((Vec<UnconfirmedView>, u64)) for Unconfirmed;
 

@@ -43,6 +43,13 @@ requests! {
         /// Opaque to the core.
         receipt: Vec<u8>,
     } for Anyone;
+    /// A meeting whose guests may have invitations from before a mail subscription was added or restored.
+    EarlierInvitation {
+        /// The mail subscription.
+        subscription: systems::SubscriptionId,
+        /// The event.
+        uid: String,
+    } for Anyone, query = true;
     /// Store the refresh token that an OAuth provider has issued in place of an earlier one.
     SaveRefreshToken {
         /// The token in the subscription's options.
@@ -127,6 +134,17 @@ requests! {
         /// Its name or key.
         office: String,
     } for Anyone, query = true;
+}
+
+/// The facts that replace a mail receipt for the invitations that it does not record.
+#[derive(Clone, Debug)]
+pub struct EarlierMeeting {
+    /// The meeting as the subscription would mail it now.
+    pub delivery: systems::Delivery,
+    /// The meeting's latest entries.
+    pub heads: Vec<EntryHash>,
+    /// The meeting after each edit of its times. Empty if it has no history, as after an erasure.
+    pub versions: Vec<Object>,
 }
 
 /// A subscription and its delivery status.

@@ -1,7 +1,8 @@
 //! Messages to the core: outcomes of attempts, and edits that were made in external systems.
 
 use fasti_model::command::{
-    ImportCopy, ImportEdit, Reply, SaveMailReceipt, SaveRefreshToken, SaveSyncToken,
+    EarlierInvitation, ImportCopy, ImportEdit, Reply, SaveMailReceipt, SaveRefreshToken,
+    SaveSyncToken,
 };
 use fasti_model::systems::Tried;
 use tokio::sync::oneshot;
@@ -23,4 +24,6 @@ pub enum Report {
     Rotated(SaveRefreshToken, oneshot::Sender<Reply>),
     /// The progress of an incomplete mail delivery, to store for its retry.
     Mailing(SaveMailReceipt, oneshot::Sender<Reply>),
+    /// A query about a meeting that a guest has replied to.
+    Replied(EarlierInvitation, oneshot::Sender<Reply>),
 }

@@ -18,10 +18,11 @@ use fasti_calendar::{Object, Series};
 use fasti_events::event::unflatten;
 use fasti_events::meeting::has_participants;
 use fasti_events::origin::{INVITE, UNMAILED, is_invited_elsewhere};
-use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR};
+use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, says_when};
 use fasti_events::privacy::Privacy;
+use fasti_events::responses::is_response;
 use fasti_events::status::Status;
-use fasti_model::command::PutObject;
+use fasti_model::command::{EarlierMeeting, PutObject};
 use fasti_model::systems::subscription::{Facts, Matches as _};
 use fasti_model::systems::{Delivery, DeliveryState, Owed, Subscription};
 use fasti_query::views::systems::said;
@@ -32,16 +33,19 @@ use fasti_replication::notice::Topic;
 use fasti_replication::notice::systems::Filter;
 use fasti_replication::replica::Replica;
 use fasti_state::State;
+use fasti_state::calendars::documents::edit_of;
 use fasti_state::rules::history;
 use serde_json::json;
 
 use crate::current::Current;
-use crate::{Outbox, StepContext};
+use crate::{Outbox, StepContext, delivery, progress};
 
 /// The time that a new subscription's notice needs to reach linked offices, in milliseconds.
 const ANNOUNCE_MILLIS: i64 = 3000;
 /// The longest wait for notices, in milliseconds.
 const WAIT_MILLIS_MAX: i64 = 30_000;
+/// The limit on the versions of a meeting that a reply is compared with, besides the current one.
+const VERSIONS_MAX: usize = 100;
 
 /// What a subscription does with a delivery.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -115,6 +119,53 @@ pub fn mails_attendees(outbox: &Outbox, cx: StepContext<'_>, uid: &str) -> bool 
     let current = Current::of(cx.state, uid, DeliveryState::Settled);
     let Mailers(all) = mailers(outbox, cx.state.log, cx.gossip);
     all.iter().any(|candidate| candidate.is_eligible(&current))
+}
+
+/// Describes a meeting that a mail subscription is responsible for, if it is older than that subscription's receipts.
+pub fn earlier_meeting(
+    outbox: &Outbox,
+    cx: StepContext<'_>,
+    subscription: &Subscription,
+    uid: &str,
+) -> Option<EarlierMeeting> {
+    let StepContext { state, gossip, now } = cx;
+    let receipts_since = progress::RECEIPTS_SINCE.get(&outbox.pages, subscription.id)?;
+    let current = Current::of(state, uid, DeliveryState::Settled);
+    let creation = Creation::of(&current);
+    if creation.as_ref().is_some_and(|creation| creation.time > receipts_since) {
+        return None;
+    }
+
+    let is_list = !subscription.target.mails_attendees();
+    let wins =
+        || mailers(outbox, state.log, gossip).is_winner(&current, subscription, creation.as_ref());
+    let is_responsible = current.matches(&subscription.filter) && (is_list || wins());
+    if !is_responsible || state.event(uid).is_none() {
+        return None;
+    }
+
+    let owed = Owed::new(0, "event_update", now.wall);
+    Some(EarlierMeeting {
+        delivery: delivery::build(&current, subscription, &owed, None),
+        heads: history::heads(state, uid),
+        versions: timed_versions(state, uid),
+    })
+}
+
+/// An event after each edit of its times, oldest first.
+fn timed_versions(state: State<'_>, uid: &str) -> Vec<Object> {
+    if history::was_erased(state, uid) {
+        return Vec::new();
+    }
+    let changes_times = |at: &Index| {
+        let edit = edit_of(state.log.graph(), *at);
+        edit.is_some_and(|edit| {
+            edit.fields.iter().any(|(path, _)| says_when(path) && !is_response(path))
+        })
+    };
+    let edits = history::edits(state, uid).into_iter().filter(changes_times).take(VERSIONS_MAX);
+    let versions = edits.filter_map(|last| history::fields_at(state, uid, |at| at <= last));
+    versions.map(|fields| unflatten(&fields)).collect()
 }
 
 /// Collects the local candidates, and those in other offices' notices.

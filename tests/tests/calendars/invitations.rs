@@ -50,6 +50,22 @@ impl Office {
         drain(self.node());
     }
 
+    /// Restores the node from a backup, or replaces its subscription by one with these options.
+    fn lose_receipts(&mut self, is_restored: bool, options: &[&str]) {
+        if is_restored {
+            let backup = self.cluster.root().join("denver.backup");
+            let node = &mut self.cluster.nodes[0];
+            node.call(&["backup", backup.to_str().unwrap()]).unwrap();
+            node.stop().unwrap();
+            std::fs::remove_dir_all(node.dir()).unwrap();
+            node.call(&["restore", backup.to_str().unwrap()]).unwrap();
+            node.start().unwrap();
+        } else {
+            self.node().call(&["system", "remove", "Mail"]).unwrap();
+            self.sink = add_mail(self.node(), options);
+        }
+    }
+
     fn methods(&self, address: &str) -> Vec<String> {
         self.sink.invitations_to(address).iter().map(|text| value(text, "METHOD")).collect()
     }
@@ -521,18 +537,7 @@ fn assert_cancels_unrecorded_invitation(change: impl Fn(&Office)) {
         office.save(&[meeting("", &[GUEST, BOB]).replace("20360310", "20360320")]);
         let invitation = office.last(GUEST);
 
-        if is_restored {
-            let backup = office.cluster.root().join("denver.backup");
-            let node = &mut office.cluster.nodes[0];
-            node.call(&["backup", backup.to_str().unwrap()]).unwrap();
-            node.stop().unwrap();
-            std::fs::remove_dir_all(node.dir()).unwrap();
-            node.call(&["restore", backup.to_str().unwrap()]).unwrap();
-            node.start().unwrap();
-        } else {
-            office.node().call(&["system", "remove", "Mail"]).unwrap();
-            office.sink = add_mail(office.node(), &[]);
-        }
+        office.lose_receipts(is_restored, &[]);
         change(&office);
 
         let cancellation = office.last(GUEST);

@@ -3,15 +3,17 @@
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
 use fasti_model::command::{
-    CancelUnknown, DeadSystems, Delivery, EditSubscription, FirstDeliveries, Handled, Handler,
-    Reach, Replay, SaveMailReceipt, SaveRefreshToken, SaveSyncToken, SaveTestResult,
-    SkippedSystems, Subscriptions, SyncLoops, Target, Unconfirmed, Unsubscribe,
+    CancelUnknown, DeadSystems, Delivery, EarlierInvitation, EditSubscription, FirstDeliveries,
+    Handled, Handler, Reach, Replay, SaveMailReceipt, SaveRefreshToken, SaveSyncToken,
+    SaveTestResult, SkippedSystems, Subscriptions, SyncLoops, Target, Unconfirmed, Unsubscribe,
 };
 use fasti_model::lists::ListDeliveries;
 use fasti_model::systems::NewSubscription;
 use fasti_model::{CheckReadiness, CountReplay, MayNeedReplay, MissingSystems};
 use fasti_outbox::refresh_tokens::RefreshTokens;
-use fasti_outbox::{StepContext, backlog, preview, reach, readiness, skipped, status, unconfirmed};
+use fasti_outbox::{
+    StepContext, backlog, mailer, preview, reach, readiness, skipped, status, unconfirmed,
+};
 use fasti_state::State;
 use fasti_state::rules::meetings;
 
@@ -67,6 +69,18 @@ impl Handler<SaveMailReceipt> for Dispatcher<'_> {
     fn handle(&mut self, _: &Actor, request: SaveMailReceipt) -> Handled<SaveMailReceipt> {
         self.outbox.save_mail_receipt(request.subscription, &request.uid, &request.receipt);
         Ok(())
+    }
+}
+
+impl Handler<EarlierInvitation> for Dispatcher<'_> {
+    fn handle(&mut self, _: &Actor, query: EarlierInvitation) -> Handled<EarlierInvitation> {
+        // The meeting, or its latest move, may be newer than the backup.
+        if self.recovery.is_catching_up() {
+            return Err(CommandError::CatchingUp);
+        }
+        let subscription = self.outbox.subscription(&query.subscription.to_string())?;
+        let cx = self.step_context();
+        Ok(mailer::earlier_meeting(self.outbox, cx, &subscription, &query.uid).map(Box::new))
     }
 }
 

@@ -326,6 +326,7 @@ impl Engine {
             Wakeup::Report(Report::Synced(token, reply)) => self.ask(Call::new(token), reply),
             Wakeup::Report(Report::Rotated(token, reply)) => self.ask(Call::new(token), reply),
             Wakeup::Report(Report::Mailing(receipt, reply)) => self.ask(Call::new(receipt), reply),
+            Wakeup::Report(Report::Replied(query, reply)) => self.ask(Call::new(query), reply),
             Wakeup::Due => self.input(Input::Tick),
             Wakeup::Stop => self.is_running = false,
         }

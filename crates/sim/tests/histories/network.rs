@@ -275,6 +275,7 @@ impl Network {
             Report::Synced(token, reply) => self.call(office, Call::new(token), reply),
             Report::Rotated(token, reply) => self.call(office, Call::new(token), reply),
             Report::Mailing(receipt, reply) => self.call(office, Call::new(receipt), reply),
+            Report::Replied(query, reply) => self.call(office, Call::new(query), reply),
         }
     }
 

@@ -30,6 +30,22 @@ impl Maildir {
         (Self { root, count: Cell::new(0) }, office)
     }
 
+    fn lose_receipts(&self, office: &mut Office, is_restored: bool) {
+        let replies = format!("replies=maildir://{}", self.root.path().display());
+        office.lose_receipts(is_restored, &[&replies, "look_every_s=1"]);
+    }
+
+    /// Delivers a reply that repeats the invitation's times, as RFC 5546 (section 3.2.3) allows.
+    fn reply_with_times(&self, invitation: &str, attendee: &str, status: &str) {
+        let (number, message) = self.compose_reply(invitation, attendee, status);
+        let is_time = |line: &&str| {
+            ["DTSTART", "DTEND", "DURATION"].iter().any(|name| line.starts_with(name))
+        };
+        let times: Vec<&str> = invitation.lines().filter(is_time).collect();
+        let message = message.replace("END:VEVENT", &format!("{}\nEND:VEVENT", times.join("\n")));
+        self.deliver("new", number, &message);
+    }
+
     /// Delivers a reply to an invitation into `new` or `cur`. Each has a later `DTSTAMP`.
     fn reply(&self, folder: &str, invitation: &str, attendee: &str, status: &str) {
         let (number, message) = self.compose_reply(invitation, attendee, status);
@@ -106,6 +122,92 @@ fn a_reply_counts_only_for_the_times_that_it_answers() {
     assert_eq!(statuses(&office, BOB), ["DECLINED"]);
     drain(office.node());
     assert_eq!(office.methods(GUEST), ["REQUEST"; 3]);
+}
+
+#[test]
+fn a_replaced_or_restored_subscription_counts_replies_to_earlier_invitations() {
+    for (is_restored, lines) in [(false, ""), (true, ""), (false, "CLASS:PRIVATE\n")] {
+        let (maildir, mut office) = Maildir::with_office(&[]);
+        office.save(&[meeting(lines, &[BOB, GUEST])]);
+        let invitation = office.last(GUEST);
+        maildir.lose_receipts(&mut office, is_restored);
+        let mailed = office.methods(GUEST);
+
+        let (number, forged) = maildir.compose_reply(&invitation, BOB, "DECLINED");
+        maildir.deliver(
+            "new",
+            number,
+            &forged.replace(&format!("From: {BOB}"), "From: a@x.example"),
+        );
+        maildir.counter(GUEST);
+        maildir.reply("new", &invitation, GUEST, "TENTATIVE");
+        maildir.reply("new", &invitation, GUEST, "ACCEPTED");
+        maildir.wait_for_unread(0);
+        drain(office.node());
+
+        assert_eq!(statuses(&office, GUEST), ["ACCEPTED"]);
+        assert_eq!(statuses(&office, BOB), ["NEEDS-ACTION"]);
+        // The organizer is told of the forgery and the proposal, and the guests get no further mail.
+        assert_eq!(office.sink.messages_to(ANN).len(), 2);
+        assert_eq!(office.methods(GUEST), mailed);
+    }
+}
+
+#[test]
+fn a_reply_to_an_unrecorded_invitation_counts_only_for_the_current_time() {
+    for moves_first in [true, false] {
+        let (maildir, mut office) = Maildir::with_office(&[]);
+        let text = meeting("", &[BOB, GUEST]);
+        office.save(std::slice::from_ref(&text));
+        let old = office.last(GUEST);
+        if !moves_first {
+            maildir.lose_receipts(&mut office, false);
+        }
+        office.save(&[text.replace("20360310", "20360414")]);
+        let current = office.last(BOB);
+        if moves_first {
+            maildir.lose_receipts(&mut office, false);
+        }
+
+        maildir.reply("new", &old, GUEST, "ACCEPTED");
+        maildir.reply_with_times(&old, GUEST, "ACCEPTED");
+        maildir.reply_with_times(&current, BOB, "DECLINED");
+        wait_for("Bob's reply", || Ok(statuses(&office, BOB) == ["DECLINED"])).unwrap();
+        assert_eq!(statuses(&office, GUEST), ["NEEDS-ACTION"]);
+    }
+}
+
+#[test]
+fn a_reply_to_an_unrecorded_invitation_counts_for_one_occurrence() {
+    let (maildir, mut office) = Maildir::with_office(&[]);
+    office.save(&[meeting(WEEKLY, &[BOB]), occurrence(&[BOB, GUEST])]);
+    let invitation = office.last(GUEST);
+    maildir.lose_receipts(&mut office, false);
+
+    maildir.reply_with_times(&invitation, GUEST, "ACCEPTED");
+    maildir.wait_for_unread(0);
+    assert_eq!(statuses(&office, GUEST), ["ACCEPTED"]);
+}
+
+#[test]
+fn a_replaced_subscription_does_not_apply_read_replies_again() {
+    let (maildir, mut office) = Maildir::with_office(&[]);
+    office.send("PUT", &event(&[GUEST, BOB]));
+    let invitation = office.last(GUEST);
+    let (number, reply) = maildir.compose_reply(&invitation, GUEST, "ACCEPTED");
+    maildir.deliver("new", number, &reply.replace("DTSTAMP:2030", "DTSTAMP:2020"));
+    maildir.wait_for_unread(0);
+
+    // The guest calls to decline.
+    office
+        .send("PATCH", &json!({ "participants": { "0": { "participationStatus": "declined" } } }));
+    maildir.lose_receipts(&mut office, false);
+    maildir.reply("new", &invitation, BOB, "ACCEPTED");
+    maildir.wait_for_unread(0);
+
+    let stored = office.node().api().event("meeting").unwrap().unwrap();
+    let status = |id: &str| &stored["participants"][id]["participationStatus"];
+    assert_eq!((status("0"), status("1")), (&json!("declined"), &json!("accepted")));
 }
 
 #[test]
