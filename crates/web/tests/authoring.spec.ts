@@ -204,9 +204,9 @@ test('a policy is suspended, resumed and replaced', async () => {
 
 test('an approver undoes a mistaken replacement after a confirmation', async () => {
   await publish('KEPT', { description: 'Lock the gate.' });
-  await expect.poll(async () => (await core.api.get('/v1/policies/KEPT')).ok()).toBe(true);
+  await publish('WRONG', { description: 'Open the gate.', start_date: '2090-01-01' });
+  await expect.poll(async () => (await core.api.get('/v1/policies/WRONG')).ok()).toBe(true);
   await core.post('/v1/policies/KEPT/approve', {});
-  await core.post('/v1/publish', { type: 'policy_start', payload: { policy_id: 'WRONG', start_date: '2090-01-01' } });
   await core.post('/v1/policies/WRONG/approve?confirm=true', { supersedes: ['KEPT'] });
 
   await approver.go('policies/KEPT');
