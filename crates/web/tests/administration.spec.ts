@@ -253,7 +253,9 @@ test('a departing user’s events and address are handed over without a command'
     await core.button('Edit: Lee').click();
     await field('Account disabled').setChecked(wanted);
     await core.choose('Save');
-    if (wanted) await page.getByRole('dialog', { name: 'Hand over the events of Lee' }).getByRole('button', { name: 'Cancel' }).click();
+    if (!wanted) continue;
+    await page.getByRole('dialog', { name: 'Hand over the events of Lee' }).getByRole('button', { name: 'Cancel' }).click();
+    await expect(page.getByRole('list', { name: 'Users', exact: true })).toContainText(/Lee.*Account disabled/s);
   }
   await core.dismiss('Lee has no password. Use “Reset password”');
 
