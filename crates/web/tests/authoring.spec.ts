@@ -211,7 +211,7 @@ test('an approver undoes a mistaken replacement after a confirmation', async () 
 
   await approver.go('policies/KEPT');
   await approver.more('Review for approval');
-  await approver.button('Approve').waitFor();
+  await expect(approver.page.getByText('WRONG replaces this policy.')).toBeVisible();
   await look(approver.page, 'predecessor-review');
   await approver.button('Approve').click();
   await expect(approver.page.getByRole('dialog')).toContainText('WRONG');

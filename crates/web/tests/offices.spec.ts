@@ -1,8 +1,10 @@
 // Rooms by office, integrations, subscription links, sign-offs in calendars, and the end of a user's access.
 
 import { createHmac } from 'node:crypto';
+import { mkdirSync } from 'node:fs';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { pathToFileURL } from 'node:url';
 import { expect, test, type Page } from '@playwright/test';
 import type { Booking, Resource } from '../src/lib/answers';
 import { look } from './look';
@@ -109,6 +111,23 @@ test('a mistyped webhook shows its failed test, and keeps its secret when it is 
   } finally {
     receiver.close();
   }
+});
+
+test('a folder that gets an HTTP URL is asked for its kind', { tag: '@slow' }, async () => {
+  const { page } = denver;
+  const folder = test.info().outputPath('folder');
+  mkdirSync(folder, { recursive: true });
+  await denver.post('/v1/subscriptions', { name: 'Folder', callback_url: pathToFileURL(folder).href });
+  await denver.go('systems');
+  await page.getByRole('article', { name: 'Folder' }).getByRole('button', { name: 'Edit' }).click();
+  await page.getByLabel('URL').fill(`${process.env.FASTI_CLOSED_ORIGIN}/hook`);
+  await denver.choose('Save');
+  await page.getByRole('radio', { name: /^Webhook/ }).check();
+  await expect(page.getByRole('dialog')).not.toContainText('--kind');
+  await look(page, 'integration-kind');
+  await denver.choose('Save');
+  await expect.poll(async () => (await denver.get('/v1/subscriptions/Folder')).kind).toBe('webhook');
+  await denver.api.delete('/v1/subscriptions/Folder');
 });
 
 test('a subscription link has the sign-offs, which the web calendar shows once', async () => {

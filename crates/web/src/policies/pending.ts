@@ -61,7 +61,8 @@ export function describeRequest(policy: Policy, authors = changeAuthorsOf(policy
   const names = (all: Signature[]) => listOf([...new Set(all.map(signer))]) || t.needs.somebody;
   if (policy.disputed) return t.needs.disputed(policy.title);
   if (policy.changed) return t.review.changeBy(names(authors));
-  return awaitsDecision(policy) ? t.review.requestBy(names(proposersOf(policy))) : t.review.unrequested;
+  if (awaitsDecision(policy)) return t.review.requestBy(names(proposersOf(policy)));
+  return policy.superseded_by === null ? t.review.unrequested : t.review.replaced(policy.superseded_by);
 }
 
 const dayOf = ({ name }: PendingChange) => (isDay(name.slice(0, 10)) ? name.slice(0, 10) : '');

@@ -845,6 +845,7 @@ const de: Texts = {
     open: 'Zur Genehmigung prüfen',
     changeBy: (authors) => `Eine Änderung von ${authors} wartet auf Genehmigung.`,
     requestBy: (authors) => `Genehmigung beantragt von ${authors}.`,
+    replaced: (successor) => `${successor} ersetzt diese Regelung. Genehmigen Sie sie nur erneut, um das rückgängig zu machen.`,
     unrequested: 'Diese Fassung ist nicht genehmigt, und es liegt kein Antrag vor.',
     changes: 'Änderungen',
     wholeVersion: 'Zu genehmigende Fassung',

@@ -766,6 +766,7 @@ const en = {
     open: 'Review for approval',
     changeBy: (authors: string) => `A change by ${authors} awaits approval.`,
     requestBy: (authors: string) => `${authors} requested approval.`,
+    replaced: (successor: string) => `${successor} replaces this policy. Approve it again only to undo that.`,
     unrequested: 'This version is not approved, and has no open request.',
     changes: 'Changes',
     wholeVersion: 'Version to approve',

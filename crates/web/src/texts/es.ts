@@ -845,6 +845,7 @@ const es: Texts = {
     open: 'Revisar para aprobar',
     changeBy: (authors) => `Un cambio de ${authors} espera aprobación.`,
     requestBy: (authors) => `Aprobación solicitada por ${authors}.`,
+    replaced: (successor) => `${successor} sustituye a esta norma. Apruébela de nuevo solo para deshacerlo.`,
     unrequested: 'Esta versión no está aprobada y no tiene ninguna solicitud abierta.',
     changes: 'Cambios',
     wholeVersion: 'Versión por aprobar',

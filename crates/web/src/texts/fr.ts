@@ -845,6 +845,7 @@ const fr: Texts = {
     open: 'Examiner pour approbation',
     changeBy: (authors) => `Un changement de ${authors} attend une approbation.`,
     requestBy: (authors) => `Approbation demandée par ${authors}.`,
+    replaced: (successor) => `${successor} remplace cette règle. Ne l’approuvez de nouveau que pour annuler ce remplacement.`,
     unrequested: 'Cette version n’est pas approuvée, et aucune demande n’est ouverte.',
     changes: 'Changements',
     wholeVersion: 'Version à approuver',
