@@ -186,11 +186,11 @@ impl<'a> Planner<'a> {
             return None;
         }
 
-        let ids = current.ids();
         for splice in words::splices(&old, new)? {
-            let predecessor = ids[..splice.range.start].last().copied();
+            let start = splice.range.start;
+            let predecessor = current.ids(start.saturating_sub(1)..start).pop();
             self.insert(text, predecessor, &splice.inserted);
-            self.delete(text, &ids[splice.range]);
+            self.delete(text, &current.ids(splice.range));
         }
         Some(())
     }

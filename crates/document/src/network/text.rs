@@ -2,6 +2,8 @@
 //!
 //! A deleted character stays as a tombstone, because a concurrent insertion may name it as its predecessor.
 
+use std::ops::Range;
+
 use serde::{Deserialize, Serialize};
 
 use super::operation::OpId;
@@ -26,11 +28,16 @@ impl Text {
         self.visible_runs().map(|run| run.characters.as_str()).collect()
     }
 
-    /// The ID of each character of [`Self::string`].
-    pub(super) fn ids(&self) -> Vec<OpId> {
+    /// The IDs of the characters at these positions of [`Self::string`].
+    pub(super) fn ids(&self, positions: Range<usize>) -> Vec<OpId> {
         let mut ids = Vec::new();
+        let mut run_start = 0;
         for run in self.visible_runs() {
-            ids.extend((0..run.length).map(|offset| run.first.plus(offset)));
+            let run_end = run_start + run.length as usize;
+            for position in positions.start.max(run_start)..positions.end.min(run_end) {
+                ids.push(run.first.plus((position - run_start) as u64));
+            }
+            run_start = run_end;
         }
         ids
     }
