@@ -10,8 +10,9 @@ use redb::backends::FileBackend;
 use crate::store::Store;
 use crate::tables::Meta;
 
-/// The bytes that may be written before the rows move to a file.
-const MEMORY_BYTES_MAX: usize = 16 * 1024 * 1024;
+/// The bytes that may be written before the rows move to a file. A few thousand policies fit, and their report takes more memory
+/// than their rows.
+const MEMORY_BYTES_MAX: usize = 128 * 1024 * 1024;
 
 /// An estimate of the memory that a row takes besides its key and value.
 const ROW_BYTES: usize = 96;
