@@ -224,7 +224,7 @@ const de: Texts = {
     dismissed: 'Aus Ihrer Liste entfernt.',
     tokenExpires: (name, day) => `Das API-Token ${name} läuft am ${day} ab.`,
     tokenExpired: (name, day) => `Das API-Token ${name} ist am ${day} abgelaufen. Seine Anfragen werden abgelehnt.`,
-    broken: (name) => `Die Integration ${name} ist gestört.`,
+    broken: (name) => `Die Integration ${name} braucht Aufmerksamkeit.`,
     approveSide: 'Diese Fassung genehmigen',
     approvesOthers: 'Diese Fassung lässt sich nur mit allen diesen Änderungen genehmigen:',
     approvesWhole: 'Dies ist ein erster Vorschlag. Sie genehmigen daher alle seine Regeln:',

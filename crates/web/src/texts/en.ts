@@ -198,7 +198,7 @@ const en = {
     dismissed: 'Removed from your list.',
     tokenExpires: (name: string, day: string) => `The API token ${name} expires on ${day}.`,
     tokenExpired: (name: string, day: string) => `The API token ${name} expired on ${day}. Its requests are refused.`,
-    broken: (name: string) => `The integration ${name} is failing.`,
+    broken: (name: string) => `The integration ${name} needs attention.`,
     approveSide: 'Approve this version',
     approvesOthers: 'This version can be approved only with all of these changes:',
     approvesWhole: 'This is a first proposal, so you approve all its terms:',

@@ -224,7 +224,7 @@ const es: Texts = {
     dismissed: 'Se quitó de su lista.',
     tokenExpires: (name, day) => `El token de API ${name} caduca el ${day}.`,
     tokenExpired: (name, day) => `El token de API ${name} caducó el ${day}. Sus solicitudes se rechazan.`,
-    broken: (name) => `La integración ${name} está fallando.`,
+    broken: (name) => `La integración ${name} requiere atención.`,
     approveSide: 'Aprobar esta versión',
     approvesOthers: 'Esta versión solo se puede aprobar con todos estos cambios:',
     approvesWhole: 'Es una primera propuesta, así que aprueba todas sus condiciones:',

@@ -224,7 +224,7 @@ const fr: Texts = {
     dismissed: 'Retiré de votre liste.',
     tokenExpires: (name, day) => `Le jeton d’API ${name} expire le ${day}.`,
     tokenExpired: (name, day) => `Le jeton d’API ${name} a expiré le ${day}. Ses requêtes sont refusées.`,
-    broken: (name) => `L’intégration ${name} est en échec.`,
+    broken: (name) => `L’intégration ${name} est à vérifier.`,
     approveSide: 'Approuver cette version',
     approvesOthers: 'Cette version ne peut être approuvée qu’avec toutes ces modifications :',
     approvesWhole: 'Il s’agit d’une première proposition. Vous approuvez donc toutes ses dispositions :',
