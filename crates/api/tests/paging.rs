@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::common::{ask, json, send};
 
 /// Routes whose responses have an array, but that describe one thing.
-const NOT_LISTS: [&str; 11] = [
+const NOT_LISTS: [&str; 12] = [
     "/v1/people/busy",
     "/v1/doctor",
     "/v1/status",
@@ -21,6 +21,7 @@ const NOT_LISTS: [&str; 11] = [
     "/v1/policies/{id}/compare",
     "/v1/policies/{id}/review",
     "/v1/policies/{id}/terms",
+    "/v1/session",
     "/v1/subscriptions/{name}",
 ];
 
