@@ -122,7 +122,7 @@ pub enum Message {
         /// Each event's UID and JSCalendar text.
         events: Vec<(String, String)>,
     },
-    /// An edit's author asks all offices for acknowledgments, or announces that it has them. Needs feature level 3.
+    /// An edit's author asks all offices for acknowledgments, or announces that it has them.
     Poll(SignedNotice),
     /// A reply on its way to a poll's author.
     Reply {
