@@ -766,12 +766,9 @@ export interface components {
         Colleague: {
             /** @description The address by which meetings invite the user. */
             address: string;
-            /**
-             * @description The user name. Other offices share only addresses, so there it is the name in the user's internal address, such as
-             *     "Ann Lee" for `ann-lee@denver.fasti.invalid`. Null if no address has it.
-             */
+            /** @description The user name. Null for a user at another office, because offices share only addresses. */
             name: string | null;
-            /** @description The office's name. Null if the user is at another office and has an email address. */
+            /** @description The office's name. Null if the user is at another office and has only email addresses. */
             office: string | null;
         };
         /** @description The `next` field of a list. Include it with `#[serde(flatten)]`. */
@@ -1735,7 +1732,7 @@ export interface components {
             warning_codes: components["schemas"]["WarningCode"][];
             /** @description After disabling or removal: the API tokens that the user created, which have now expired. */
             expired_tokens: string[];
-            /** @description After disabling or removal: the subscriptions and users that the user set up. They keep working. */
+            /** @description After disabling or removal: the subscriptions that the user set up, which are now paused, and the users, who keep their access. */
             set_up: components["schemas"]["SetUp"][];
         };
         /** @description A change to one term, standing or duty of a policy. */
@@ -2570,7 +2567,7 @@ export interface components {
              */
             namesakes?: string[] | null;
             /**
-             * @description The UIDs of the private events that had this title or start, and whose rows the file no longer has.
+             * @description The UIDs of the private events that had this title, start, description or location, and whose rows the file no longer has.
              *     If the item is a new event and states no privacy, it gets theirs.
              */
             may_revise?: string[];
@@ -2597,7 +2594,6 @@ export interface components {
         };
         /** @description The result of an import. A dry run predicts it. */
         ImportResult: {
-            etag?: string;
             /**
              * Format: int64
              * @description The number of items that were read.
@@ -2687,6 +2683,8 @@ export interface components {
             omitted_effects?: number;
             /** @description Present if the node failed partway. */
             stopped?: components["schemas"]["ImportStop"];
+            /** @description For a preview. With it in `If-Match`, the import gets 412 if its result would differ, or an event that it changes was edited since. */
+            etag?: string;
         };
         /**
          * @description The status of a policy's row.
@@ -4144,7 +4142,7 @@ export interface components {
             missing_role?: components["schemas"]["MissingRole"];
             /** @description Whether the caller can end an open proposal. */
             retract: boolean;
-            /** @description Whether the caller can revoke the policy. */
+            /** @description Whether the policy was adopted, and the caller can revoke it. */
             revoke: boolean;
             /** @description Whether the caller can begin or end a stay. */
             suspend: boolean;
@@ -4462,7 +4460,7 @@ export interface components {
             warning_codes: components["schemas"]["WarningCode"][];
             /** @description After disabling or removal: the API tokens that the user created, which have now expired. */
             expired_tokens: string[];
-            /** @description After disabling or removal: the subscriptions and users that the user set up. They keep working. */
+            /** @description After disabling or removal: the subscriptions that the user set up, which are now paused, and the users, who keep their access. */
             set_up: components["schemas"]["SetUp"][];
         };
         ReplaceKeyBody: {
@@ -4790,11 +4788,20 @@ export interface components {
             /** @description Whether the office may write. An auditor's node is read-only for every user. */
             writes?: boolean;
             /** @description The kinds of actions that the caller may take at this office. */
-            may?: ("book" | "edit" | "operate")[];
+            may?: components["schemas"]["SessionAction"][];
             by?: components["schemas"]["LoginMethod"];
             /** @description Whether an anonymous caller can use single sign-on at `/sign-on`. */
             sign_on?: boolean;
         };
+        /**
+         * @description A kind of action that needs a role.
+         *
+         *     - `book`: Book rooms, and change the caller's own events.
+         *     - `edit`: Change policies, calendars, rooms and other users' events.
+         *     - `operate`: Manage this node's users, tokens, subscriptions and settings.
+         * @enum {string}
+         */
+        SessionAction: "book" | "edit" | "operate";
         SetFaultsBody: {
             /** @description The offices to disconnect from. Replaces the previous list. */
             cut: components["schemas"]["Id"][];
@@ -6100,6 +6107,7 @@ export type SeenFields = components['schemas']['SeenFields'];
 export type SeenPart = components['schemas']['SeenPart'];
 export type SeriesParts = components['schemas']['SeriesParts'];
 export type Session = components['schemas']['Session'];
+export type SessionAction = components['schemas']['SessionAction'];
 export type SetFaultsBody = components['schemas']['SetFaultsBody'];
 export type SetUp = components['schemas']['SetUp'];
 export type Side = components['schemas']['Side'];
