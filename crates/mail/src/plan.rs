@@ -283,8 +283,8 @@ impl<'a> MailPlan<'a> {
         self.delivery.state == DeliveryState::Cancelled
     }
 
-    /// Records the current guests as invited, so that they get a cancellation.
-    fn record_guests(&self, receipt: &mut SentMail) {
+    /// Records the current guests as invited to the present version, without a message.
+    pub(super) fn record_guests(&self, receipt: &mut SentMail) {
         for request in self.requests(&self.groups(), receipt) {
             request.record(receipt, |_| false);
         }

@@ -139,7 +139,8 @@ impl SentMail {
                 if has_invitation {
                     let invited =
                         Invited { address: mailbox.email.to_string(), ..Invited::default() };
-                    self.invited.entry(scope.clone()).or_default().insert(key.clone(), invited);
+                    let recorded = self.invited.entry(scope.clone()).or_default();
+                    recorded.entry(key.clone()).or_insert(invited);
                 }
             }
         }

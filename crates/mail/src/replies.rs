@@ -241,8 +241,6 @@ impl Replies {
             return Ok(unmatched(if stored.is_unused() { Outcome::Other } else { Outcome::Done }));
         }
 
-        // Only mail records an invitation.
-        receipt.invited = stored.invited;
         let edit = ImportEdit {
             subscription,
             uid: uid.to_owned(),
@@ -268,7 +266,9 @@ impl Replies {
         Ok(earlier.filter(|earlier| stored.is_unused() || !earlier.versions.is_empty()))
     }
 
-    /// Until its first message, a subscription takes the recipients of an earlier meeting as invited.
+    /// Until its first message, a subscription takes the recipients of an earlier meeting as invited to its present version.
+    ///
+    /// The receipt of a reply keeps that, or the changed status would invite every guest again.
     fn with_assumed_guests(&self, stored: &SentMail, earlier: Option<&EarlierMeeting>) -> SentMail {
         let mut sent = stored.clone();
         if let Some(earlier) = earlier
@@ -276,7 +276,7 @@ impl Replies {
             && let Some(plan) = self.mail.plan(&earlier.delivery, stored)
             && !plan.is_canceled()
         {
-            sent.assume_invited(&plan.audience);
+            plan.record_guests(&mut sent);
         }
         sent
     }
