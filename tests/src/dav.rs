@@ -63,6 +63,11 @@ impl Dav {
         Self { authorization: format!("Bearer {token}"), ..self.clone() }
     }
 
+    /// The same user, with the collection at another address.
+    pub fn with_base(&self, base: String) -> Self {
+        Self { base, ..self.clone() }
+    }
+
     /// Another collection at the same server, by its path.
     pub fn at(&self, path: &str) -> Self {
         let end = self.base.find("://").map_or(0, |at| at + 3);

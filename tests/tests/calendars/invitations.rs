@@ -60,6 +60,9 @@ impl Office {
             std::fs::remove_dir_all(node.dir()).unwrap();
             node.call(&["restore", backup.to_str().unwrap()]).unwrap();
             node.start().unwrap();
+            // The node has a new port.
+            let (address, _) = node.api().address();
+            self.ann = self.ann.with_base(format!("{address}/dav/calendars/default/"));
         } else {
             self.node().call(&["system", "remove", "Mail"]).unwrap();
             self.sink = add_mail(self.node(), options);
