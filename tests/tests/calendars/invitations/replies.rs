@@ -131,6 +131,8 @@ fn a_replaced_or_restored_subscription_counts_replies_to_earlier_invitations() {
         office.save(&[meeting(lines, &[BOB, GUEST])]);
         let invitation = office.last(GUEST);
         maildir.lose_receipts(&mut office, is_restored);
+        // A restored subscription delivers everything again.
+        drain(office.node());
         let mailed = office.methods(GUEST);
 
         let (number, forged) = maildir.compose_reply(&invitation, BOB, "DECLINED");
