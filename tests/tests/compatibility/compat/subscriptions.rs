@@ -115,7 +115,7 @@ fn stored_subscriptions_get_what_they_lack_and_only_needed_corrections() {
     node.start().unwrap();
     let view = node.api().get("/v1/subscriptions/Unchecked").unwrap();
     assert_eq!(view["state"], "paused");
-    assert!(view["problem"].as_str().unwrap().contains("--kind"), "{view}");
+    assert!(view["problem"].as_str().unwrap().contains("choose its kind"), "{view}");
     assert!(node.call(&["subscription", "resume", "Unchecked"]).is_err());
     assert_eq!(unchecked.calls(), [""; 0]);
 
