@@ -63,7 +63,8 @@ test('an approver approves one of two dates on Today, and the other author is to
   await card.getByText('Add a reason').click();
   await card.getByLabel('Reason (optional)').fill('We need it before spring.');
   await approve(sideOf(card, 'Carl'));
-  await expect(card).toBeHidden();
+  // A list that is read during the approval can have both the conflict and the request, until its next refresh.
+  await expect(card).toHaveCount(0);
   expect(await termsOn('Travel')).toMatchObject({ start_date: '2080-02-01' });
   await expect(carl.page.getByText('You’re all caught up.')).toBeVisible();
 
