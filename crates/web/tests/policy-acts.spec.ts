@@ -154,7 +154,7 @@ const onWrite = ({ page }: Office, handle: (route: Route) => Promise<unknown>) =
 
 test.afterEach(async () => {
   for (const { page } of [ana, ben]) {
-    await page.unroute('**/v1/**');
+    await page.unrouteAll({ behavior: 'wait' });
     await page.evaluate(() => (location.hash = '#/today'));
     await page.reload();
   }
