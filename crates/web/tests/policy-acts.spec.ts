@@ -384,3 +384,13 @@ test('a policy keeps its approvals while its successor has not begun', { tag: '@
   await expect(ana.page.getByRole('region', { name: 'Approvals' })).toContainText(/Ann.* approved it/);
   await look(ana.page, 'predecessor');
 });
+
+test('an approver who has a removed user’s name can revert their own approval', { tag: '@slow' }, async () => {
+  await expect(await core.api.delete('/v1/users/Ben')).toBeOK();
+  const namesake = await core.user('Ben', 'approver');
+  await requestChange('NAMESAKE');
+  await namesake.review('NAMESAKE');
+  await namesake.approveShown();
+  await expect(namesake.button('Revert approval…')).toBeVisible();
+  await namesake.close();
+});

@@ -1,6 +1,6 @@
 // The offices, calendars and rooms that there are: read once for all views.
 
-import type { Me, Office, OfficeList, PolicySettings } from './answers';
+import type { Me, Office, OfficeList, PolicySettings, Signature } from './answers';
 import { palette } from './colours';
 import { reading, type Read } from './read.svelte';
 import { roomLabel } from './rooms';
@@ -35,6 +35,8 @@ class Directory {
 
   me = $derived.by(() => this.#me.value);
   isMe = (address: string) => address === this.me?.address || (this.me?.addresses?.includes(address) ?? false);
+  /** Whether this user signed. Their name in the log stays as it was after a renaming, and is "Ben (2)" if an earlier user was Ben. */
+  isOwn = ({ office, person = '' }: Signature): boolean => office === login.now?.office && person === (this.me?.author ?? login.now?.name ?? '');
   /** Whether this user, at this office, can change the network's offices and settings. */
   isAdmin = $derived.by(() => this.offices.some(({ may }) => may?.includes('edit')));
   /** The time zone in which policies' days begin. Undefined until it is read, or if the browser does not know it. */

@@ -2,7 +2,7 @@
 
 import { labelOf } from '../conflicts/choices';
 import type { HistoryEntry, PendingChange, Reason, Signature } from '../lib/answers';
-import { login } from '../lib/session.svelte';
+import { directory } from '../lib/directory.svelte';
 import { t } from '../lib/texts';
 import { isDay } from '../lib/time';
 import type { Conflict, Policy } from '../lib/types';
@@ -34,7 +34,7 @@ export interface Seen {
   entry: string | undefined;
 }
 
-export const isOwn = ({ office, person }: Signature): boolean => office === login.now?.office && (person ?? '') === (login.now?.name ?? '');
+export const { isOwn } = directory;
 
 /** A request for the approved version needs no decision. */
 const proposersOf = ({ state, changed, proposed }: Policy) => (state === 'approved' && !changed ? [] : proposed.flatMap(({ by }) => by));

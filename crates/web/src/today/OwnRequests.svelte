@@ -1,6 +1,6 @@
 <!-- The user's own proposals that await approval. Nothing is shown if there are none. -->
 <script lang="ts">
-  import type { Policy, Signature } from '../lib/answers';
+  import type { Policy } from '../lib/answers';
   import { withQuery } from '../lib/api';
   import { directory } from '../lib/directory.svelte';
   import { reading } from '../lib/read.svelte';
@@ -15,10 +15,9 @@
     (page: { policies: Policy[]; next?: string }) => page,
   );
 
-  const isOwn = ({ office, person }: Signature) => office === login.now?.office && person === (directory.me?.author ?? login.now?.name);
   const requests = $derived(
     (proposals.value?.policies ?? []).flatMap(({ policy, title, proposed, changed_by = [] }) => {
-      const own = [...proposed.flatMap(({ by }) => by), ...changed_by].find(isOwn);
+      const own = [...proposed.flatMap(({ by }) => by), ...changed_by].find(directory.isOwn);
       return own ? { policy, title, time: own.time } : [];
     }),
   );
