@@ -83,7 +83,8 @@ pub(super) async fn report_unverified(
     let Some((attendee, status)) = claim else { return Ok(false) };
 
     // An address in the `to` option may be a mailing list, which a stranger must not be able to reach.
-    let guest = invited(attendee.as_str()).filter(|_| mail.to.is_empty());
+    let is_list = !mail.to.is_empty();
+    let guest = if is_list { None } else { invited(attendee.as_str()) };
     let guest = guest.and_then(|guest| guest.address.parse::<Mailbox>().ok());
     let Some(recipient) = organizer(mail, event).or(guest) else { return Ok(false) };
 

@@ -157,7 +157,7 @@ impl Reply {
         is_from_guest
     }
 
-    /// The lowercase address and the status of each attendee that the message names, whoever sent it.
+    /// The lowercase address and the status of each attendee that the message names, regardless of its sender.
     pub(super) fn claims(&self) -> BTreeMap<String, String> {
         let lines = self.calendar.components.iter().flat_map(|part| part.lines_of("ATTENDEE"));
         lines.filter_map(|line| Some((key(&line.value), status_of(line)?))).collect()
@@ -222,8 +222,13 @@ impl Reply {
 impl Response<'_> {
     /// Whether the receipt shows which times the attendee answered: they answered their last invitation, or it records a move.
     fn answers_recorded_mail(&self, receipt: &SentMail, sent: i64) -> bool {
+        if receipt.is_unused() {
+            return false;
+        }
+
+        let answers_last_invitation = self.sequence >= sent;
         let has_moved = receipt.schedules.get(SERIES).is_some_and(|mailed| mailed.since > 0);
-        !receipt.is_unused() && (self.sequence >= sent || has_moved)
+        answers_last_invitation || has_moved
     }
 
     /// Whether every version that the attendee can have answered has the times of `event`.

@@ -136,11 +136,13 @@ pub fn earlier_meeting(
         return None;
     }
 
-    let is_list = !subscription.target.mails_attendees();
+    if !current.matches(&subscription.filter) || !state.has_event(uid) {
+        return None;
+    }
+    // Every subscription mails its own list, but only one mails a meeting's attendees.
     let wins =
         || mailers(outbox, state.log, gossip).is_winner(&current, subscription, creation.as_ref());
-    let is_responsible = current.matches(&subscription.filter) && (is_list || wins());
-    if !is_responsible || state.event(uid).is_none() {
+    if subscription.target.mails_attendees() && !wins() {
         return None;
     }
 

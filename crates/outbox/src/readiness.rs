@@ -160,8 +160,9 @@ impl Summary {
             let takes_calendar =
                 filter.calendars.is_empty() || filter.calendars.contains(&self.calendar);
             let is_selective = filter.approved || omits_policy_changes(filter) || system.is_mail();
-            let takes_last_edit = system.intake.includes(self.edited)
-                || (self.is_unended && office.status.has_flag(system, Flag::GetsUnended));
+            let gets_as_unended =
+                self.is_unended && office.status.has_flag(system, Flag::GetsUnended);
+            let takes_last_edit = system.intake.includes(self.edited) || gets_as_unended;
             takes_calendar && !is_selective && takes_last_edit
         };
         self.is_policy && !office.may_flag_policies && office.status.systems.iter().all(is_sent)

@@ -21,8 +21,12 @@ impl Bases {
             SourceOutcome::Missing { is_canceled, is_pending, .. } => is_canceled || is_pending,
             SourceOutcome::Created | SourceOutcome::Unchanged | SourceOutcome::Skipped => false,
         };
+        if !is_changed {
+            return;
+        }
+
+        let Some(base) = &item.base else { return };
         // A later item about the same event sees the predicted result of the first.
-        let Some(base) = item.base.as_ref().filter(|_| is_changed) else { return };
         self.0.entry(base.uid.clone()).or_insert_with(|| base.revision.clone());
     }
 

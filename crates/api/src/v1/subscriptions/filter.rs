@@ -115,8 +115,11 @@ fn id_if_new(name: &str, stored: &BTreeSet<String>, found: Result<&str, NameErro
 /// The target with the option `calendar`, if it is a feed that has so far used the calendar with its subscription's name.
 pub(super) fn with_implied_calendar(target: &Target, before: &Subscription) -> Option<Target> {
     let is_implied = [target, &before.target].iter().all(|one| one.options.calendar().is_none());
-    let calendar = import_calendar(target, &before.name).filter(|_| is_implied)?;
+    if !is_implied {
+        return None;
+    }
 
+    let calendar = import_calendar(target, &before.name)?;
     let mut target = target.clone();
     target.options.set_calendar(&calendar);
     Some(target)
