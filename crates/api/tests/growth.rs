@@ -193,6 +193,46 @@ fn a_calendars_list_has_exactly_its_events() {
     assert_eq!(uids("calendar=unknown"), json!([]));
 }
 
+fn event_in(calendar: &str, uid: &str) -> Value {
+    json!({ "uid": uid, "start": "2036-04-01T09:00:00", "fasti:calendar": calendar })
+}
+
+fn add_other_events(office: &User<'_>) {
+    let others = (0..MANY).map(|number| event_in("other", &format!("other-{number}")));
+    office.ok("POST /v1/events", others.collect());
+}
+
+#[test]
+fn a_calendars_sync_does_not_read_the_changes_of_others() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let sync = |token: &str| {
+        let content = format!("<d:sync-token>{token}</d:sync-token><d:prop><d:getetag/></d:prop>");
+        let body = format!("<d:sync-collection {NAMESPACES}>{content}</d:sync-collection>");
+        ("REPORT /dav/calendars/team/".to_owned(), body)
+    };
+    let answer = |(request, body): &(String, String)| {
+        office.request(request, &[("content-type", "application/xml")], body).text
+    };
+    let events = ["edited", "moved", "same"].map(|uid| event_in("team", uid));
+    office.ok("POST /v1/events", json!(events));
+    let first = answer(&sync(""));
+    let (_, rest) = first.split_once("<d:sync-token>").unwrap();
+    let (token, _) = rest.split_once('<').unwrap();
+
+    add_other_events(&office);
+    office.ok("PATCH /v1/events/edited", json!({ "title": "Edited" }));
+    office.ok("PATCH /v1/events/moved", json!({ "fasti:calendar": "other" }));
+
+    let rows = rows_read(&office, &sync(token));
+    let of_first = rows_read(&office, &sync(""));
+    assert!(rows < of_first + MANY as u64 / 2, "{rows} rows, and {of_first} for the first sync");
+    let news = answer(&sync(token));
+    assert_eq!(news.matches(".ics<").count(), 2, "{news}");
+    assert!(news.contains("edited.ics</d:href><d:propstat>"), "{news}");
+    assert!(news.contains("moved.ics</d:href><d:status>HTTP/1.1 404"), "{news}");
+}
+
 #[test]
 fn the_inbox_reads_one_index_row_for_each_meeting_of_others() {
     let node = TestNode::start();

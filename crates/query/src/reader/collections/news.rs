@@ -21,7 +21,7 @@ pub enum News {
     Departed(String),
 }
 
-/// The events that a sequence of changes affected, in any calendar.
+/// The events that a sequence of changes may have affected, in any calendar.
 struct ChangedEvents {
     uids: BTreeSet<String>,
     /// The number up to which all changes were examined.
@@ -39,7 +39,7 @@ impl Reader<'_> {
     /// A calendar's changes with numbers in `after + 1..=until`, in order. Each event appears once, in its current state and
     /// with the number of its last change. An event that changed again later is omitted.
     ///
-    /// Examines at most `limit` changes, and also returns the number up to which the result is complete.
+    /// Examines at most `limit` changes or events, and also returns the number up to which the result is complete.
     pub fn news(
         &self,
         calendar: &str,
@@ -47,7 +47,7 @@ impl Reader<'_> {
         until: u64,
         limit: usize,
     ) -> Result<(Vec<(u64, News)>, u64), DiskError> {
-        let ChangedEvents { uids, end } = self.changed_events(after, until, limit)?;
+        let ChangedEvents { uids, end } = self.candidates(calendar, after, until, limit)?;
 
         let mut news = Vec::new();
         for uid in uids {
@@ -71,6 +71,32 @@ impl Reader<'_> {
 
         news.sort_by_key(|(number, _)| *number);
         Ok((news, end))
+    }
+
+    /// Takes the shorter of two lists: the calendar's events, or the changes, which all calendars share.
+    fn candidates(
+        &self,
+        calendar: &str,
+        after: u64,
+        until: u64,
+        limit: usize,
+    ) -> Result<ChangedEvents, DiskError> {
+        let changes = until.saturating_sub(after).min(limit as u64) as usize;
+        let Some(uids) = self.uids_in(calendar, changes)? else {
+            return self.changed_events(after, until, limit);
+        };
+
+        // Even a small calendar can have had any number of departures.
+        let mut examined = 0;
+        let mut end = until;
+        self.each_departure(calendar, after, until, |_, departure| {
+            examined += 1;
+            if examined >= limit {
+                end = departure.number;
+            }
+            examined < limit
+        })?;
+        Ok(ChangedEvents { uids, end })
     }
 
     /// Examines the changes in `after + 1..=until`, but at most `limit` of them.
@@ -142,11 +168,26 @@ impl Reader<'_> {
         after: u64,
         until: u64,
     ) -> Result<BTreeMap<String, Departure>, DiskError> {
+        let mut departures = BTreeMap::new();
+        self.each_departure(calendar, after, until, |name, departure| {
+            departures.insert(key_text(name), departure);
+            true
+        })?;
+        Ok(departures)
+    }
+
+    /// Visits those departures and their names in order, until `visit` returns false.
+    fn each_departure(
+        &self,
+        calendar: &str,
+        after: u64,
+        until: u64,
+        mut visit: impl FnMut(&[u8], Departure) -> bool,
+    ) -> Result<(), DiskError> {
         // A key is the calendar's prefix, the change's number and the name.
         let first = departure_key(calendar, after + 1);
         let prefix = &first[..first.len() - size_of::<u64>()];
 
-        let mut departures = BTreeMap::new();
         self.disk.range(Table::Departures, &first, &mut |key, row| {
             let rest = key.strip_prefix(prefix).and_then(<[u8]>::split_first_chunk);
             let Some((number, name)) = rest else { return false };
@@ -155,9 +196,7 @@ impl Reader<'_> {
                 return false;
             }
             let event = row.try_into().ok().map(Tag);
-            departures.insert(key_text(name), Departure { number, event });
-            true
-        })?;
-        Ok(departures)
+            visit(name, Departure { number, event })
+        })
     }
 }
