@@ -234,6 +234,19 @@ fn a_calendars_sync_does_not_read_the_changes_of_others() {
 }
 
 #[test]
+fn a_calendars_working_copies_are_listed_without_reading_other_events() {
+    const LIST: &str = "/v1/events?calendar=team&version=working";
+    let node = TestNode::start();
+    let office = User::office(&node);
+    office.ok("POST /v1/events", event_in("team", "own"));
+    let alone = rows_of_get(&office, LIST);
+
+    add_other_events(&office);
+    let among_others = rows_of_get(&office, LIST);
+    assert!(among_others < alone + MANY as u64 / 2, "{alone} rows, and then {among_others}");
+}
+
+#[test]
 fn the_inbox_reads_one_index_row_for_each_meeting_of_others() {
     let node = TestNode::start();
     let office = User::office(&node);

@@ -14,7 +14,7 @@ use fasti_events::personal::Personal;
 use fasti_events::place::{CALENDAR_UIDS, DEFAULT_CALENDAR, Place, REMOVED};
 use fasti_model::lists::Page;
 use fasti_model::{Rsvp, Version};
-use fasti_state::calendars::rows::{EffectiveRow, Placed, Stored, place_key};
+use fasti_state::calendars::rows::{EffectiveRow, Placed, Stored, effective_key, place_key};
 use fasti_state::present::{Access, Outlet, RoomNotes, UserInput, present};
 use serde_json::json;
 
@@ -136,17 +136,23 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// The UIDs in the [selected](Self::with_calendar) calendar. `None` if there are more than `most`, or no index has them.
+    /// The UIDs that may be in the [selected](Self::with_calendar) calendar. `None` if there are more than `most`.
     pub(super) fn selected_uids(
         &self,
         version: Version,
         most: usize,
     ) -> Result<Option<BTreeSet<String>>, DiskError> {
-        match (self.only_calendar, version) {
-            (Some(calendar), Version::Effective) => self.uids_in(calendar, most),
-            // The index lacks drafts, and the policies for other offices.
-            (Some(_), Version::Working) | (None, _) => Ok(None),
+        let Some(calendar) = self.only_calendar else { return Ok(None) };
+        let Some(mut uids) = self.uids_in(calendar, most)? else { return Ok(None) };
+
+        // The index lists effective versions. A working copy can be elsewhere only if those differ, as they do for a draft.
+        if version == Version::Working {
+            scan(self.disk, Table::Meta, &effective_key(""), &[], |uid, _| {
+                uids.insert(key_text(uid));
+                Ok(uids.len() <= most)
+            })?;
         }
+        Ok((uids.len() <= most).then_some(uids))
     }
 
     /// True if no calendar is selected. Another user's private calendar seems empty.
