@@ -247,6 +247,28 @@ fn a_calendars_working_copies_are_listed_without_reading_other_events() {
 }
 
 #[test]
+fn the_status_reads_nothing_about_items_without_conflicts() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let add = |numbers: Range<usize>| {
+        for name in numbers.map(|number| format!("item-{number}")) {
+            let mut event = event_in("default", &name);
+            event["duration"] = json!("PT1H");
+            event["timeZone"] = json!("Etc/UTC");
+            office.ok("POST /v1/resources", json!({ "name": name }));
+            office.ok("POST /v1/bookings", json!({ "resource": name, "uid": name, "event": event }));
+            office.publish(&name, json!({ "start_date": "2036-04-01" }));
+        }
+    };
+    add(0..FEW);
+    let few = rows_of_get(&office, "/v1/status");
+    add(FEW..MANY);
+
+    let many = rows_of_get(&office, "/v1/status");
+    assert!(many < few + (MANY - FEW) as u64 / 2, "{few} rows, and then {many}");
+}
+
+#[test]
 fn the_inbox_reads_one_index_row_for_each_meeting_of_others() {
     let node = TestNode::start();
     let office = User::office(&node);

@@ -356,6 +356,14 @@ impl Bookings {
         accepted.map(|summary| ResourceBookings::new(summary, &self.rows))
     }
 
+    /// Those of the [registers](Self::registers) that may have displaced claims. The others cost no read.
+    pub fn registers_with_displaced(&self) -> impl Iterator<Item = ResourceBookings<'_>> {
+        let displaced = self.rows.resources_with(Kind::Displaced);
+        let summaries = self.resources().summaries.values();
+        let selected = summaries.filter(move |summary| displaced.contains(&summary.defined));
+        selected.filter_map(|summary| self.register(&summary.id))
+    }
+
     /// A resource, if its definition is known and accepted.
     pub fn register(&self, id: &ResourceId) -> Option<ResourceBookings<'_>> {
         let summary = self.resources().summaries.get(id).filter(|summary| summary.counts)?;

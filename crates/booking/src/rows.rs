@@ -176,6 +176,22 @@ impl Rows {
         self.scan(prefix, &after(prefix), |key, value| each(&key[prefix.len()..], value));
     }
 
+    /// The resources that have rows of a kind. It reads the first row of each.
+    pub(super) fn resources_with(&self, kind: Kind) -> BTreeSet<Index> {
+        let prefix = kind.key(&[]);
+        let mut resources = BTreeSet::new();
+        let mut next = Some(prefix.clone());
+        while let Some(from) = next.take() {
+            self.pages.each_between(TABLE, &from, &after(&prefix), |key, _| {
+                let resource = key[prefix.len()..].first_chunk().copied().map(Index::from_be_bytes);
+                resources.extend(resource);
+                next = resource.map(|resource| kind.of(resource + 1));
+                false
+            });
+        }
+        resources
+    }
+
     pub(super) fn values<T: DeserializeOwned>(&self, prefix: &[u8]) -> Vec<T> {
         let mut values = Vec::new();
         self.scan_prefix(prefix, |_, value| {

@@ -5,6 +5,8 @@
 //!
 //! If this release cannot merge an event, its job stays in the table as *failed*. It is then skipped until another release runs.
 
+use std::cell::OnceCell;
+
 use fasti_base::disk::{Pages, Table};
 use fasti_replication::log::graph::Index;
 use fasti_replication::log::row::Release;
@@ -19,6 +21,8 @@ pub struct MergeQueue {
     pages: Pages,
     /// False only if the table is known to have no work for this release.
     is_pending: bool,
+    /// The number of rows. It is counted at its first use, which a reader of a snapshot never makes.
+    length: OnceCell<u64>,
 }
 
 /// A row of [`Table::Refolds`], by UID.
@@ -34,7 +38,7 @@ pub(crate) struct Job {
 
 impl MergeQueue {
     pub(super) fn open(pages: Pages) -> Self {
-        Self { pages, is_pending: true }
+        Self { pages, is_pending: true, length: OnceCell::new() }
     }
 
     pub(super) fn pages(&self) -> &Pages {
@@ -67,14 +71,17 @@ impl MergeQueue {
 
     /// The number of queued events.
     pub fn count(&self) -> u64 {
-        let mut count = 0;
-        if self.is_pending {
+        if !self.is_pending {
+            return 0;
+        }
+        *self.length.get_or_init(|| {
+            let mut count = 0;
             self.pages.each(Table::Refolds, &[], |_, _| {
                 count += 1;
                 true
             });
-        }
-        count
+            count
+        })
     }
 
     /// Queues an event to be merged from its first entry.
@@ -92,8 +99,7 @@ impl MergeQueue {
         let failed = Some(Release::THIS);
         let is_new = self.get(uid).is_none_or(|job| job.failed != failed);
         if is_new {
-            let job = Job { cause, from_scratch: true, failed };
-            self.pages.put_as(Table::Refolds, uid.as_bytes(), &job);
+            self.put(uid, Job { cause, from_scratch: true, failed });
         }
         is_new
     }
@@ -104,7 +110,7 @@ impl MergeQueue {
             return None;
         }
         let job = self.get(uid)?;
-        self.pages.remove(Table::Refolds, uid.as_bytes());
+        self.remove(uid);
         Some(job)
     }
 
@@ -125,7 +131,7 @@ impl MergeQueue {
 
         self.is_pending = jobs.len() > BATCH;
         jobs.truncate(BATCH);
-        jobs.iter().for_each(|(uid, _)| self.pages.remove(Table::Refolds, uid.as_bytes()));
+        jobs.iter().for_each(|(uid, _)| self.remove(uid));
         jobs
     }
 
@@ -134,8 +140,51 @@ impl MergeQueue {
     }
 
     fn push(&mut self, uid: &str, cause: Index, from_scratch: bool) {
-        let job = Job { cause, from_scratch, failed: None };
-        self.pages.put_as(Table::Refolds, uid.as_bytes(), &job);
+        self.put(uid, Job { cause, from_scratch, failed: None });
         self.is_pending = true;
+    }
+
+    fn put(&mut self, uid: &str, job: Job) {
+        if let Some(length) = self.length.get_mut()
+            && self.pages.read(Table::Refolds, uid.as_bytes()).is_none()
+        {
+            *length += 1;
+        }
+        self.pages.put_as(Table::Refolds, uid.as_bytes(), &job);
+    }
+
+    /// Call only for an event that has a job.
+    fn remove(&mut self, uid: &str) {
+        if let Some(length) = self.length.get_mut() {
+            *length = length.saturating_sub(1);
+        }
+        self.pages.remove(Table::Refolds, uid.as_bytes());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+
+    use fasti_base::disk::Memory;
+
+    use super::*;
+
+    #[test]
+    fn the_count_follows_the_jobs() {
+        let mut queue = MergeQueue::open(Pages::new(Arc::new(Memory::default())));
+        (0..2 * BATCH).for_each(|number| queue.postpone(&format!("e{number}"), 0));
+        let all = 2 * BATCH as u64;
+        assert_eq!(queue.count(), all);
+
+        queue.rebuild("e0", 1);
+        queue.rebuild("new", 1);
+        queue.mark_failed("failed", 1);
+        assert_eq!(queue.count(), all + 2);
+
+        assert!(queue.take("new").is_some());
+        assert!(queue.take("unknown").is_none());
+        queue.take_batch();
+        assert_eq!(queue.count(), all + 1 - BATCH as u64);
     }
 }

@@ -52,7 +52,7 @@ pub fn about(state: State<'_>, uid: &str, now: i64) -> Vec<Conflict> {
         found.push(Conflict::Policy { uid: uid.to_owned() });
     }
 
-    let registers = state.calendars.bookings().registers();
+    let registers = state.calendars.bookings().registers_with_displaced();
     for register in registers.filter(|register| register.books(uid).next().is_some()) {
         let own =
             displaced_in(state, register, now).filter(|key| register.book(key.book).uid == uid);
@@ -189,7 +189,7 @@ fn displaced_bookings<'a>(
     from: Position,
     now: i64,
 ) -> impl Iterator<Item = Conflict> + 'a {
-    let registers = state.calendars.bookings().registers();
+    let registers = state.calendars.bookings().registers_with_displaced();
     let registers = registers.filter(move |register| Position::Resource(register.id) >= from);
 
     registers.flat_map(move |register| {
