@@ -41,14 +41,18 @@ pub fn deliveries(
             Some((subscription, uid)) if id == subscription => Bound::Excluded(uid.as_str()),
             _ => Bound::Unbounded,
         };
-        let range = (after, Bound::Unbounded);
+        let range = match query.uid.as_deref() {
+            None => (after, Bound::Unbounded),
+            Some(uid) if matches!(after, Bound::Excluded(last) if uid <= last) => continue,
+            Some(uid) => (Bound::Included(uid), Bound::Included(uid)),
+        };
         let queued = queue.slots.range::<str, _>(range);
         let queued = queued.map(|(uid, slot)| delivery_view(outbox, queue, uid, slot));
         let outdated = queue.remarks.range::<str, _>(range);
         let outdated = outdated.map(|(uid, _)| outdated_view(outbox, queue, uid));
 
         // One item beyond the limit shows that there is a next page.
-        let is_shown = |view: &DeliveryView| matches_query(view, query) && is_listable(&view.uid);
+        let is_shown = |view: &DeliveryView| has_status(view, query) && is_listable(&view.uid);
         let mut views: Vec<DeliveryView> = queued.filter(is_shown).take(limit + 1).collect();
         if matches!(query.status, None | Some(DeliveryStatus::Behind)) {
             views.extend(outdated.filter(is_shown).take(limit + 1));
@@ -138,11 +142,10 @@ fn delivery_view(outbox: &Outbox, queue: &Queue, uid: &str, slot: &QueuedDeliver
     }
 }
 
-/// Whether a delivery has the query's UID and status. `Pending` includes `Behind`.
-fn matches_query(view: &DeliveryView, query: &DeliveriesQuery) -> bool {
-    let has_status = match (query.status, view.status) {
+/// Whether a delivery has the query's status. `Pending` includes `Behind`.
+fn has_status(view: &DeliveryView, query: &DeliveriesQuery) -> bool {
+    match (query.status, view.status) {
         (None, _) | (Some(DeliveryStatus::Pending), DeliveryStatus::Behind) => true,
         (Some(wanted), status) => wanted == status,
-    };
-    has_status && query.uid.as_ref().is_none_or(|uid| *uid == view.uid)
+    }
 }
