@@ -256,7 +256,8 @@ fn the_status_reads_nothing_about_items_without_conflicts() {
             event["duration"] = json!("PT1H");
             event["timeZone"] = json!("Etc/UTC");
             office.ok("POST /v1/resources", json!({ "name": name }));
-            office.ok("POST /v1/bookings", json!({ "resource": name, "uid": name, "event": event }));
+            office
+                .ok("POST /v1/bookings", json!({ "resource": name, "uid": name, "event": event }));
             office.publish(&name, json!({ "start_date": "2036-04-01" }));
         }
     };
@@ -382,6 +383,7 @@ fn lists_leave_out_every_text_on_request() {
     for path in [
         "/v1/policies",
         "/v1/policies?on=2036-05-02",
+        "/v1/events",
         "/v1/events?expand=true&from=2036-04-01&to=2036-06-30",
     ] {
         let request = format!("GET {path}");

@@ -1,11 +1,14 @@
 //! Leaves the long texts out of a list, on `Prefer: omit-texts`. It is for clients that show one line for each item.
 
+use std::collections::BTreeMap;
+
 use axum::http::HeaderMap;
 use fasti_base::error::Object;
 use fasti_calendar::ical::KEPT;
 use fasti_events::policy_terms::Policy;
 use fasti_model::command::{DatedPolicy, EventText};
 use fasti_policy::text;
+use serde_json::value::RawValue;
 
 /// The members of an event that can be long. A policy's member has the texts of its amendments.
 const LONG_MEMBERS: [&str; 4] = [text::FIELD, "links", KEPT, Policy::FIELD];
@@ -15,9 +18,11 @@ pub(crate) fn is_omission_requested(headers: &HeaderMap) -> bool {
 }
 
 pub(crate) fn omit_from_event(text: &mut EventText) {
-    let mut event = text.object();
-    omit_members(&mut event);
-    *text = event.into();
+    // The values are copied as text, which takes a fraction of the time of parsing them.
+    let mut members: BTreeMap<String, &RawValue> =
+        serde_json::from_str(text.as_str()).unwrap_or_default();
+    members.retain(|name, _| !LONG_MEMBERS.contains(&name.as_str()));
+    *text = EventText(serde_json::to_string(&members).unwrap_or_default());
 }
 
 /// Takes and returns the JSON of a [`DatedPolicy`].

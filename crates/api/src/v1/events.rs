@@ -126,7 +126,7 @@ responses! {
 }
 
 pub(crate) const LIST: Doc = Doc::new("listEvents", "List events or their occurrences")
-    .details("With `expand`, the header `Prefer: omit-attachments` leaves out the content of policies' documents, and `Prefer: omit-texts` each event's `description`, `links`, `fasti:icalendar` and `fasti:policy`. `Prefer: omit-labels` leaves labels and notes out of the text, and adds `labels`. It also applies to a search, and to one event's text.")
+    .details("With `expand`, the header `Prefer: omit-attachments` leaves out the content of policies' documents. `Prefer: omit-texts` leaves out each event's `description`, `links`, `fasti:icalendar` and `fasti:policy`. `Prefer: omit-labels` leaves labels and notes out of the text, and adds `labels`. It also applies to a search, and to one event's text.")
     .outcomes(&[(200, "A page of events, or with `expand` an agenda.")])
     .errors(&[422]);
 
@@ -159,6 +159,7 @@ pub(crate) async fn list(
     let reads_private = params.include_private || params.export;
     let omits_private = params.omit_private.unwrap_or(!params.include_private);
     let is_audited = app.has_node_token();
+    let omits_texts = texts::is_omission_requested(&headers);
     let omits_labels = prefer::has(&headers, OMIT_LABELS);
     // The reader's thread also serializes the page, so that a long response delays no other request.
     let read = move |reader: Reader<'_>| {
@@ -183,6 +184,9 @@ pub(crate) async fn list(
                 private.push(view.uid.clone());
             }
             events.push(view);
+        }
+        if omits_texts {
+            events.iter_mut().for_each(|view| texts::omit_from_event(&mut view.event));
         }
 
         let access = private_read(&reader, &events, is_audited)?;

@@ -74,15 +74,15 @@ pub(super) fn list(
     let from = from.map(|time| time.in_zone(&rules));
     let to = to.map(|time| time.in_zone(&rules));
 
+    let lister = if json { client } else { &client.without_texts() };
     let mut rows = Vec::new();
     if let (Some(from), Some(to)) = (&from, &to) {
-        let client = if json { client } else { &client.without_texts() };
         let found =
-            occurrences::fetch(client, from.as_str(), to.as_str(), zone.as_str(), version, None)?;
+            occurrences::fetch(lister, from.as_str(), to.as_str(), zone.as_str(), version, None)?;
         anyhow::ensure!(!found.more, "too many results; request fewer days");
         rows.extend(found.items.into_iter().map(|listed| Row::new(listed, &rules, json)));
     } else {
-        each(client, from.as_ref(), to.as_ref(), version, |listed| {
+        each(lister, from.as_ref(), to.as_ref(), version, |listed| {
             rows.push(Row::new(listed, &rules, json));
             Ok(())
         })?;
