@@ -28,7 +28,7 @@ use fasti_state::rules::periods::{self, PeriodClaim};
 use fasti_state::{CalendarState, State};
 use serde::{Deserialize, Serialize};
 
-/// Followed by the hash of a policy's UID, which an erasure need not destroy.
+/// See [`row_key`].
 const PREFIX: &[u8] = b"receipts/due/";
 /// Followed by the entry and the digest of a [`PeriodClaim`]. These rows have no value.
 const PERIOD_PREFIX: &[u8] = b"receipts/due-periods/";
@@ -111,7 +111,7 @@ impl ReceiptQueue {
         }
 
         let graph = state.log.graph();
-        let key = [PREFIX, &state.calendars.documents().about(uid).0].concat();
+        let key = row_key(state, &state.calendars.documents().about(uid));
         let mut row: Row = pages.read_as(Table::Meta, &key).unwrap_or_default();
         let entries = match claim {
             Claim::Stored => {
@@ -164,7 +164,7 @@ impl ReceiptQueue {
         }
 
         // Even an empty row makes `peek` examine the policy's erasures.
-        let key = [PREFIX, &policy.0].concat();
+        let key = row_key(state, &policy);
         let row: Row = pages.read_as(Table::Meta, &key).unwrap_or_default();
         pages.put_as(Table::Meta, &key, &row);
         self.schedule(state.log, now);
@@ -193,8 +193,8 @@ impl ReceiptQueue {
         confirmed.retain(|at| is_needed(state, Claim::Confirmed, *at));
 
         for key in &keys {
-            let Ok(policy) = key[PREFIX.len()..].try_into() else { continue };
-            stored.extend(erased_entries::unnamed(state, &About(policy)));
+            let Some(policy) = key.last_chunk() else { continue };
+            stored.extend(erased_entries::unnamed(state, &About(*policy)));
         }
 
         // Periods follow the confirmations of their versions, in the room that those and the marker leave.
@@ -256,6 +256,14 @@ impl ReceiptQueue {
             Draft { statement, person: "", time: now.wall, annotation: &Default::default() };
         log.append(calendars, &draft).map(drop)
     }
+}
+
+/// The key of a policy's row: its first entry, and the hash of its UID, which an erasure need not destroy.
+///
+/// The entry keeps policies that arrive together on the same pages, and in the same receipt. Up to store format 11, keys lacked it.
+fn row_key(state: State<'_>, policy: &About) -> Vec<u8> {
+    let first_entry = state.calendars.documents().first_entry(policy).unwrap_or_default();
+    [PREFIX, &first_entry.to_be_bytes(), &policy.0].concat()
 }
 
 /// As many rows from the start of the queue as fit in one receipt.
@@ -331,6 +339,11 @@ fn is_needed(state: State<'_>, claim: Claim, at: Index) -> bool {
     // The author's signature already proves that it has the entry.
     if claim == Claim::Stored && is_own(at) {
         return false;
+    }
+    // A receipt follows the entries that it names.
+    let has_later_entry = state.log.graph().last_of(state.log.office()).any(|last| last > at);
+    if !has_later_entry {
+        return true;
     }
     // A restored node may find its earlier receipt in the log.
     !state.calendars.receipts().naming(at, claim).into_iter().any(is_own)

@@ -393,6 +393,11 @@ impl Documents {
         all.into_iter().map(|entry| entry.at).collect()
     }
 
+    /// The first entry of [`Self::past`], which never changes.
+    pub fn first_entry(&self, about: &About) -> Option<Index> {
+        self.read_row(about, |row| row.past.first(&self.pages, about))
+    }
+
     /// `None` for an event without entries.
     pub fn extent(&self, uid: &str) -> Option<Extent> {
         let extent = |row: &Row| Some(Extent { count: row.past.count, last: row.past.last()? });

@@ -80,6 +80,15 @@ impl Past {
         }
     }
 
+    /// The entry that arrived first.
+    pub(super) fn first(&self, pages: &Pages, about: &About) -> Option<Index> {
+        if self.count as usize == self.latest.len() {
+            return self.latest.first().map(|entry| entry.at);
+        }
+        let oldest: Vec<PastEntry> = pages.read_as(Table::Past, &key(about, 0))?;
+        oldest.first().map(|entry| entry.at)
+    }
+
     /// The entry that arrived last.
     pub(super) fn last(&self) -> Option<Index> {
         self.latest.last().map(|entry| entry.at)
