@@ -341,6 +341,11 @@ impl Pages {
         self.written.insert((table, key.to_vec()), None);
     }
 
+    /// Drops a row's buffered write. For a row that was never committed, that deletes it without any work for the disk.
+    pub fn discard(&mut self, table: Table, key: &[u8]) {
+        self.written.remove(&(table, key.to_vec()));
+    }
+
     /// Buffers the deletion of all rows under a prefix.
     pub fn remove_all(&mut self, table: Table, prefix: &[u8]) {
         let keys = self.collect(table, prefix, |key, _| Some([prefix, key].concat()));

@@ -123,6 +123,7 @@ impl Graph {
         }
 
         self.length = length;
+        self.saved_length = length;
         self.heads = heads;
         self.tips = tips;
         self.rejected = rejected;
@@ -222,6 +223,7 @@ impl Graph {
             };
             self.pages.put_as(Table::Meta, GRAPH.as_bytes(), &stored);
         }
+        self.saved_length = self.length;
         self.pages.take()
     }
 
