@@ -132,7 +132,8 @@ impl ReceiptIndex {
         for (claim, hashes) in
             [(Claim::Stored, &receipt.stored), (Claim::Confirmed, &receipt.confirmed)]
         {
-            let mut entries: Vec<Index> = hashes.iter().filter_map(|hash| graph.index(hash)).collect();
+            let mut entries: Vec<Index> =
+                hashes.iter().filter_map(|hash| graph.index(hash)).collect();
             entries.sort_unstable();
             entries.retain(|entry| graph.is_ancestor(*entry, &[at]));
             self.insert_rows(at, claim, &entries);

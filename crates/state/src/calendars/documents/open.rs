@@ -15,7 +15,7 @@ use fasti_events::merge::SIDES_MAX;
 use fasti_policy::{self as policy, marks};
 use fasti_replication::log::entry::About;
 use fasti_replication::log::graph::{Graph, Index};
-use fasti_replication::statement::{EventEdit, Statement};
+use fasti_replication::statement::{EDIT, EventEdit, Statement};
 use serde::{Deserialize, Serialize};
 
 use super::edits::{clears, wholes};
@@ -123,7 +123,7 @@ impl Open {
         self.row.folded = self.row.past.count;
 
         // Within a batch, edits bypass Automerge, and `tighten` passes only the result to it.
-        let is_batch = rest.len() > 1;
+        let is_batch = rest.iter().filter(|entry| graph.node(entry.at).kind == EDIT).count() > 1;
         if is_batch && let Ok(document) = &mut self.document {
             document.loosen();
         }
