@@ -27,7 +27,6 @@ use tokio::task::JoinSet;
 pub(crate) use self::stream::{PIECE_BYTES, PIECE_TIME};
 pub(crate) use self::stream::{Rest, json_page, unwritable};
 use crate::handle::Handle;
-use crate::handle::queue::PendingReply;
 use crate::readers::Pool;
 use crate::services::Storage;
 use crate::yielding::YieldingDisk;
@@ -40,13 +39,6 @@ pub struct Client {
     pub(crate) viewer: Viewer,
     /// Whether it confirms each of its writes.
     pub(crate) is_confirmed: bool,
-}
-
-/// A call in the engine's queue.
-struct SentCall {
-    reply: PendingReply,
-    /// The documents that its request names.
-    documents: Vec<Document>,
 }
 
 impl Deref for Client {
@@ -103,46 +95,40 @@ impl Client {
 
     /// Sends any call. Only the office's own client can name another user.
     pub async fn call(&self, call: Call) -> Reply {
-        let sent = self.send(call).await?;
-        self.reply_to(sent).await
+        self.call_all(vec![call]).await.pop().expect("each call has a reply")
     }
 
     /// Sends several calls in order before waiting for any, so that they can share a commit.
     pub(crate) async fn call_all(&self, calls: Vec<Call>) -> Vec<Reply> {
-        let mut queued = Vec::with_capacity(calls.len());
+        let mut valid = Vec::with_capacity(calls.len());
+        let mut checks = Vec::with_capacity(calls.len());
         for call in calls {
-            queued.push(self.send(call).await);
+            let documents = documents_to_check(&call);
+            let check = named_documents::check(self, documents.clone()).await;
+            if check.is_ok() {
+                valid.push(self.as_own(call));
+            }
+            checks.push(check.map(|()| documents));
         }
 
-        let mut replies = Vec::with_capacity(queued.len());
-        for pending in queued {
-            replies.push(match pending {
-                Ok(sent) => self.reply_to(sent).await,
-                Err(error) => Err(error),
-            });
+        let mut answered = self.queue.ask_all(valid).await.into_iter();
+        let mut replies = Vec::with_capacity(checks.len());
+        for check in checks {
+            match check {
+                Ok(documents) => {
+                    named_documents::finish(self, documents).await;
+                    replies.extend(answered.next());
+                }
+                Err(error) => replies.push(Err(error)),
+            }
         }
         replies
     }
 
-    async fn send(&self, mut call: Call) -> Result<SentCall, CommandError> {
+    /// Gives a call this client's user and confirmation.
+    fn as_own(&self, mut call: Call) -> Call {
         call.user = self.viewer.user().or(call.user);
-        if self.is_confirmed {
-            call = call.confirmed();
-        }
-
-        let documents = match &call.work {
-            Work::Run(task) => named_documents::of(&task.command),
-            // Each of its requests can fail by itself, so its caller checks them.
-            Work::DryRun(_) => Vec::new(),
-        };
-        named_documents::check(self, documents.clone()).await?;
-        Ok(SentCall { reply: self.queue.send(call).await?, documents })
-    }
-
-    async fn reply_to(&self, sent: SentCall) -> Reply {
-        let reply = sent.reply.wait().await;
-        named_documents::finish(self, sent.documents).await;
-        reply
+        if self.is_confirmed { call.confirmed() } else { call }
     }
 
     /// A page of a list that the engine keeps in memory.
@@ -301,6 +287,14 @@ impl Client {
             }
         })
         .await
+    }
+}
+
+fn documents_to_check(call: &Call) -> Vec<Document> {
+    match &call.work {
+        Work::Run(task) => named_documents::of(&task.command),
+        // Each of its requests can fail by itself, so its caller checks them.
+        Work::DryRun(_) => Vec::new(),
     }
 }
 

@@ -418,7 +418,7 @@ impl State {
         });
         locked(&self.engine).followers = Some(end.appended);
         std::thread::spawn(move || {
-            while let Some(QueuedCall { call, reply }) = end.commands.blocking_recv() {
+            while let Some(QueuedCall { call, reply, .. }) = end.commands.blocking_recv() {
                 let _ = reply.send(self.run(call));
             }
         });

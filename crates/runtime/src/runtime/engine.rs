@@ -258,7 +258,7 @@ impl Engine {
 
     fn take_queries(&mut self, limit: usize) {
         for _ in 0..limit {
-            let Some(QueuedCall { call, reply }) = self.io.requests.pop_query() else {
+            let Some(QueuedCall { call, reply, .. }) = self.io.requests.pop_query() else {
                 return;
             };
             self.ask(call, reply);
@@ -301,7 +301,7 @@ impl Engine {
     /// Passes an input to the core, or to the service that it is for.
     fn take(&mut self, wakeup: Wakeup) {
         match wakeup {
-            Wakeup::Request(QueuedCall { call, reply }) => self.ask(call, reply),
+            Wakeup::Request(QueuedCall { call, reply, .. }) => self.ask(call, reply),
             Wakeup::Event(net::Event::Frame { peer, bytes, .. }) if is_transfer(&bytes) => {
                 self.io.transfers.receive(peer, &bytes);
             }
@@ -520,7 +520,7 @@ impl Engine {
         let mut can_resume = outage.is_core_loaded && self.has_room(outage.failure);
         while !can_resume {
             match runtime.block_on(self.next(retry)) {
-                Wakeup::Request(QueuedCall { call, reply }) => {
+                Wakeup::Request(QueuedCall { call, reply, .. }) => {
                     let _ = reply.send(self.answer_read_only(outage, call));
                 }
                 Wakeup::Report(_) => {}

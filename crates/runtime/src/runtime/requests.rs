@@ -13,25 +13,29 @@ const QUERIES_MAX: usize = 1024;
 pub(crate) struct Requests {
     channel: mpsc::Receiver<QueuedCall>,
     queries: VecDeque<QueuedCall>,
+    /// Whether the channel's last request [is followed](QueuedCall::is_followed) by another.
+    expects_more: bool,
 }
 
 impl Requests {
     pub(crate) fn new(channel: mpsc::Receiver<QueuedCall>) -> Self {
-        Self { channel, queries: VecDeque::new() }
+        Self { channel, queries: VecDeque::new(), expects_more: false }
     }
 
     /// Waits for a request of any kind. Cancel safe.
     pub(crate) async fn recv(&mut self) -> Option<QueuedCall> {
-        match self.queries.pop_front() {
-            Some(query) => Some(query),
-            None => self.channel.recv().await,
+        if let Some(query) = self.queries.pop_front() {
+            return Some(query);
         }
+        let request = self.channel.recv().await?;
+        self.expects_more = request.is_followed;
+        Some(request)
     }
 
     /// The next waiting request that is not a query. Sets aside the queries before it.
     pub(crate) fn try_recv_write(&mut self) -> Option<QueuedCall> {
         while self.queries.len() < QUERIES_MAX {
-            let request = self.channel.try_recv().ok()?;
+            let request = self.try_recv()?;
             if !request.call.is_query() {
                 return Some(request);
             }
@@ -48,6 +52,17 @@ impl Requests {
     pub(crate) fn pop_query(&mut self) -> Option<QueuedCall> {
         std::iter::from_fn(|| self.queries.pop_front()).find(|query| !query.reply.is_closed())
     }
+
+    /// The channel's next request. Blocks only for the rest of a batch, whose first request can wake the engine too early.
+    fn try_recv(&mut self) -> Option<QueuedCall> {
+        let request = if self.expects_more {
+            self.channel.blocking_recv()
+        } else {
+            self.channel.try_recv().ok()
+        };
+        self.expects_more = request.as_ref().is_some_and(|request| request.is_followed);
+        request
+    }
 }
 
 #[cfg(test)]
@@ -62,7 +77,8 @@ mod tests {
         let (sender, channel) = mpsc::channel(commands.len());
         let send = |command: Command| {
             let (reply, caller) = oneshot::channel();
-            sender.try_send(QueuedCall { call: Call::new(command), reply }).unwrap();
+            let call = Call::new(command);
+            sender.try_send(QueuedCall { call, reply, is_followed: false }).unwrap();
             caller
         };
         let callers = commands.into_iter().map(send).collect();
@@ -102,6 +118,23 @@ mod tests {
         assert!(requests.try_recv_write().is_none());
         requests.pop_query().unwrap();
         assert_eq!(uids(|| requests.try_recv_write()), ["b"]);
+    }
+
+    #[test]
+    fn the_rest_of_a_batch_is_awaited() {
+        let queued = |uid, is_followed| QueuedCall {
+            call: Call::new(write(uid)),
+            reply: oneshot::channel().0,
+            is_followed,
+        };
+        let (sender, channel) = mpsc::channel(1);
+        let mut requests = Requests::new(channel);
+        sender.try_send(queued("a", true)).unwrap();
+
+        std::thread::scope(|scope| {
+            scope.spawn(|| sender.blocking_send(queued("b", false)).unwrap());
+            assert_eq!(uids(|| requests.try_recv_write()), ["a", "b"]);
+        });
     }
 
     #[tokio::test]
