@@ -140,11 +140,19 @@ fn read_event(
 ) -> Result<Object, Problem> {
     let mut event = Object::new();
     event.insert("uid".into(), json!(uid));
+
+    // A `JSPROP` line can replace the title or the start.
+    let is_identified_by_lines = !uid.ends_with(NO_UID) && main.line(JSPROP).is_none();
+    if depth == Depth::Identity && is_identified_by_lines {
+        event.extend(reading::title_and_start(main, zones)?);
+        return Ok(event);
+    }
+
     let read = reading::event(main, overrides, zones, problems)?;
     let clock = writing::clock(&read);
     event.extend(read);
     apply_json_members(&mut event, main);
-    if depth == Depth::Members {
+    if depth == Depth::Identity {
         return Ok(event);
     }
 

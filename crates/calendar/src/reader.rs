@@ -7,7 +7,7 @@ use serde_json::Value;
 pub use self::advice::{Advice, Remedy};
 use crate::diagnostics::diagnose;
 use crate::encoding::{Decoded, Guess};
-use crate::ical::{self, Depth, Entry, ReadOptions};
+use crate::ical::{self, Component, Depth, Entry, Problem, ReadOptions};
 
 /// The maximum number of findings that are listed individually. A broken file can have one for each line.
 pub const FINDINGS_MAX: usize = 10_000;
@@ -65,45 +65,79 @@ pub fn read(
     options: &ReadOptions<'_>,
     take: impl FnMut(Entry) -> bool,
 ) -> Summary {
-    read_to(Depth::Whole, file, options, take)
+    Parsed::new(file).read(Depth::Whole, options, take)
 }
 
-/// Like [`read`]. Without the preserved lines, the findings lack the zones and rules that only those lines have.
+/// A file whose syntax is parsed, so that its events can be read several times.
 #[doc(hidden)]
-pub fn read_to(
-    depth: Depth,
-    file: &Decoded<'_>,
-    options: &ReadOptions<'_>,
-    mut take: impl FnMut(Entry) -> bool,
-) -> Summary {
-    let (components, syntax) = ical::parse(&file.bytes);
-    let mut findings = Vec::from_iter(encoding_warning(file));
+#[derive(Debug)]
+pub struct Parsed {
+    components: Vec<Component>,
+    encoding_warning: Option<Finding>,
+    /// The first invalid lines, up to one more than can be listed.
+    syntax_errors: Vec<Problem>,
+    /// The number of further ones.
+    unlisted_errors: usize,
+}
 
-    // The first lines of the events whose RRULE `diagnose` reports. The reader's own message about it is left out.
-    let mut diagnosed = std::collections::BTreeSet::new();
-    let report = ical::read_entries_to(depth, &components, options, |entry| {
-        let title = entry.event.get("title").and_then(Value::as_str);
-        let about = |finding| Finding {
-            title: title.map(|title| title.chars().take(80).collect()),
-            ..finding
-        };
-        let warnings = entry.warnings.iter().map(|warning| Finding::warning(entry.line, warning));
-        let errors = diagnose(&entry.event)
-            .into_iter()
-            .map(|found| Finding::error(entry.line, found.to_string()));
-        findings.extend(warnings.chain(errors).map(about));
-        if ical::dropped::rule(&entry.event).is_some() {
-            diagnosed.insert(entry.line);
+impl Parsed {
+    /// Parses a file's lines and components.
+    pub fn new(file: &Decoded<'_>) -> Self {
+        let (components, mut syntax_errors) = ical::parse(&file.bytes);
+
+        let found = syntax_errors.len();
+        syntax_errors.sort_by_key(|problem| problem.line);
+        syntax_errors.truncate(FINDINGS_MAX + 1);
+        syntax_errors.shrink_to_fit();
+        let unlisted_errors = found - syntax_errors.len();
+
+        Self { components, encoding_warning: encoding_warning(file), syntax_errors, unlisted_errors }
+    }
+
+    /// Like [`read`]. The findings are complete only for [`Depth::Whole`].
+    pub fn read(
+        &self,
+        depth: Depth,
+        options: &ReadOptions<'_>,
+        mut take: impl FnMut(Entry) -> bool,
+    ) -> Summary {
+        let mut findings = Vec::from_iter(self.encoding_warning.clone());
+
+        // The first lines of the events whose RRULE `diagnose` reports. The reader's own message about it is left out.
+        let mut diagnosed = std::collections::BTreeSet::new();
+        let report = ical::read_entries_to(depth, &self.components, options, |entry| {
+            if depth == Depth::Whole {
+                findings.extend(findings_about(&entry));
+            }
+            if ical::dropped::rule(&entry.event).is_some() {
+                diagnosed.insert(entry.line);
+            }
+            take(entry)
+        });
+
+        let problems = self.syntax_errors.iter().cloned().chain(report.problems);
+        let problems = problems
+            .filter(|problem| !(diagnosed.contains(&problem.line) && problem.is_invalid_rule));
+        findings.extend(problems.map(|problem| Finding::error(problem.line, problem.reason)));
+        Summary {
+            findings: limit_with_unlisted(findings, self.unlisted_errors),
+            unreadable: report.unreadable,
         }
-        take(entry)
-    });
+    }
+}
 
-    let problems = syntax
+/// An event's warnings, and the errors in its schedule.
+fn findings_about(entry: &Entry) -> impl Iterator<Item = Finding> {
+    let title = entry.event.get("title").and_then(Value::as_str);
+    let about = move |finding| Finding {
+        title: title.map(|title| title.chars().take(80).collect()),
+        ..finding
+    };
+    let warnings = entry.warnings.iter().map(move |warning| Finding::warning(entry.line, warning));
+    let errors = diagnose(&entry.event)
         .into_iter()
-        .chain(report.problems)
-        .filter(|problem| !(diagnosed.contains(&problem.line) && problem.is_invalid_rule));
-    findings.extend(problems.map(|problem| Finding::error(problem.line, problem.reason)));
-    Summary { findings: limit(findings), unreadable: report.unreadable }
+        .map(move |found| Finding::error(entry.line, found.to_string()));
+    warnings.chain(errors).map(about)
 }
 
 /// The warning for a file whose encoding was guessed.
@@ -116,12 +150,18 @@ pub fn encoding_warning(file: &Decoded<'_>) -> Option<Finding> {
 }
 
 /// Sorts findings by line, and replaces those past [`FINDINGS_MAX`] with their count.
-pub fn limit(mut findings: Vec<Finding>) -> Vec<Finding> {
+pub fn limit(findings: Vec<Finding>) -> Vec<Finding> {
+    limit_with_unlisted(findings, 0)
+}
+
+/// Like [`limit`], if the list already lacks `unlisted` findings past the limit.
+fn limit_with_unlisted(mut findings: Vec<Finding>, unlisted: usize) -> Vec<Finding> {
     findings.sort_by_key(|finding| finding.line);
     if findings.len() > FINDINGS_MAX {
         let rest = findings.split_off(FINDINGS_MAX);
         let is_error = rest.iter().any(|finding| finding.is_error);
-        let message = format!("{} more messages from here on are not listed", rest.len());
+        let count = rest.len() + unlisted;
+        let message = format!("{count} more messages from here on are not listed");
         findings.push(Finding { is_error, ..Finding::error(rest[0].line, message) });
     }
     findings

@@ -1,14 +1,14 @@
 //! Picks the reader for a file by its content: iCalendar, CSV, an xlsx workbook, or a zip archive of iCalendar files.
 //!
 //! Each reader passes its items and messages to an [`Output`]. One *pass* reads the whole file, and an import can take several,
-//! because that needs less memory than keeping the items.
+//! because that needs less memory than keeping the items. The passes share a [`File`], which is decoded once.
 
 use std::collections::BTreeSet;
 
 use fasti_calendar::Object;
 use fasti_calendar::encoding::{self, Decoded, EncodingError};
 use fasti_calendar::ical::{self, Depth, ReadOptions};
-use fasti_calendar::reader::{self, Finding};
+use fasti_calendar::reader::{self, Finding, Parsed};
 use serde_json::Value;
 
 use crate::archive::Archive;
@@ -39,12 +39,40 @@ pub fn read(
     options: &Options,
     take: impl FnMut(Item) -> bool,
 ) -> Result<Vec<Message>, Error> {
-    Ok(read_items(bytes, options, take)?.messages)
+    Ok(read_items(&File::open(bytes, options)?, options, take)?.messages)
+}
+
+/// A file, as far as it is read without a choice of columns.
+pub(crate) enum File<'a> {
+    /// A workbook, or an archive of iCalendar files. Only one of those is in memory at a time.
+    Zip(&'a [u8]),
+    Icalendar(Parsed),
+    Csv(Decoded<'a>),
+}
+
+impl<'a> File<'a> {
+    pub(crate) fn open(bytes: &'a [u8], options: &Options) -> Result<Self, Error> {
+        if format::is_zip(bytes) {
+            return Ok(Self::Zip(bytes));
+        }
+
+        format::check_signature(bytes)?;
+        // If decoding fails, a known format such as a web page explains more than the encoding.
+        let text = encoding::decode(bytes, options.encoding.as_deref())
+            .map_err(|error| format::check_text(bytes).err().unwrap_or(error.into()))?;
+        match (format::is_icalendar(&text.bytes), options.subject) {
+            (true, Subject::Events) => Ok(Self::Icalendar(parse_icalendar(&text, options)?)),
+            (true, Subject::Policies) => {
+                Err(Error::Unsupported { found: "an iCalendar file", remedy: "import it as events" })
+            }
+            (false, _) => Ok(Self::Csv(text)),
+        }
+    }
 }
 
 /// Like [`read`], with the whole summary.
 pub(crate) fn read_items(
-    bytes: &[u8],
+    file: &File<'_>,
     options: &Options,
     mut take: impl FnMut(Item) -> bool,
 ) -> Result<Summary, Error> {
@@ -57,19 +85,19 @@ pub(crate) fn read_items(
     let mut found = Twins::default();
     if !earlier.is_empty() {
         let keys = Keys::Collect(&mut found);
-        let (_, result) = read_once(bytes, options, Depth::Members, keys, &mut |_| true);
+        let (_, result) = read_once(file, options, Depth::Identity, keys, &mut |_| true);
         result?;
     }
 
     let keys = found.match_with(&earlier);
     let keys = Keys::Replace { keys: &keys, earlier: &earlier };
-    let (summary, result) = read_once(bytes, options, Depth::Whole, keys, &mut take);
+    let (summary, result) = read_once(file, options, Depth::Whole, keys, &mut take);
     result.map(|()| summary)
 }
 
 /// After an error, the summary has the facts that were known by then.
 pub(crate) fn read_once<'a>(
-    bytes: &[u8],
+    file: &File<'_>,
     options: &Options,
     depth: Depth,
     keys: Keys<'a>,
@@ -79,25 +107,18 @@ pub(crate) fn read_once<'a>(
     summary.mapping.clone_from(&options.remembered);
     let mut output =
         Output { take, keys, depth, subject: options.subject, summary, is_stopped: false };
-    let result = read_any(bytes, options, &mut output);
+    let result = read_any(file, options, &mut output);
     (output.summary, result)
 }
 
-fn read_any(bytes: &[u8], options: &Options, output: &mut Output<'_>) -> Result<(), Error> {
-    if format::is_zip(bytes) {
-        return read_zip(bytes, options, output);
-    }
-
-    format::check_signature(bytes)?;
-    // If decoding fails, a known format such as a web page explains more than the encoding.
-    let text = encoding::decode(bytes, options.encoding.as_deref())
-        .map_err(|error| format::check_text(bytes).err().unwrap_or(error.into()))?;
-    match (format::is_icalendar(&text.bytes), options.subject) {
-        (true, Subject::Events) => read_icalendar(&text, None, options, output),
-        (true, Subject::Policies) => {
-            Err(Error::Unsupported { found: "an iCalendar file", remedy: "import it as events" })
+fn read_any(file: &File<'_>, options: &Options, output: &mut Output<'_>) -> Result<(), Error> {
+    match file {
+        File::Zip(bytes) => read_zip(bytes, options, output),
+        File::Csv(text) => read_csv(text, options, output),
+        File::Icalendar(calendar) => {
+            read_icalendar(calendar, None, options, output);
+            Ok(())
         }
-        (false, _) => read_csv(&text, options, output),
     }
 }
 
@@ -153,12 +174,14 @@ fn read_archive(
     for (index, name) in entries {
         let bytes = archive.unpack(index)?;
         let text = encoding::decode(&bytes, options.encoding.as_deref()).map_err(Error::from);
-        let result = text.and_then(|text| read_icalendar(&text, Some(&name), options, output));
-        // One unreadable file does not stop the others, but its events must not count as missing.
-        if let Err(error) = result {
-            let reason = error.explain(|option| format!("the {option} option"));
-            output.summary.note_row(None);
-            output.report(Some(&name), vec![Finding::error(1, reason)]);
+        match text.and_then(|text| parse_icalendar(&text, options)) {
+            Ok(calendar) => read_icalendar(&calendar, Some(&name), options, output),
+            // One unreadable file does not stop the others, but its events must not count as missing.
+            Err(error) => {
+                let reason = error.explain(|option| format!("the {option} option"));
+                output.summary.note_row(None);
+                output.report(Some(&name), vec![Finding::error(1, reason)]);
+            }
         }
         if output.is_stopped {
             break;
@@ -167,19 +190,22 @@ fn read_archive(
     Ok(())
 }
 
+fn parse_icalendar(text: &Decoded<'_>, options: &Options) -> Result<Parsed, Error> {
+    check_line_count(&text.bytes, options.unpacked_bytes_max / BYTES_PER_LINE)?;
+    Ok(Parsed::new(text))
+}
+
 /// Leaves out the meetings and deadlines of policies, which the node derives from the policy.
 fn read_icalendar(
-    text: &Decoded<'_>,
+    calendar: &Parsed,
     source: Option<&str>,
     options: &Options,
     output: &mut Output<'_>,
-) -> Result<(), Error> {
-    check_line_count(&text.bytes, options.unpacked_bytes_max / BYTES_PER_LINE)?;
-
+) {
     let mut parts = Vec::new();
     let mut policies = BTreeSet::new();
     let read_options = ReadOptions { zone: options.zone.as_deref(), messages: true };
-    let summary = reader::read_to(output.depth, text, &read_options, |entry| {
+    let summary = calendar.read(output.depth, &read_options, |entry| {
         if let Some(policy) = policy_id(&entry.event, "fasti:partOf", "policy") {
             parts.push((entry.line, policy));
             return true;
@@ -208,7 +234,6 @@ fn read_icalendar(
         orphans.push(Finding::error(line, reason));
     }
     output.report(source, reader::limit(orphans));
-    Ok(())
 }
 
 fn check_line_count(text: &[u8], lines_max: u64) -> Result<(), Error> {

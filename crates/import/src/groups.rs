@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::error::Error;
-use crate::file::read_items;
+use crate::file::{File, read_items};
 use crate::item::Item;
 use crate::options::Options;
 use crate::recognition::{Recognition, recognize};
@@ -19,7 +19,7 @@ const WAITING_BYTES_MAX: usize = 64 << 20;
 /// Like [`read`](crate::read), but passes all items with the same [`Item::key`] at once, in the order of the file.
 /// Items with one title and start come together too.
 ///
-/// The file is read twice, so that only items with a repeated key wait in memory.
+/// A file that repeats keys is read twice, so that only the items with such a key wait in memory.
 ///
 /// # Errors
 /// Those of [`read`](crate::read).
@@ -42,8 +42,9 @@ pub fn read_file(
     is_grouped: bool,
     mut take: impl FnMut(Vec<Item>) -> bool,
 ) -> Result<Summary, Error> {
-    let recognition = recognize(bytes, options)?;
-    let mut summary = read_grouped(bytes, &recognition, is_grouped, |mut items| {
+    let file = File::open(bytes, options)?;
+    let recognition = recognize(&file, options)?;
+    let mut summary = read_grouped(&file, &recognition, is_grouped, |mut items| {
         items.iter_mut().for_each(|item| recognition.mark(item));
         take(items)
     })?;
@@ -52,20 +53,20 @@ pub fn read_file(
 }
 
 fn read_grouped(
-    bytes: &[u8],
+    file: &File<'_>,
     recognition: &Recognition,
     is_grouped: bool,
     mut take: impl FnMut(Vec<Item>) -> bool,
 ) -> Result<Summary, Error> {
     let options = &recognition.options;
-    if !is_grouped {
-        return read_items(bytes, options, |item| take(vec![item]));
+    if !is_grouped || !recognition.may_have_groups {
+        return read_items(file, options, |item| take(vec![item]));
     }
 
     // The first pass finds the keys that repeat.
     let mut counts: BTreeMap<String, usize> = BTreeMap::new();
     let mut waiting_bytes = 0;
-    read_items(bytes, options, |item| {
+    read_items(file, options, |item| {
         let count = counts.entry(recognition.group(&item)).or_default();
         *count += 1;
         if *count > 1 {
@@ -81,7 +82,7 @@ fn read_grouped(
 
     // The second holds back their items until the last one. JSON text takes a fraction of an item's memory.
     let mut waiting: BTreeMap<String, Vec<Vec<u8>>> = BTreeMap::new();
-    read_items(bytes, options, |item| {
+    read_items(file, options, |item| {
         let key = recognition.group(&item);
         let Some(count) = counts.get(&key) else { return take(vec![item]) };
         let mut earlier = waiting.remove(&key).unwrap_or_default();

@@ -21,7 +21,7 @@ pub(crate) struct Output<'a> {
     /// Whether `take` has returned false.
     pub(crate) is_stopped: bool,
     pub(crate) keys: Keys<'a>,
-    /// A pass that only compares rows needs no preserved lines.
+    /// A pass that only compares rows needs no whole events.
     pub(crate) depth: Depth,
 }
 

@@ -17,6 +17,7 @@ use fasti_calendar::reader::{Advice, Finding, Remedy};
 use self::choices::open_choices;
 use crate::earlier_row::EarlierRow;
 use crate::error::Error;
+use crate::file::File;
 use crate::item::{Item, Subject};
 use crate::mapping::{Mapping, OtherSource, name_key};
 use crate::options::Options;
@@ -37,6 +38,8 @@ pub(crate) struct Recognition {
     /// See [`Item::list`].
     list: Option<u32>,
     namesakes: Namesakes,
+    /// False if each item is alone in its [group](Self::group).
+    pub(crate) may_have_groups: bool,
     departed: DepartedRows,
     continues: Option<Continued>,
     /// Higher than that of every other source. See [`Mapping::sequence`].
@@ -52,7 +55,7 @@ struct Candidate {
 }
 
 /// Reads a file on trial, and finds the source that it continues. Fails if the user must settle a doubt.
-pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, Error> {
+pub(crate) fn recognize(file: &File<'_>, options: &Options) -> Result<Recognition, Error> {
     let mut options = options.clone();
     let others = std::mem::take(&mut options.remembered.other_sources);
     let others = Vec::from_iter(others.iter().map(OtherSource::to_mapping));
@@ -68,14 +71,15 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
         options,
         list: None,
         namesakes: Namesakes::default(),
+        may_have_groups: true,
         departed: DepartedRows::default(),
         continues,
         sequence,
         warnings: Vec::new(),
     };
 
-    let mut survey = Survey::take(bytes, &found.options, found.options.remembered.clone());
-    if let Err(problem) = found.check(bytes, &survey, &sample, &others) {
+    let mut survey = Survey::take(file, &found.options, found.options.remembered.clone());
+    if let Err(problem) = found.check(file, &survey, &sample, &others) {
         return Err(Error::Unsure {
             problem: Box::new(problem),
             sheets: std::mem::take(&mut survey.summary.sheets),
@@ -86,9 +90,10 @@ pub(crate) fn recognize(bytes: &[u8], options: &Options) -> Result<Recognition, 
     // The lender's choices can change each row's key, title and start.
     let depends_on_choices = !survey.summary.sheets.is_empty() || !survey.is_readable;
     if found.has_borrowed() && depends_on_choices {
-        survey = Survey::take(bytes, &found.options, found.options.remembered.clone());
+        survey = Survey::take(file, &found.options, found.options.remembered.clone());
     }
     found.namesakes = survey.namesakes();
+    found.may_have_groups = survey.may_repeat_keys() || !found.namesakes.is_empty();
 
     // The list's other editions count too, because a source does not take over the rows that its files lack.
     for other in others {
@@ -136,7 +141,7 @@ impl Recognition {
     /// Compares the file with its own source's `sample`, and with the other sources. The error is a doubt for the user.
     fn check(
         &mut self,
-        bytes: &[u8],
+        file: &File<'_>,
         survey: &Survey,
         sample: &[String],
         others: &[Mapping],
@@ -145,7 +150,7 @@ impl Recognition {
         if survey.summary.is_export {
             return Ok(());
         }
-        self.check_others(bytes, survey, others, is_certain)
+        self.check_others(file, survey, others, is_certain)
     }
 
     /// Whether this import has borrowed another source's choices.
@@ -218,7 +223,7 @@ impl Recognition {
     /// result of [`Self::check_own`].
     fn check_others(
         &mut self,
-        bytes: &[u8],
+        file: &File<'_>,
         survey: &Survey,
         others: &[Mapping],
         is_certain: bool,
@@ -229,7 +234,7 @@ impl Recognition {
             !is_certain || open().iter().any(|choice| choice.is_private)
         };
         let mut candidates =
-            candidates(bytes, &self.options, survey, others.iter().filter(matters));
+            candidates(file, &self.options, survey, others.iter().filter(matters));
         candidates.retain(|other| !is_certain || other.overlap.shared > 0);
 
         if self.continues.is_none()
@@ -327,7 +332,7 @@ fn edition_rows(options: &Options) -> &[[String; 3]] {
 
 /// The sources that the file resembles, starting with the latest.
 fn candidates<'a>(
-    bytes: &[u8],
+    file: &File<'_>,
     options: &Options,
     survey: &Survey,
     others: impl Iterator<Item = &'a Mapping>,
@@ -352,12 +357,12 @@ fn candidates<'a>(
         Reverse((other.mapping.sequence, other.has_all_columns, other.overlap.shared))
     });
 
-    compare_on_trial(bytes, options, &mut candidates);
+    compare_on_trial(file, options, &mut candidates);
     candidates
 }
 
 /// Reads the file with each candidate's own choices, which can change its rows, and updates that candidate's overlap.
-fn compare_on_trial(bytes: &[u8], options: &Options, candidates: &mut [Candidate]) {
+fn compare_on_trial(file: &File<'_>, options: &Options, candidates: &mut [Candidate]) {
     let surveyed = options.remembered.choices();
     let mut distinct = Vec::new();
     for choices in candidates.iter().map(|other| other.mapping.choices()) {
@@ -367,7 +372,7 @@ fn compare_on_trial(bytes: &[u8], options: &Options, candidates: &mut [Candidate
     }
 
     for choices in distinct.into_iter().take(TRIALS_MAX) {
-        let trial = Survey::take(bytes, options, choices.clone());
+        let trial = Survey::take(file, options, choices.clone());
         if !trial.is_readable {
             continue;
         }

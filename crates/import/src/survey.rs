@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use fasti_calendar::ical::{Depth, fingerprint};
 
 use crate::error::Error;
-use crate::file::read_once;
+use crate::file::{File, read_once};
 use crate::item::{FROM, Item, Subject};
 use crate::mapping::Mapping;
 use crate::options::Options;
@@ -26,6 +26,8 @@ pub(crate) struct Survey {
     rows: BTreeMap<u32, RowHashes>,
     /// The [`content_key`] of each event without a UID.
     contents: BTreeSet<String>,
+    /// Whether two items have the same [`Item::group_key`].
+    repeats_keys: bool,
     pub(crate) summary: Summary,
     /// False if the import would fail as a whole with these choices.
     pub(crate) is_readable: bool,
@@ -64,23 +66,31 @@ pub(crate) struct Overlap {
 
 impl Survey {
     /// Reads the file as if its source had these choices.
-    pub(crate) fn take(bytes: &[u8], options: &Options, remembered: Mapping) -> Self {
+    pub(crate) fn take(file: &File<'_>, options: &Options, remembered: Mapping) -> Self {
         let options = Options { remembered, ..options.clone() };
         let mut rows = BTreeMap::new();
         let mut contents = BTreeSet::new();
+        let mut group_keys = BTreeSet::new();
+        let mut repeats_keys = false;
         let mut take = |item: Item| {
+            repeats_keys |= !group_keys.insert(item.group_key(options.subject));
             contents.extend(item.traits().as_deref().and_then(content_key));
             rows.extend(hashes(&item, options.subject));
             true
         };
         let keys = Keys::Replace { keys: &BTreeMap::new(), earlier: &Twins::default() };
-        let (mut summary, result) = read_once(bytes, &options, Depth::Members, keys, &mut take);
+        let (mut summary, result) = read_once(file, &options, Depth::Identity, keys, &mut take);
 
         let is_readable = result.is_ok();
         if let Err(Error::Columns { sheets, .. }) = result {
             summary.sheets = sheets;
         }
-        Self { rows, contents, summary, is_readable }
+        Self { rows, contents, repeats_keys, summary, is_readable }
+    }
+
+    /// Whether two items may have the same key in the real reading, which replaces the keys of events without a UID.
+    pub(crate) fn may_repeat_keys(&self) -> bool {
+        self.repeats_keys || !self.contents.is_empty()
     }
 
     pub(crate) fn len(&self) -> usize {
@@ -142,6 +152,10 @@ impl Survey {
 }
 
 impl Namesakes {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.groups.is_empty()
+    }
+
     /// A number that an item's key shares with those of its namesakes, if it has any.
     pub(crate) fn group(&self, key: &str) -> Option<u32> {
         self.firsts.get(&hash(&fingerprint(&[key]))?).copied()

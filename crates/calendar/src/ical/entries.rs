@@ -63,8 +63,9 @@ pub struct Report {
 pub enum Depth {
     /// The event as it is stored.
     Whole,
-    /// The event without its preserved lines, which take longer to find than all its other members.
-    Members,
+    /// Enough to tell it from other events: its UID, title and start. An event without a UID of its own is recognized by its
+    /// details, and so has all members except the preserved lines.
+    Identity,
 }
 
 /// Converts the components from [`super::parse`] to events, and passes each to `take`, which returns false to stop.

@@ -90,6 +90,19 @@ pub(super) fn event(
     Ok(object)
 }
 
+/// Converts only a component's title and times. Fails if [`event`] does.
+pub(super) fn title_and_start(main: &Component, zones: &Zones<'_>) -> Result<Object, Problem> {
+    let kind = Kind::of_component(&main.name).unwrap_or(Kind::Event);
+    let mut object = Object::new();
+    let clock = times(main, zones, kind, &mut object, &mut Vec::new())
+        .map_err(|reason| problem(main, reason))?;
+
+    if let Some(title) = main.line("SUMMARY") {
+        properties::property(title, &clock, kind == Kind::Task, &mut object);
+    }
+    Ok(object)
+}
+
 /// The position of a component's class in [`CLASS`]: 0 is public, 1 private and 2 confidential. The default is public,
 /// and an unknown class counts as private (RFC 5545, section 3.8.1.3).
 fn privacy_rank(component: &Component) -> usize {
