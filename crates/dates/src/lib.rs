@@ -109,7 +109,13 @@ impl Written {
     ///
     /// Refuses `2027-06-08 09:00-11:00`, which could be a range or an offset.
     pub fn parse(text: &str) -> Option<Self> {
+        // A longer text is prose. An import asks about every cell, and one can hold a whole policy.
+        const BYTES_MAX: usize = 128;
+
         let text = text.trim();
+        if text.len() > BYTES_MAX {
+            return None;
+        }
         let written = iso(text)
             .or_else(|| free_form(&text.to_lowercase().replace(char::is_whitespace, " ")))?;
         if written.may_be_range(text) { None } else { Some(written) }

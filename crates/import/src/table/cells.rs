@@ -186,8 +186,7 @@ impl<'a> Cell<'a> {
 
     /// Whether the text is one of these lowercase phrases, which are separated by `|`.
     pub(crate) fn is_any(self, phrases: &str) -> bool {
-        let text = self.text.to_lowercase().replace(char::is_whitespace, " ");
-        phrases.split('|').any(|phrase| phrase == text)
+        self.content.is_any(phrases)
     }
 
     /// Whether the text stands for an empty cell.

@@ -19,24 +19,30 @@ pub(crate) fn sheet(text: &str, layouts: &[&Layout], options: &Options) -> Resul
     let text =
         text.replace("\r\r\n", "\n").replace("\r\n", "\n").replace('\r', "\n") + "\n" + END_MARK;
 
-    // Reversed, so that the first of equally good separators wins.
-    let separators = SEPARATORS.into_iter().rev();
-    let separator =
-        separators.max_by_key(|separator| fit(&text, *separator, layouts, options)).unwrap_or(b',');
     let mut sheet = Sheet::default();
-    parse(&text, separator, usize::MAX, &mut sheet)?;
+    parse(&text, choose_separator(&text, layouts, options), usize::MAX, &mut sheet)?;
     Ok(sheet)
 }
 
-/// Ranks a separator by the number of rows that it splits, and then by their cells. A known header outranks all else.
-fn fit(text: &str, separator: u8, layouts: &[&Layout], options: &Options) -> (usize, usize) {
-    let mut start = Sheet::default();
-    // An error further down must not hide the header.
-    let _ = parse(text, separator, TITLE_ROWS_MAX, &mut start);
-    if layouts.iter().any(|layout| layout.header(&start, options).is_some()) {
-        return (usize::MAX, 0);
+fn choose_separator(text: &str, layouts: &[&Layout], options: &Options) -> u8 {
+    let mut fits = Vec::new();
+    for separator in SEPARATORS {
+        let mut start = Sheet::default();
+        // An error further down must not hide the header.
+        let _ = parse(text, separator, TITLE_ROWS_MAX, &mut start);
+        if layouts.iter().any(|layout| layout.header(&start, options).is_some()) {
+            return separator;
+        }
+        fits.push((separator, fit(&start)));
     }
 
+    // Reversed, so that the first of equally good separators wins.
+    let best = fits.into_iter().rev().max_by_key(|(_, fit)| *fit);
+    best.map_or(b',', |(separator, _)| separator)
+}
+
+/// Ranks a separator by the number of rows that it has split, and then by their cells.
+fn fit(start: &Sheet) -> (usize, usize) {
     let widths = start.rows.iter().map(|row| row.cells.len()).filter(|width| *width > 1);
     (widths.clone().count(), widths.sum())
 }

@@ -58,8 +58,17 @@ pub(super) fn take(sheet: &mut Sheet, layout: &Layout, options: &Options) -> (Ce
 /// Everything by which a mapping could name the sheet or one of its columns, in the form of [`name_key`].
 pub(crate) fn names(sheet: &Sheet) -> BTreeSet<String> {
     let cells = sheet.rows.iter().take(TITLE_ROWS_MAX).flat_map(Cells::texts);
-    let names = cells.flat_map(|(index, text)| [text.to_owned(), letters(index), unnamed(index)]);
-    names.chain([sheet.name.clone()]).map(|name| name_key(&name)).collect()
+    let mut names = BTreeSet::from([name_key(&sheet.name)]);
+    for (index, text) in cells {
+        names.extend(key_as_name(text));
+        names.extend([letters(index), unnamed(index)].map(|name| name_key(&name)));
+    }
+    names
+}
+
+/// The [`name_key`] of a cell's text. `None` if it is too long for a column's name.
+fn key_as_name(text: &str) -> Option<String> {
+    (text.len() <= NAME_BYTES_MAX).then(|| name_key(text))
 }
 
 /// Whether a row is a heading or a footnote: one cell, or a label such as `*`, `Note:` or `Total` and one more.
@@ -105,7 +114,8 @@ fn by_names(sheet: &Sheet, layout: &Layout, options: &Options) -> Option<usize> 
     // These may be the letters of columns.
     known.retain(|name| name.len() > 2);
     let count = |at: &usize| {
-        sheet.rows[*at].texts().filter(|(_, text)| known.contains(&name_key(text))).count()
+        let keys = sheet.rows[*at].texts().filter_map(|(_, text)| key_as_name(text));
+        keys.filter(|key| known.contains(key)).count()
     };
 
     let searched = if known.is_empty() { 0 } else { sheet.rows.len().min(SEARCHED_ROWS) };

@@ -146,13 +146,19 @@ impl Content {
         self.details.as_ref().and_then(|details| details.moment.as_ref()).unwrap_or(&self.text)
     }
 
+    /// Whether the text is one of these lowercase phrases, which are separated by `|`.
+    pub(super) fn is_any(&self, phrases: &str) -> bool {
+        // A cell can hold pages of text, of which only the first letters are converted.
+        let lowercase = self.text.chars().flat_map(char::to_lowercase);
+        let plain = lowercase.map(|c| if c.is_whitespace() { ' ' } else { c });
+        phrases.split('|').any(|phrase| phrase.chars().eq(plain.clone()))
+    }
+
     /// The value of a word such as Yes or No.
     pub(super) fn flag(&self) -> Option<bool> {
-        let text = self.text.to_lowercase();
-        let is_any = |words: &str| words.split('|').any(|word| word == text);
-        if is_any("true|yes|y|x|✓|✔|1|on|ein|wahr|ja|vrai|oui|verdadero|sí|si") {
+        if self.is_any("true|yes|y|x|✓|✔|1|on|ein|wahr|ja|vrai|oui|verdadero|sí|si") {
             Some(true)
-        } else if is_any("false|no|n|0|off|aus|falsch|nein|faux|non|falso") {
+        } else if self.is_any("false|no|n|0|off|aus|falsch|nein|faux|non|falso") {
             Some(false)
         } else {
             None
