@@ -4,6 +4,7 @@
 //! missing ones. A source is stored under a [`Tag`], the hash of its owner and name.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use fasti_base::actor::is_user_name;
 use fasti_base::error::Object;
@@ -23,8 +24,8 @@ requests! {
 /// Imports one event or policy from a file.
 #[derive(Clone, Debug, PartialEq)]
 pub struct ItemImport {
-    /// The event or policy.
-    pub item: Box<SourceItem>,
+    /// The event or policy. The core may run a request several times, and those runs share it.
+    pub item: Arc<SourceItem>,
     /// Whether to return the result without writing it.
     pub dry_run: bool,
     /// For a dry run, the [`ItemImported::predictions`] of the previous item about the same UID.

@@ -18,6 +18,7 @@ mod source;
 mod write;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use axum::Json;
 use fasti_base::error::CommandError;
@@ -268,7 +269,7 @@ async fn finish_source(
         // A dry run forgets its writes after each batch, so the file's changes are repeated first, and their answers skipped.
         let mut requests = result.predicted.clone();
         requests.extend(batch.iter().map(|item| ItemImport {
-            item: Box::new(item.clone()),
+            item: Arc::new(item.clone()),
             dry_run: false,
             predictions: Predictions::default(),
             context: Box::new(query.context()),

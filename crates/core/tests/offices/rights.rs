@@ -104,7 +104,7 @@ fn requests(world: &World, by: OfficeId) -> Vec<Command> {
         }
         .into(),
         ItemImport {
-            item: Box::new(SourceItem::Policy(Object::new())),
+            item: SourceItem::Policy(Object::new()).into(),
             dry_run: true,
             predictions: Default::default(),
             context: Default::default(),

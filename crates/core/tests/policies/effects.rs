@@ -578,7 +578,7 @@ fn the_dry_run_of_a_single_import_builds_on_the_earlier_items() {
     let (mut predictions, mut outcomes) = (Predictions::default(), Vec::new());
     for title in ["Travel", "Travel", "Trips"] {
         let row = json!({"policy_id": "A", "start_date": "2090-01-01", "title": title});
-        let item = Box::new(SourceItem::Policy(row.as_object().unwrap().clone()));
+        let item = SourceItem::Policy(row.as_object().unwrap().clone()).into();
         let imported = world
             .ask(office, ItemImport { item, dry_run: true, predictions, context: Box::default() })
             .unwrap();

@@ -80,6 +80,14 @@ pub struct SourceRow {
     pub is_foreign: bool,
 }
 
+/// A row that [`ImportIndex::matching`] has found.
+pub struct MatchingRow {
+    /// The hash of its row key.
+    pub name: String,
+    /// The event or policy that it became.
+    pub uid: String,
+}
+
 impl SourceRow {
     /// The baseline of a row about an event.
     pub fn match_hashes(event: &Object) -> BTreeMap<Tag, Tag> {
@@ -236,16 +244,18 @@ impl ImportIndex {
         self.pages.remove(Table::Meta, row_key);
     }
 
-    /// The UIDs in up to `limit` rows, of any source, that were last imported with this title and start.
-    pub fn matching(&self, [title, start]: [Tag; 2], limit: usize) -> Vec<String> {
-        let mut uids = Vec::new();
+    /// Up to `limit` rows, of any source, that were last imported with this title and start.
+    pub fn matching(&self, [title, start]: [Tag; 2], limit: usize) -> Vec<MatchingRow> {
+        let mut rows = Vec::new();
         let prefix = key(RowKind::ByMarks, title, &start.0);
         let end = [&prefix[..], &[0xff]].concat();
-        self.pages.each_between(Table::Meta, &prefix, &end, |_, uid| {
-            uids.push(String::from_utf8_lossy(uid).into_owned());
-            uids.len() < limit
+        let name_offset = prefix.len() + ROWS.len() + size_of::<Tag>();
+        self.pages.each_between(Table::Meta, &prefix, &end, |key, uid| {
+            let name = key_text(key.get(name_offset..).unwrap_or_default());
+            rows.push(MatchingRow { name, uid: String::from_utf8_lossy(uid).into_owned() });
+            rows.len() < limit
         });
-        uids
+        rows
     }
 
     /// The sources that have a row about an event.

@@ -68,6 +68,14 @@ pub(crate) fn remove(state: State<'_>, uid: &str, event: &mut Object, source: In
     }
 }
 
+/// False if [`remove`] would certainly leave this event as it is, so that a caller need not copy it.
+pub(crate) fn may_remove(state: State<'_>, uid: &str, event: &Object) -> bool {
+    let places = event.get(LOCATIONS).and_then(Value::as_object);
+    let is_marked = places.into_iter().flatten().any(|(_, place)| place.get(BOOKED).is_some());
+    let was_booked = state.calendars.bookings().of_event(uid).next().is_some();
+    is_marked || was_booked || event.contains_key(OVERRIDES)
+}
+
 /// Like [`remove`], for the locations that list only these names.
 fn remove_named(event: &mut Object, stored: &Object, names: &[String]) -> bool {
     let series = event.get(LOCATIONS).cloned().unwrap_or_default();

@@ -2,6 +2,7 @@
 //! import recognize a renamed file.
 
 use std::cmp::Reverse;
+use std::sync::Arc;
 
 use axum::Json;
 use axum::http::StatusCode;
@@ -209,7 +210,7 @@ pub(super) async fn resolve_owner(
 
     // The core decides about permissions, so a dry run of an empty mapping tests them.
     let probe = ItemImport {
-        item: Box::new(SourceItem::Mapping(String::new())),
+        item: Arc::new(SourceItem::Mapping(String::new())),
         dry_run: true,
         predictions: Predictions::default(),
         context: Box::new(context.clone()),

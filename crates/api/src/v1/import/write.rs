@@ -5,6 +5,7 @@
 //! about it.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use fasti_base::warning::Warning;
 use fasti_calendar::merge::Incoming;
@@ -193,7 +194,7 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, ItemImport) {
         is_error: false,
     };
     let predictions = Predictions::default();
-    (place, ItemImport { item: Box::new(item), dry_run: false, predictions, context })
+    (place, ItemImport { item: Arc::new(item), dry_run: false, predictions, context })
 }
 
 /// Adds the effects for which one item needs a confirmation to a report.

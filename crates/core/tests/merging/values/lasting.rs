@@ -241,7 +241,7 @@ fn a_file_import_warns_exactly_if_it_ends_a_conflict() {
     // A file shows no conflict, so only the other value ends it.
     for (meals, dry_run, open) in [(70, false, 1), (80, false, 1), (60, true, 1), (60, false, 0)] {
         let row = json!({"policy_id": "A", "start_date": "2023-11-01", "description": travel(meals, &[TYPO])});
-        let item = Box::new(SourceItem::Policy(row.as_object().unwrap().clone()));
+        let item = SourceItem::Policy(row.as_object().unwrap().clone()).into();
         let mut request = ItemImport {
             item,
             dry_run,

@@ -29,6 +29,7 @@ use fasti_model::{
     ItemContext, ItemImport, ItemImported, Predictions, RowStatus, SourceItem, SourceOutcome,
 };
 use fasti_policy::timeline::Standing;
+use serde_json::Value;
 
 use self::notes::{AffectedPolicy, Notes};
 use self::placement::Placement;
@@ -45,24 +46,27 @@ pub fn import(tx: &mut Transaction<'_>, request: ItemImport) -> Result<ItemImpor
 
     let source = Source::new(tx, &request.context)?;
     let mut notes = Notes { wants_base: request.context.wants_base, ..Notes::default() };
-    let outcome = match *request.item {
-        SourceItem::Policy(cells) => policy_row::import(tx, &source, cells, &mut notes)?,
+    let outcome = match &*request.item {
+        SourceItem::Policy(cells) => policy_row::import(tx, &source, cells.clone(), &mut notes)?,
         SourceItem::Event { incoming, former_uid, calendar, overwrite } => {
+            let key = incoming.event.get("uid").and_then(Value::as_str).unwrap_or_default();
             let placement = Placement {
                 source: &source,
                 incoming,
-                former_uid,
+                key,
+                recorded: source.row(tx, key),
+                former_uid: former_uid.clone(),
                 calendar: calendar.as_deref(),
-                overwrite,
+                overwrite: *overwrite,
             };
             event_row::import(tx, placement, &mut notes)?
         }
         SourceItem::Missing { key, cancel } => {
-            missing_row::import(tx, &source, &key, cancel, &mut notes)?
+            missing_row::import(tx, &source, key, *cancel, &mut notes)?
         }
         SourceItem::Mapping(json) => {
             let group = request.context.source.group(&source.user_name);
-            tx.imports_mut().set_mapping(source.tag, group, &json);
+            tx.imports_mut().set_mapping(source.tag, group, json);
             SourceOutcome::Unchanged
         }
     };

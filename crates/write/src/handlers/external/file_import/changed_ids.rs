@@ -67,7 +67,7 @@ struct RememberedRow {
 /// The search for one row's former item.
 struct Search<'a> {
     source: &'a Source<'a>,
-    event: Event,
+    event: &'a Event,
     key_fingerprint: String,
     /// The hashes of the row's title and start, as in a baseline.
     title: Tag,
@@ -83,12 +83,13 @@ struct Search<'a> {
 pub(super) fn of_event(
     tx: &Transaction<'_>,
     source: &Source<'_>,
-    event: &Object,
+    row: &Event,
     calendar: Option<&str>,
 ) -> Result<Option<Former>, CommandError> {
+    let event = row.object();
     let key = event.get("uid").and_then(Value::as_str).unwrap_or_default();
     let start = event.get("start").and_then(Value::as_str).unwrap_or_default();
-    find(tx, source, key, event, start, |stored, _| {
+    find(tx, source, key, row, start, |stored, _| {
         let is_in_calendar = calendar.is_none_or(|calendar| calendar == stored.calendar());
         if !is_in_calendar || stored.policy().is_some() {
             return None;
@@ -117,7 +118,7 @@ pub(super) fn of_policy(
     let Some((title, day)) = text(TITLE.name).zip(text(START.name)) else { return Ok(None) };
     let members = [("title", json!(title)), ("start", json!(format!("{day}T00:00:00")))];
     let event = Object::from_iter(members.map(|(name, value)| (name.to_owned(), value)));
-    find(tx, source, id, &event, day, |stored, is_in_source| {
+    find(tx, source, id, &Event::new(event), day, |stored, is_in_source| {
         let terms = policy::published(stored.object())?;
         let is_same = cells.iter().all(|(name, cell)| {
             name == ID.name || terms.get(name) == Some(cell) || policy::cells::is_unset(name, cell)
@@ -134,7 +135,7 @@ fn find(
     tx: &Transaction<'_>,
     source: &Source<'_>,
     key: &str,
-    event: &Object,
+    event: &Event,
     start_cell: &str,
     likeness: impl Fn(&Event, bool) -> Option<Likeness>,
 ) -> Result<Option<Former>, CommandError> {
@@ -145,7 +146,6 @@ fn find(
         return Ok(None);
     }
 
-    let event = Event::new(event.clone());
     let search = Search {
         source,
         key_fingerprint: fingerprint(&[key]),
@@ -156,10 +156,7 @@ fn find(
         identity: is_generated_key(key).then(|| identity_of(key)),
     };
 
-    let imported_alike =
-        tx.calendars().imports().matching([search.title, search.start], NAMESAKES_MAX);
-    let simultaneous = tx.calendars().projection().starting_with(&search.event, SIMULTANEOUS_MAX);
-    let uids = BTreeSet::from_iter(imported_alike.into_iter().chain(simultaneous));
+    let uids = search.possible_uids(tx);
     let candidates = uids.into_iter().filter_map(|uid| search.candidate(tx, uid, &likeness));
     let Some(best) = candidates.max_by_key(|found| (found.is_chosen, found.likeness)) else {
         return Ok(None);
@@ -172,6 +169,25 @@ fn find(
 }
 
 impl Search<'_> {
+    /// The items that were imported with the row's title and start, and others that have its start now.
+    fn possible_uids(&self, tx: &Transaction<'_>) -> BTreeSet<String> {
+        let simultaneous = tx.calendars().projection().starting_with(self.event, SIMULTANEOUS_MAX);
+        let imported_alike =
+            tx.calendars().imports().matching([self.title, self.start], NAMESAKES_MAX);
+
+        let mut uids: BTreeSet<String> = simultaneous.into_iter().collect();
+        uids.extend(imported_alike.iter().map(|found| found.uid.clone()));
+
+        // A register may have a hundred rows called "Travel" from January 1. Their keys rule them out without reading each one,
+        // unless they may be twins.
+        if self.identity.is_none() {
+            for found in imported_alike.iter().filter(|found| self.is_in_file(&found.name)) {
+                uids.remove(&found.uid);
+            }
+        }
+        uids
+    }
+
     /// `None` if the row cannot be the item with this UID.
     fn candidate(
         &self,

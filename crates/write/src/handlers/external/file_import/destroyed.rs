@@ -34,29 +34,24 @@ pub(super) struct Row<'a> {
     pub(super) uid: &'a str,
 }
 
-/// The reason to skip an event.
+/// The reason to skip an event that is not stored, or that has expired.
 pub(super) fn event_refusal(
     tx: &Transaction<'_>,
     row: Row<'_>,
-    event: &Object,
+    event: &Event,
     overwrite: bool,
     notes: &mut Notes,
 ) -> Result<Option<String>, CommandError> {
     let uid = row.uid;
-    let is_new = history::has_expired(tx.state(), uid) || !tx.state().has_event(uid);
-    if !is_new {
-        return Ok(None);
-    }
 
     // The date decides too, because another office, or a new UID, does not find the destroyed event.
-    let event = Event::new(event.clone());
     if !event.object().contains_key(Policy::FIELD)
-        && expiry::is_past_period(tx.state(), uid, &event, tx.time() / 1000)
+        && expiry::is_past_period(tx.state(), uid, event, tx.time() / 1000)
     {
         return Ok(Some(PAST_PERIOD.into()));
     }
 
-    let is_expired = is_expired_event(tx, uid, &event);
+    let is_expired = is_expired_event(tx, uid, event);
     refusal(tx, row, is_expired, overwrite, notes)
 }
 

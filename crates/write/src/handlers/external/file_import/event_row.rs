@@ -14,11 +14,13 @@ use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::warning::{Warning, WarningKind};
 use fasti_calendar::merge::{self, Incoming, Note};
 use fasti_calendar::reader::Remedy;
+use fasti_events::parsed::Event;
 use fasti_events::place::{CALENDAR, DEFAULT_CALENDAR, KNOWN_AS};
 use fasti_events::privacy::Privacy;
 use fasti_model::SourceOutcome;
 use fasti_policy as policy;
 use fasti_state::calendars::imports::SourceRow;
+use fasti_state::rules::history;
 use serde_json::{Value, json};
 
 use super::notes::Notes;
@@ -36,31 +38,24 @@ pub(super) fn import(
     placement: Placement<'_>,
     notes: &mut Notes,
 ) -> Result<SourceOutcome, CommandError> {
-    let is_list_row = is_list_row(&placement.incoming);
+    let is_list_row = is_list_row(placement.incoming);
     let destination = if is_list_row {
         find_list_row(tx, &placement, notes)?
     } else {
         placement.find(tx, &mut notes.warnings)?
     };
     let Destination { uid, stored, known_as, inherited_privacy } = destination;
-    let Placement { source, mut incoming, calendar, overwrite, .. } = placement;
+    let Placement { source, incoming, key, recorded, calendar, overwrite, .. } = placement;
+    let mut incoming = as_stored(tx, incoming, &uid, known_as);
 
-    // Give the file's event its stored UID. Its own UID is the row's key.
-    let archive = booked_room::InputKind::Archive;
-    booked_room::remove(tx.state(), &uid, &mut incoming.event, archive);
-    let uid_in_file = incoming.event.insert("uid".into(), json!(uid)).unwrap_or_default();
-    let key = uid_in_file.as_str().unwrap_or_default();
-    if let Some(known_as) = known_as {
-        incoming.event.insert(KNOWN_AS.to_owned(), json!(known_as));
-    }
-
+    let exists = stored.is_some();
     let stored = stored.and_then(|copy| store::view(tx, copy));
-    let recorded = source.row(tx, key).filter(|row| row.uid == uid);
+    let recorded = recorded.filter(|row| row.uid == uid);
 
     // A new event must not disclose the private event that it may duplicate.
     let is_privacy_omitted = !incoming.event.contains_key(Privacy::FIELD);
     if is_privacy_omitted && stored.is_none() && inherited_privacy != Privacy::Public {
-        incoming.event.insert(Privacy::FIELD.into(), json!(inherited_privacy.as_str()));
+        incoming.to_mut().event.insert(Privacy::FIELD.into(), json!(inherited_privacy.as_str()));
     }
 
     // Merge it with the stored event. If that was canceled because its row had left the file, the row's return undoes this.
@@ -102,11 +97,15 @@ pub(super) fn import(
     if let Some(calendar) = calendar {
         set_calendar(source, stored.as_ref(), &mut event, calendar, &mut notes.warnings);
     }
-    let row = destroyed::Row { source, key, uid: &uid };
-    if let Some(reason) = destroyed::event_refusal(tx, row, &event, overwrite, notes)? {
-        notes.warnings.clear();
-        notes.kept_edits = false;
-        return Ok(notes.skip(reason));
+    if !exists || history::has_expired(tx.state(), &uid) {
+        let row = destroyed::Row { source, key, uid: &uid };
+        let new = Event::new(event.into_owned());
+        if let Some(reason) = destroyed::event_refusal(tx, row, &new, overwrite, notes)? {
+            notes.warnings.clear();
+            notes.kept_edits = false;
+            return Ok(notes.skip(reason));
+        }
+        event = Cow::Owned(new.into_object());
     }
 
     let privacy = Privacy::of(&event);
@@ -144,6 +143,27 @@ pub(super) fn import(
     Ok(outcome)
 }
 
+/// The file's event with its stored UID, and without the room that an export shows as its location.
+fn as_stored<'a>(
+    tx: &Transaction<'_>,
+    incoming: &'a Incoming,
+    uid: &str,
+    known_as: Option<String>,
+) -> Cow<'a, Incoming> {
+    let mut incoming = Cow::Borrowed(incoming);
+    if booked_room::may_remove(tx.state(), uid, &incoming.event) {
+        let archive = booked_room::InputKind::Archive;
+        booked_room::remove(tx.state(), uid, &mut incoming.to_mut().event, archive);
+    }
+    if incoming.event.get("uid").and_then(Value::as_str) != Some(uid) {
+        incoming.to_mut().event.insert("uid".into(), json!(uid));
+    }
+    if let Some(known_as) = known_as {
+        incoming.to_mut().event.insert(KNOWN_AS.to_owned(), json!(known_as));
+    }
+    incoming
+}
+
 /// Invitations, replies and policies are not rows of a list of events.
 fn is_list_row(incoming: &Incoming) -> bool {
     matches!(incoming.method.as_deref(), None | Some("PUBLISH"))
@@ -161,8 +181,8 @@ fn find_list_row(
         return Ok(found);
     }
 
-    let event = &placement.incoming.event;
-    if let Some(former) = changed_ids::of_event(tx, placement.source, event, placement.calendar)? {
+    let event = Event::new(placement.incoming.event.clone());
+    if let Some(former) = changed_ids::of_event(tx, placement.source, &event, placement.calendar)? {
         notes.former_key = former.key_fingerprint;
         // The warnings so far were about adding a new event.
         notes.warnings.clear();
@@ -171,7 +191,7 @@ fn find_list_row(
     }
 
     if found.known_as.is_none() {
-        notes.warnings.extend(placement.duplicate_warning(tx));
+        notes.warnings.extend(placement.duplicate_warning(tx, &event));
     }
 
     let Some(privacy) = privacy_before_revision(tx, placement) else { return Ok(found) };

@@ -34,6 +34,7 @@ use fasti_events::event;
 use fasti_events::parsed::Event;
 use fasti_events::place::uid_beside;
 use fasti_events::privacy::Privacy;
+use fasti_state::calendars::imports::SourceRow;
 use fasti_state::calendars::working_copy::WorkingCopy;
 use fasti_state::rules::meetings;
 use serde_json::Value;
@@ -51,7 +52,11 @@ const NAMESAKE: &str =
 /// One event of a file, and the user's choices for it.
 pub(super) struct Placement<'a> {
     pub(super) source: &'a Source<'a>,
-    pub(super) incoming: Incoming,
+    pub(super) incoming: &'a Incoming,
+    /// Its UID in the file.
+    pub(super) key: &'a str,
+    /// The source's row with that key, as of the last import.
+    pub(super) recorded: Option<SourceRow>,
     /// Another UID under which an earlier import may have stored it.
     pub(super) former_uid: Option<String>,
     pub(super) calendar: Option<&'a str>,
@@ -148,7 +153,7 @@ impl Placement<'_> {
     /// Whether the imported event is the stored one. A scheduling message about it and an export of it always are, and so is
     /// any event if the stored one is a policy, or either is a single occurrence.
     fn is_same_event(&self, stored: &Object, matching: Matching) -> bool {
-        !merge::is_unrelated(stored, &self.incoming, matching == Matching::Strict)
+        !merge::is_unrelated(stored, self.incoming, matching == Matching::Strict)
     }
 
     /// Finds the event in any calendar: by its UID, or else among its namesakes.
@@ -158,7 +163,7 @@ impl Placement<'_> {
         warnings: &mut Vec<Warning>,
     ) -> Result<Identity, CommandError> {
         let uid = if self.lacks_uid() {
-            match namesakes::find(self, tx, self.text("uid")) {
+            match namesakes::find(self, tx, self.key) {
                 Match::New { uid, strictest_privacy: Some(inherited_privacy) } => {
                     warnings.push(Warning::new(WarningKind::Duplicate, NAMESAKE));
                     return Ok(Identity { uid, inherited_privacy });
@@ -181,7 +186,7 @@ impl Placement<'_> {
 
     /// The event that this row became in the source's last import, if it still is that event.
     fn recorded_event(&self, tx: &Transaction<'_>) -> Option<WorkingCopy> {
-        let row = self.source.row(tx, self.text("uid"))?;
+        let row = self.recorded.as_ref()?;
         let stored = tx.state().event(&row.uid)?;
 
         let is_same = match (self.is_list(), row.is_foreign) {
@@ -217,14 +222,14 @@ impl Placement<'_> {
         // An event in another calendar may come from another list, and a move must not take it from there.
         let may_move = || self.overwrite || self.is_same_event(stored.object(), Matching::Strict);
         let is_moved = self.source.context.moves && may_move();
-        is_elsewhere && !is_moved && !merge::is_addressed_to(stored.object(), &self.incoming)
+        is_elsewhere && !is_moved && !merge::is_addressed_to(stored.object(), self.incoming)
     }
 
     /// Whether a different event has this UID.
     fn is_taken(&self, tx: &Transaction<'_>, uid: &str) -> bool {
         let Some(stored) = tx.working_copy(uid) else { return false };
         let sources = tx.calendars().imports().sources(uid);
-        let may_be_of_other_list = if merge::is_unique(self.text("uid")) {
+        let may_be_of_other_list = if merge::is_unique(self.key) {
             // Programs that count their events can make UIDs that look unique.
             !sources.is_empty() && !sources.contains(&self.source.tag)
         } else {
@@ -236,14 +241,14 @@ impl Placement<'_> {
 
     /// Whether the file's UID is a row number. Each list numbers its rows from 1, so that says little about the event.
     fn is_numbered(&self) -> bool {
-        self.text("uid").bytes().all(|byte| byte.is_ascii_digit())
+        self.key.bytes().all(|byte| byte.is_ascii_digit())
     }
 
     /// Whether the file's reader generated the UID.
     pub(super) fn lacks_uid(&self) -> bool {
         // An export names a generated UID as its own, and always has a modification time.
         let is_export = self.former_uid.is_none() && self.incoming.modified.is_some();
-        self.text("uid").ends_with(NO_UID) && !is_export
+        self.key.ends_with(NO_UID) && !is_export
     }
 
     /// The stored UID for the file's UID, whatever its calendar.
@@ -253,7 +258,7 @@ impl Placement<'_> {
         warnings: &mut Vec<Warning>,
     ) -> Result<String, CommandError> {
         let source = self.source;
-        let key = self.text("uid");
+        let key = self.key;
         // Outlook's UIDs can exceed the limit.
         if !key.is_empty() && !event::is_uid(key) {
             return Ok(format!("{}@long-uid", fingerprint(&[key])));
@@ -279,10 +284,10 @@ impl Placement<'_> {
         stored: &Event,
         warnings: &mut Vec<Warning>,
     ) -> bool {
-        let key = self.text("uid");
+        let key = self.key;
         let is_local_to_list = !merge::is_unique(key)
             && self.incoming.modified.is_none()
-            && !merge::is_addressed_to(stored.object(), &self.incoming);
+            && !merge::is_addressed_to(stored.object(), self.incoming);
         if !is_local_to_list {
             return false;
         }
@@ -321,11 +326,10 @@ impl Placement<'_> {
         Ok(key.into())
     }
 
-    /// Names another office or user that has this event too, probably from the same list.
-    pub(super) fn duplicate_warning(&self, tx: &Transaction<'_>) -> Option<Warning> {
-        let event = Event::new(self.incoming.event.clone());
+    /// Names another office or user that has the file's `event` too, probably from the same list.
+    pub(super) fn duplicate_warning(&self, tx: &Transaction<'_>, event: &Event) -> Option<Warning> {
         let projection = tx.calendars().projection();
-        let owner = projection.resembling(&event, SIMULTANEOUS_MAX).iter().find_map(|uid| {
+        let owner = projection.resembling(event, SIMULTANEOUS_MAX).iter().find_map(|uid| {
             let owner = self.source.other_owner(tx, uid)?;
             meetings::check_visible(tx.state(), tx.actor(), uid).ok()?;
             let other = tx.working_copy(uid)?;
