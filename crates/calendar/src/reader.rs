@@ -91,7 +91,12 @@ impl Parsed {
         syntax_errors.shrink_to_fit();
         let unlisted_errors = found - syntax_errors.len();
 
-        Self { components, encoding_warning: encoding_warning(file), syntax_errors, unlisted_errors }
+        Self {
+            components,
+            encoding_warning: encoding_warning(file),
+            syntax_errors,
+            unlisted_errors,
+        }
     }
 
     /// Like [`read`]. The findings are complete only for [`Depth::Whole`].

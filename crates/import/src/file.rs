@@ -62,9 +62,10 @@ impl<'a> File<'a> {
             .map_err(|error| format::check_text(bytes).err().unwrap_or(error.into()))?;
         match (format::is_icalendar(&text.bytes), options.subject) {
             (true, Subject::Events) => Ok(Self::Icalendar(parse_icalendar(&text, options)?)),
-            (true, Subject::Policies) => {
-                Err(Error::Unsupported { found: "an iCalendar file", remedy: "import it as events" })
-            }
+            (true, Subject::Policies) => Err(Error::Unsupported {
+                found: "an iCalendar file",
+                remedy: "import it as events",
+            }),
             (false, _) => Ok(Self::Csv(text)),
         }
     }

@@ -233,8 +233,7 @@ impl Recognition {
             let open = || open_choices(other, true, &self.options, &survey.summary);
             !is_certain || open().iter().any(|choice| choice.is_private)
         };
-        let mut candidates =
-            candidates(file, &self.options, survey, others.iter().filter(matters));
+        let mut candidates = candidates(file, &self.options, survey, others.iter().filter(matters));
         candidates.retain(|other| !is_certain || other.overlap.shared > 0);
 
         if self.continues.is_none()

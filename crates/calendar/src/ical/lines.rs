@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 
 use vparser::{ParamIter, Parser};
 
-use self::unfolding::unfolded;
+use self::unfolding::{decode, unfolded};
 
 /// How deep components may be nested.
 const DEPTH_MAX: usize = 8;
@@ -252,8 +252,8 @@ pub(crate) fn components(bytes: &[u8]) -> (Vec<Component>, Vec<BadLine>) {
     let mut done = Vec::new();
     let mut bad = Vec::new();
     let mut open: Vec<Component> = Vec::new();
-    for (at, text) in unfolded(bytes) {
-        let line = match text {
+    for (at, undecoded) in unfolded(bytes) {
+        let line = match decode(&undecoded) {
             Ok(text) if text.trim().is_empty() => continue,
             Ok(text) => Line::parse(&text).ok_or_else(|| syntax_error(&text)),
             Err(unreadable) => Err(unreadable.to_string()),

@@ -34,13 +34,13 @@ const IGNORED: [&str; 4] = ["uid", "created", "updated", "fasti:invite"];
 const VOLATILE_LINES: [&str; 4] = ["#DTSTAMP", "#LAST-MODIFIED", "#CREATED", "#UID"];
 
 /// An event's parts by name.
-pub(super) struct Parts<'a>(BTreeMap<String, Cow<'a, Value>>);
+pub(super) struct Parts<'a>(BTreeMap<Cow<'a, str>, Cow<'a, Value>>);
 
 impl<'a> Parts<'a> {
     pub(super) fn of(event: &'a Object) -> Self {
         let mut parts = BTreeMap::new();
         let schedule = json!(SCHEDULE_MEMBERS.map(|name| event.get(name)));
-        parts.insert(SCHEDULE.to_owned(), Cow::Owned(schedule));
+        parts.insert(Cow::Borrowed(SCHEDULE), Cow::Owned(schedule));
         for (name, value) in event {
             match (name.as_str(), value) {
                 (name, _) if IGNORED.contains(&name) || SCHEDULE_MEMBERS.contains(&name) => {}
@@ -49,18 +49,18 @@ impl<'a> Parts<'a> {
                     let entries = entries
                         .iter()
                         .filter(|(key, lines)| name != KEPT || is_content(key, lines));
-                    parts.extend(
-                        entries.map(|(key, value)| (format!("{name}/{key}"), without_mark(value))),
-                    );
+                    for (key, value) in entries {
+                        parts.insert(Cow::Owned([name, "/", key].concat()), without_mark(value));
+                    }
                 }
-                _ => drop(parts.insert(name.clone(), Cow::Borrowed(value))),
+                _ => drop(parts.insert(Cow::Borrowed(name.as_str()), Cow::Borrowed(value))),
             }
         }
         Self(parts)
     }
 
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {
-        self.0.keys().map(String::as_str)
+        self.0.keys().map(|name| &**name)
     }
 
     pub(super) fn get(&self, name: &str) -> Option<&Value> {

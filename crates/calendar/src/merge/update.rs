@@ -7,7 +7,7 @@
 //! For example, if a user changed the title here and the file changes the location, both changes stay. If both changed the
 //! title, the file wins only if it has a higher sequence or is at least as recent.
 
-use std::cell::LazyCell;
+use std::cell::{LazyCell, OnceCell};
 use std::collections::BTreeSet;
 
 use serde_json::Value;
@@ -24,14 +24,14 @@ use crate::three_way::{self, Outcome};
 pub(super) fn update(stored: &Object, incoming: &Incoming, overwrite: bool) -> Merged {
     let ours = Parts::of(stored);
     let theirs = Parts::of(&incoming.event);
-    let baseline = Baseline::of(stored);
-    let was_imported = baseline.is_known();
     let found = sequence(&incoming.event);
     let current = sequence(stored);
 
     if found < current && !overwrite {
         // Calendar apps raise the sequence too, so a file that repeats its last one is not outdated.
-        let repeats_sequence = was_imported && baseline.has("sequence", theirs.get("sequence"));
+        let baseline = Baseline::of(stored);
+        let repeats_sequence =
+            baseline.is_known() && baseline.has("sequence", theirs.get("sequence"));
         if !repeats_sequence {
             return Note::Outdated { found, stored: current }.into();
         }
@@ -43,8 +43,7 @@ pub(super) fn update(stored: &Object, incoming: &Incoming, overwrite: bool) -> M
     let mut update = Update {
         stored,
         file: &incoming.event,
-        baseline,
-        was_imported,
+        baseline: OnceCell::new(),
         file_wins_all: overwrite || is_export_of(stored, incoming),
         file_wins_conflicts: &file_wins_conflicts,
         same: Vec::new(),
@@ -70,9 +69,8 @@ pub(super) fn update(stored: &Object, incoming: &Incoming, overwrite: bool) -> M
 struct Update<'a> {
     stored: &'a Object,
     file: &'a Object,
-    baseline: Baseline,
-    /// Whether the event had a baseline before this import.
-    was_imported: bool,
+    /// Only a part that differs needs it.
+    baseline: OnceCell<Baseline>,
     file_wins_all: bool,
     file_wins_conflicts: &'a dyn Fn() -> bool,
     /// The parts that already have the file's value.
@@ -86,12 +84,16 @@ struct Update<'a> {
 }
 
 impl<'a> Update<'a> {
+    fn baseline(&self) -> &Baseline {
+        self.baseline.get_or_init(|| Baseline::of(self.stored))
+    }
+
     /// Adds a part to `same`, `taken` or `kept`, unless it survives its omission.
     fn decide(&mut self, name: &'a str, our: Option<&Value>, their: Option<&Value>) {
         if their.is_none() && self.survives_omission(name) {
             return;
         }
-        let outcome = three_way::merge(our, their, |value| self.baseline.has(name, value));
+        let outcome = three_way::merge(our, their, |value| self.baseline().has(name, value));
         if outcome == Outcome::Same {
             self.same.push(name);
             return;
@@ -101,7 +103,7 @@ impl<'a> Update<'a> {
         // The schedule is decided first.
         let is_schedule_kept = self.kept.first() == Some(&SCHEDULE);
         let is_moved_here = is_schedule_kept && self.stored.get("start") != self.file.get("start");
-        let last_message = self.baseline.message(name).filter(|message| message.wrote(our));
+        let last_message = self.baseline().message(name).filter(|message| message.wrote(our));
         let take = match last_message {
             _ if self.file_wins_all => true,
             // The file's overrides belong to the file's schedule, which was not taken.
@@ -113,7 +115,7 @@ impl<'a> Update<'a> {
                 if own == message.sequence { their.is_some() } else { own > message.sequence }
             }
             // Without a baseline, any difference counts as a conflict.
-            None if !self.was_imported => (self.file_wins_conflicts)(),
+            None if !self.baseline().is_known() => (self.file_wins_conflicts)(),
             None if outcome == Outcome::Conflict && (self.file_wins_conflicts)() => {
                 self.replaced.push(name);
                 true
@@ -159,10 +161,11 @@ impl<'a> Update<'a> {
         }
 
         parts::adopt_lines(self.file, &self.kept, &mut merged);
+        let mut baseline = Baseline::of(self.stored);
         for name in self.same.iter().chain(&self.taken) {
-            self.baseline.record(name, theirs.get(name));
+            baseline.record(name, theirs.get(name));
         }
-        self.baseline.store(&mut merged);
+        baseline.store(&mut merged);
         Some(merged)
     }
 }

@@ -4,6 +4,8 @@
 //! vCalendar 1.0 also has quoted-printable values and a charset for each line, as in
 //! `SUMMARY;CHARSET=ISO-8859-1;ENCODING=QUOTED-PRINTABLE:B=FCro`, which becomes `SUMMARY:Büro`.
 
+use std::borrow::Cow;
+
 use encoding_rs::UTF_8;
 use quoted_printable::ParseMode;
 
@@ -24,11 +26,11 @@ pub(super) enum Unreadable {
 
 /// A file's unfolded lines, each with its line number.
 ///
-/// A fold may split a character's bytes, so unfolding comes before decoding.
-pub(super) fn unfolded(bytes: &[u8]) -> Vec<(usize, Result<String, Unreadable>)> {
+/// A fold may split a character's bytes, so unfolding comes before [`decode`].
+pub(super) fn unfolded(bytes: &[u8]) -> Vec<(usize, Cow<'_, [u8]>)> {
     let bytes = encoding::without_bom(bytes);
     let end = line_end(bytes);
-    let mut lines: Vec<(usize, Vec<u8>)> = Vec::new();
+    let mut lines: Vec<(usize, Cow<'_, [u8]>)> = Vec::new();
     // A quoted-printable line that ends with `=` continues without a leading space.
     let mut is_soft_break = false;
     for (at, mut line) in bytes.split(|byte| *byte == end).enumerate() {
@@ -45,17 +47,18 @@ pub(super) fn unfolded(bytes: &[u8]) -> Vec<(usize, Result<String, Unreadable>)>
         match (continuation, lines.last_mut()) {
             (Some(rest), Some((_, last))) => {
                 if last.len() <= LINE_BYTES_MAX {
+                    let last = last.to_mut();
                     // The `=` of a soft break is not part of the value.
                     last.truncate(last.len() - usize::from(is_soft_break));
                     last.extend_from_slice(rest);
                 }
             }
-            _ => lines.push((at + 1, line.to_vec())),
+            _ => lines.push((at + 1, Cow::Borrowed(line))),
         }
         is_soft_break =
             line.ends_with(b"=") && lines.last().is_some_and(|(_, last)| is_quoted_printable(last));
     }
-    lines.into_iter().map(|(at, line)| (at, decode(line))).collect()
+    lines
 }
 
 /// The byte that ends most lines. Classic Mac OS uses a carriage return alone.
@@ -82,20 +85,18 @@ fn decode_quoted_printable(value: &[u8]) -> Option<Vec<u8>> {
 }
 
 /// Decodes a line, including the CHARSET and ENCODING parameters that vCalendar 1.0 has.
-fn decode(line: Vec<u8>) -> Result<String, Unreadable> {
+pub(super) fn decode(line: &[u8]) -> Result<Cow<'_, str>, Unreadable> {
     if line.len() > LINE_BYTES_MAX {
         return Err(Unreadable::TooLong);
     }
-    let is_encoded = is_quoted_printable(&line);
-    let bytes = match String::from_utf8(line) {
-        Ok(text) if !is_encoded => return Ok(text),
-        Ok(text) => text.into_bytes(),
-        Err(error) => error.into_bytes(),
-    };
+    let is_encoded = is_quoted_printable(line);
+    if !is_encoded && let Ok(text) = str::from_utf8(line) {
+        return Ok(Cow::Borrowed(text));
+    }
 
     // The head has the name and the parameters. The value includes its colon.
-    let colon = bytes.iter().position(|byte| *byte == b':').unwrap_or(bytes.len());
-    let (head, value) = bytes.split_at(colon);
+    let colon = line.iter().position(|byte| *byte == b':').unwrap_or(line.len());
+    let (head, value) = line.split_at(colon);
     let head = encoding::decode_as(head, UTF_8)?;
     let is_charset =
         |part: &str| part.get(..8).is_some_and(|name| name.eq_ignore_ascii_case("CHARSET="));
@@ -113,5 +114,5 @@ fn decode(line: Vec<u8>) -> Result<String, Unreadable> {
     let head =
         head.split(';').filter(|part| !is_charset(part) && !is_quoted_printable(part.as_bytes()));
     let value = value.replace("\r\n", "\n").replace(['\r', '\n'], "\\n");
-    Ok(head.collect::<Vec<_>>().join(";") + &value)
+    Ok(Cow::Owned(head.collect::<Vec<_>>().join(";") + &value))
 }
