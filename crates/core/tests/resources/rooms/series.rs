@@ -1,5 +1,6 @@
 //! Edits of a booked series, in an app or in the organizer's synced calendar.
 
+use fasti_base::ids::ResourceId;
 use fasti_calendar::ical;
 use fasti_model::command::{
     CopyOutcome, CopyOwner, ImportCopy, ImportEdit, Observation, Provenance, Scheduling,
@@ -11,10 +12,14 @@ use fasti_replication::notice::systems::Filter;
 use super::{HALL, Offices, offices, weekly};
 
 fn connect(offices: &mut Offices) -> SubscriptionId {
+    connect_mailbox(offices, "ann", None)
+}
+
+fn connect_mailbox(offices: &mut Offices, name: &str, room: Option<ResourceId>) -> SubscriptionId {
     let new = NewSubscription {
-        name: "Ann".into(),
-        target: Target { url: "microsoft://ann".into(), options: "{}".into() },
-        filter: Filter { types: ["none".into()].into(), ..Filter::default() },
+        name: name.into(),
+        target: Target { url: format!("microsoft://{name}"), options: "{}".into() },
+        filter: Filter { types: ["none".into()].into(), room, ..Filter::default() },
         start: Start::Now,
         secret: Secret(vec![7; 32]),
     };
@@ -31,7 +36,13 @@ fn component(uid: &str, start: &str, lines: &str) -> String {
 /// Without a subscription, an app uploads the event.
 fn save(offices: &mut Offices, source: Option<SubscriptionId>, uid: &str, components: &str) {
     let text = format!("BEGIN:VCALENDAR\n{components}END:VCALENDAR\n");
-    let Some(subscription) = source else { return offices.put_text(1, uid, &text) };
+    match source {
+        Some(subscription) => import(offices, subscription, CopyOwner::Organizer, uid, &text),
+        None => offices.put_text(1, uid, &text),
+    }
+}
+
+fn import(offices: &mut Offices, subscription: SubscriptionId, owner: CopyOwner, uid: &str, text: &str) {
     let event = ical::read(text.as_bytes()).events.remove(0).1;
     let office = offices.all[1];
     let last = agreed(&*offices.world.offices[&office].disk.0, subscription, uid).unwrap();
@@ -42,7 +53,7 @@ fn save(offices: &mut Offices, source: Option<SubscriptionId>, uid: &str, compon
         event: Some(event),
         before: last.map(|last| (serde_json::from_slice(&last.receipt).unwrap(), last.heads)),
         calendar: None,
-        owner: CopyOwner::Organizer,
+        owner,
     };
     let mut observed = Observation::default();
     observed.scheduling = Scheduling::Server;
@@ -93,6 +104,50 @@ fn splits_in_a_synced_calendar_keep_their_time_in_any_order() {
         }
         let held = ["a", "b", "a2", "b2", "rival"].map(|uid| offices.held(uid).len());
         assert_eq!(held, [2, 2, 2, 2, 0], "{order:?}");
+    }
+}
+
+#[test]
+fn a_split_keeps_the_room_that_its_invitation_booked_in_any_order() {
+    let shortened = ("old", "01T0900", 2);
+    let continued = ("new", "15T0900", 2);
+    let orders: [&[_]; 5] = [
+        &[("hall", shortened), ("hall", continued)],
+        &[("hall", continued), ("hall", shortened)],
+        &[("hall", shortened), ("hall", continued), ("ann", shortened), ("ann", continued)],
+        &[("ann", shortened), ("hall", shortened), ("hall", continued), ("ann", continued)],
+        &[("ann", shortened), ("ann", continued), ("hall", shortened), ("hall", continued)],
+    ];
+    for order in orders {
+        let mut offices = offices();
+        offices.plan(0, "earlier", "02T0900", 60, HALL);
+        let room = offices.settled_bookings(None).remove(0).resource;
+        let hall = connect_mailbox(&mut offices, "hall", Some(room));
+        let ann = connect(&mut offices);
+        let arrives = |offices: &mut Offices, mailbox: &str, series: (&str, &str, u32)| {
+            let (uid, start, count) = series;
+            let lines =
+                format!("ATTENDEE;CUTYPE=ROOM:mailto:r1@example.org\nRRULE:FREQ=WEEKLY;COUNT={count}");
+            let text = format!("BEGIN:VCALENDAR\n{}END:VCALENDAR\n", component(uid, start, &lines));
+            match mailbox {
+                "ann" => import(offices, ann, CopyOwner::Organizer, uid, &text),
+                _ => import(offices, hall, CopyOwner::Room("r1@example.org".into()), uid, &text),
+            }
+        };
+
+        let whole = ("old", "01T0900", 4);
+        if order.iter().any(|(mailbox, _)| *mailbox == "ann") {
+            arrives(&mut offices, "ann", whole);
+        }
+        arrives(&mut offices, "hall", whole);
+        assert_eq!(offices.held("old").len(), 4);
+        offices.plan(2, "rival", "22T0900", 60, HALL);
+
+        for &(mailbox, series) in order {
+            arrives(&mut offices, mailbox, series);
+        }
+        let held = ["old", "new", "rival"].map(|uid| offices.held(uid).len());
+        assert_eq!(held, [2, 2, 0], "{order:?}");
     }
 }
 

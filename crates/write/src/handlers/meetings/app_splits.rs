@@ -27,6 +27,7 @@ use serde_json::{Value, json};
 
 use crate::handlers::events;
 use crate::handlers::rooms::claims;
+use crate::handlers::rooms::continuations::continues;
 use crate::interpret::{Change, EditTarget, booked_room};
 use crate::transaction::Transaction;
 
@@ -243,14 +244,6 @@ fn is_continuation(tx: &Transaction<'_>, first: &str, next: &str) -> bool {
     let is_linked =
         old.object().get("relatedTo").is_some_and(|related| related.get(next).is_some());
     !is_linked && old.calendar() == new.calendar() && continues(&old, &new)
-}
-
-/// Whether a series starts after another one ends, and resembles it.
-fn continues(first: &Event, next: &Event) -> bool {
-    if !timing::follows(first.object(), next.object()) {
-        return false;
-    }
-    first.title() == next.title() || timing::resumes(first.object(), next.object())
 }
 
 /// Passes on the bookings, and makes each series name the other in `relatedTo`.

@@ -35,7 +35,7 @@ use fasti_state::rules::wanted::{self, Demand};
 use fasti_state::rules::{bookings, effective, history, room_zones};
 
 use super::reconcile::{self, Refused, reconcile, times};
-use super::{extensions, meeting_rooms};
+use super::{continuations, extensions, meeting_rooms};
 use crate::interpret::{Change, Interpretation};
 use crate::transaction::Transaction;
 
@@ -115,10 +115,28 @@ pub fn follow(tx: &mut Transaction<'_>, uid: &str) -> Result<(), CommandError> {
             uninvite(tx, resource, uid, &old, &new)?;
         }
 
-        update(tx, resource, uid, &event, Demand::Follow)?;
+        move_claims(tx, resource, uid, &event)?;
         accept_move(tx, resource, uid)?;
     }
     Ok(())
+}
+
+/// Moves the claims on one resource to an event's times. A series that continues it gets the times that it gives up.
+fn move_claims(
+    tx: &mut Transaction<'_>,
+    resource: ResourceId,
+    uid: &str,
+    event: &Event,
+) -> Result<(), CommandError> {
+    let Some(own) = times(tx, resource, uid, event, Demand::Follow) else { return Ok(()) };
+    let register = bookings::register(tx.calendars(), &resource)?;
+    let waiting = continuations::waiting(tx, register, event, &own);
+
+    let mut wanted = vec![own];
+    for (next_uid, next) in &waiting {
+        wanted.extend(times(tx, resource, next_uid, next, Demand::Follow));
+    }
+    reconcile(tx, resource, wanted, Refused::Leave)
 }
 
 /// Releases the claims that an owner made for this office before it learned that the booking was canceled.
@@ -198,7 +216,8 @@ pub(crate) fn follow_change(
         if check_caught_up(tx, &resource).is_ok()
             && let Some(event) = effective::scheduled(tx.state(), uid)
         {
-            update(tx, resource, uid, &event, Demand::Invitation { before })?;
+            let wanted = times(tx, resource, uid, &event, Demand::Invitation { before });
+            reconcile(tx, resource, Vec::from_iter(wanted), Refused::Retry)?;
         }
     }
     Ok(())
@@ -294,19 +313,6 @@ fn record_zone(tx: &mut Transaction<'_>, uid: &str, zone: &str) -> Result<bool, 
         // An event that this office may not edit still gets its room. `fasti doctor` lists it.
         _ => Ok(false),
     }
-}
-
-/// Gives one event the claims that follow from a demand.
-fn update(
-    tx: &mut Transaction<'_>,
-    resource: ResourceId,
-    uid: &str,
-    event: &Event,
-    demand: Demand<'_>,
-) -> Result<(), CommandError> {
-    let wanted = Vec::from_iter(times(tx, resource, uid, event, demand));
-    let refused = if matches!(demand, Demand::Follow) { Refused::Leave } else { Refused::Retry };
-    reconcile(tx, resource, wanted, refused)
 }
 
 /// Releases the claims of the occurrences that no longer invite a resource.

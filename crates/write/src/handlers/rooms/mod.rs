@@ -2,6 +2,7 @@
 
 pub mod booker_note;
 pub mod claims;
+pub(crate) mod continuations;
 mod extensions;
 pub(crate) mod meeting_rooms;
 pub(crate) mod reconcile;

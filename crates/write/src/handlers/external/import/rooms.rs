@@ -13,12 +13,12 @@ use fasti_base::error::{CommandError, Condition, Object};
 use fasti_base::ids::ResourceId;
 use fasti_calendar::ical;
 use fasti_events::origin::is_invited_elsewhere;
-use fasti_events::overrides;
 use fasti_events::parsed::Event;
 use fasti_events::participant::Response;
 use fasti_events::place::says_when;
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
+use fasti_events::{overrides, timing};
 use fasti_model::{CopyOwner, ImportEdit};
 use fasti_policy::parts;
 use fasti_state::rules::bookings::Times;
@@ -168,8 +168,12 @@ fn import_invitation(
         events::write(tx, uid, Change::Patch(private), &Condition::Always)?;
     }
 
+    // A shorter series may be half of "this and following". Its booking follows after a pause, in which the other half can arrive.
+    let may_be_split = is_shortened(edit) && tx.calendars().bookings().is_booked(&room, uid);
     // Book the whole series first: only a released occurrence stays free when the booking later follows the series.
-    claims::request(tx, room, uid)?;
+    if !may_be_split {
+        claims::request(tx, room, uid)?;
+    }
     release_occurrences(tx, room, uid, |id| responses.declines(id))?;
     Ok(imported)
 }
@@ -252,6 +256,11 @@ fn is_rescheduled(edit: &ImportEdit) -> bool {
     let Some((before, _)) = &edit.before else { return false };
     let Some(after) = &edit.event else { return false };
     ical::changed(before, after).into_iter().any(says_when)
+}
+
+fn is_shortened(edit: &ImportEdit) -> bool {
+    let Some((before, _)) = &edit.before else { return false };
+    edit.event.as_ref().is_some_and(|after| timing::is_shortened(before, after))
 }
 
 fn is_canceled(item: &Object) -> bool {
