@@ -157,16 +157,15 @@ impl Divider<'_> {
                 return self.upload(event, place, merges_responses);
             }
             Change::Remove => return self.remove(),
-            Change::Replace(event) => {
-                Change::Replace(personal::split(event, current, &mut self.personal).shared)
-            }
+            Change::Replace(event) => Change::Replace(self.split(event, current).shared),
             Change::ReplaceFromFile(event) => {
-                Change::ReplaceFromFile(personal::split(event, current, &mut self.personal).shared)
+                Change::ReplaceFromFile(self.split(event, current).shared)
             }
             Change::Patch(mut patch) => {
                 if let Some(current) = current {
                     let had_members = !patch.is_empty();
-                    patch = personal::split_patch(patch, current, &mut self.personal)?;
+                    let aspects = self.personal_aspects(Some(current));
+                    patch = personal::split_patch(patch, current, aspects, &mut self.personal)?;
                     let is_only_personal = had_members && patch.is_empty();
                     if is_only_personal && self.holds_for_any_version() {
                         return Ok(Replicated::nothing());
@@ -192,6 +191,35 @@ impl Divider<'_> {
         Ok(Replicated::Shared(change, self.condition.clone()))
     }
 
+    /// Moves a whole event's personal values into `self.personal`. `current` is `None` for a new event.
+    fn split(&mut self, event: Object, current: Option<&Object>) -> WithoutPersonalData {
+        let aspects = self.personal_aspects(current);
+        personal::split(event, current, aspects, &mut self.personal)
+    }
+
+    /// The aspects that the user sets only for themselves. Other offices need the shared availability for free/busy.
+    fn personal_aspects(&self, current: Option<&Object>) -> &'static [Aspect] {
+        let Some(current) = current else { return &[Aspect::Reminders, Aspect::Bookkeeping] };
+        // A personal value would hide the shared one from the user, so it stays personal until they change it back.
+        let has_own_availability = self.personal.aspects.contains_key(&Aspect::Availability);
+        if self.is_own_appointment(current) && !has_own_availability {
+            &[Aspect::Reminders, Aspect::Color, Aspect::Bookkeeping]
+        } else {
+            &Aspect::COMMON
+        }
+    }
+
+    /// Whether the event takes only this user's time, and their edits of it need no approval.
+    fn is_own_appointment(&self, event: &Object) -> bool {
+        let Self { state, target, user, .. } = *self;
+        let is_policy = target.current().is_some_and(|copy| copy.event.policy().is_some());
+        if is_policy || has_participants(event) {
+            return false;
+        }
+        let is_own = state.calendars.people().of(target.uid()).belongs_to(user);
+        is_own && !policies::has_approvals(state.calendars, target.uid())
+    }
+
     /// Divides an app's save according to the user's role in the event.
     fn upload<'a>(
         &mut self,
@@ -205,7 +233,7 @@ impl Divider<'_> {
             // The save creates the event, or brings back a deleted one.
             self.check_restoration()?;
             self.personal = Personal::default();
-            let event = personal::split(event, None, &mut self.personal).shared;
+            let event = self.split(event, None).shared;
             let upload = Change::Upload { event, place, merges_responses };
             return Ok(Replicated::Shared(upload, self.condition.clone()));
         };
@@ -231,7 +259,7 @@ impl Divider<'_> {
 
         // The save may change the shared layer. Take out the user's own values, and other users' responses.
         let WithoutPersonalData { shared: mut event, has_personal_change } =
-            personal::split(event, Some(shown), &mut self.personal);
+            self.split(event, Some(shown));
         self.personal.aspects.remove(&Aspect::Labels);
         self.keep_others_responses(&mut event, &base, &saver, merges_responses)?;
 
@@ -356,7 +384,7 @@ impl Divider<'_> {
         }
 
         if base.is_whole {
-            let mut shared = personal::split(saved, Some(shown), &mut self.personal).shared;
+            let mut shared = self.split(saved, Some(shown)).shared;
             personal::split_aspect(Aspect::Labels, &mut shared, shown, &mut self.personal);
         }
         Ok(edits)

@@ -23,25 +23,20 @@ pub(super) struct WithoutPersonalData {
     pub(super) has_personal_change: bool,
 }
 
-/// Moves what differs from the defaults in `current` into `personal`.
-///
-/// A new event's color and availability become its defaults, because other offices need them for free/busy.
+/// Moves those of the `aspects` that differ from the defaults in `current` into `personal`.
 pub(super) fn split(
     mut event: Object,
     current: Option<&Object>,
+    aspects: &[Aspect],
     personal: &mut Personal,
 ) -> WithoutPersonalData {
     let old = personal.aspects.clone();
     let empty = Object::new();
     let mut occurrences = BTreeSet::new();
-    for aspect in Aspect::COMMON {
-        let is_always_personal = matches!(aspect, Aspect::Reminders | Aspect::Bookkeeping);
-        if current.is_some() || is_always_personal {
-            split_aspect(aspect, &mut event, current.unwrap_or(&empty), personal);
-            occurrences.extend(
-                personal.aspects.get(&aspect).into_iter().flat_map(personal::occurrences_in),
-            );
-        }
+    for &aspect in aspects {
+        split_aspect(aspect, &mut event, current.unwrap_or(&empty), personal);
+        occurrences
+            .extend(personal.aspects.get(&aspect).into_iter().flat_map(personal::occurrences_in));
     }
 
     // An override that the app added only for a personal value is now empty, and must not be shared.
@@ -77,10 +72,11 @@ pub(super) fn split_aspect(
 pub(super) fn split_patch(
     mut patch: Object,
     current: &Object,
+    aspects: &[Aspect],
     personal: &mut Personal,
 ) -> Result<Object, CommandError> {
     let whole = patch.clone();
-    let parts = Aspect::COMMON.map(|aspect| aspect.take(&mut patch));
+    let parts: Vec<Object> = aspects.iter().map(|aspect| aspect.take(&mut patch)).collect();
     if parts.iter().all(Object::is_empty) {
         return Ok(patch);
     }
@@ -89,7 +85,7 @@ pub(super) fn split_patch(
     personal.apply(&mut shown);
     let after = patched(&shown, &whole)?;
     event::validate(&after, Some(&shown))?;
-    split(after, Some(current), personal);
+    split(after, Some(current), aspects, personal);
 
     // Remove the objects that held only personal values.
     let emptied: BTreeSet<String> = parts.iter().flat_map(personal::occurrences_in).collect();

@@ -99,4 +99,10 @@ fn free_busy_has_own_appointments_at_every_office() {
     assert_eq!(busy(ann, ANN)[0], ["16", "18"]);
     // Nor do they learn that Cy marked the talk as free.
     assert_eq!(busy(bob, BOB)[0], ["14", "16"]);
+
+    // A later choice for one's own appointment counts at every office, from an app or the API.
+    bob.edit("doctor", |text| with(text, "TRANSP:TRANSPARENT"));
+    assert_eq!(bob.api("PATCH /v1/events/free", &json!({ "freeBusyStatus": "busy" })).0, 200);
+    network.sync();
+    assert_eq!(busy(ann, ANN)[1], ["12"]);
 }

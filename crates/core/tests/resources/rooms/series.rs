@@ -42,7 +42,13 @@ fn save(offices: &mut Offices, source: Option<SubscriptionId>, uid: &str, compon
     }
 }
 
-fn import(offices: &mut Offices, subscription: SubscriptionId, owner: CopyOwner, uid: &str, text: &str) {
+fn import(
+    offices: &mut Offices,
+    subscription: SubscriptionId,
+    owner: CopyOwner,
+    uid: &str,
+    text: &str,
+) {
     let event = ical::read(text.as_bytes()).events.remove(0).1;
     let office = offices.all[1];
     let last = agreed(&*offices.world.offices[&office].disk.0, subscription, uid).unwrap();
@@ -126,8 +132,9 @@ fn a_split_keeps_the_room_that_its_invitation_booked_in_any_order() {
         let ann = connect(&mut offices);
         let arrives = |offices: &mut Offices, mailbox: &str, series: (&str, &str, u32)| {
             let (uid, start, count) = series;
-            let lines =
-                format!("ATTENDEE;CUTYPE=ROOM:mailto:r1@example.org\nRRULE:FREQ=WEEKLY;COUNT={count}");
+            let lines = format!(
+                "ATTENDEE;CUTYPE=ROOM:mailto:r1@example.org\nRRULE:FREQ=WEEKLY;COUNT={count}"
+            );
             let text = format!("BEGIN:VCALENDAR\n{}END:VCALENDAR\n", component(uid, start, &lines));
             match mailbox {
                 "ann" => import(offices, ann, CopyOwner::Organizer, uid, &text),
