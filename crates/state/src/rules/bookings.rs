@@ -295,7 +295,7 @@ impl Times {
     }
 
     /// The recurrence IDs. That of a single event is empty.
-    pub(crate) fn occurrences(&self) -> impl Iterator<Item = &String> {
+    pub fn occurrences(&self) -> impl Iterator<Item = &String> {
         self.slots.iter().map(|slot| &slot.occurrence)
     }
 
