@@ -81,7 +81,8 @@ impl Upkeep {
             let has_previews = calendars.projection().unverified() > 0;
             let may_erase =
                 gossip.is_current_with_admins(log, has_previews, now.wall) && try_write(log);
-            let contact = match (may_erase, gossip.reaches_all_writers(log, now.wall)) {
+            let rules: Vec<Index> = calendars.retention().entries().collect();
+            let contact = match (may_erase, gossip.reaches_all_writers(log, &rules, now.wall)) {
                 (false, _) => Contact::Partial,
                 (true, false) => Contact::Admins,
                 (true, true) => Contact::Writers,
@@ -189,10 +190,14 @@ pub(crate) fn may_write(log: &Replica, gossip: &Gossip) -> bool {
 
 /// The time that retention uses: this node's, but at most [`CLOCK_LEAD_MAX`] after its peers'. A clock that runs ahead must
 /// not erase events that other offices keep.
+///
+/// In a large network, it is no later than any office's last report. If Waco last reported on Monday, it may since have moved
+/// an event that expires on Tuesday.
 fn retention_clock(log: &Replica, gossip: &Gossip, wall: i64) -> i64 {
+    let time = gossip.current_until(log, wall);
     match gossip.latest.clock_of_others(&log.office()) {
-        Some(peers_time) => wall.min(peers_time.saturating_add(CLOCK_LEAD_MAX)),
-        None => wall,
+        Some(peers_time) => time.min(peers_time.saturating_add(CLOCK_LEAD_MAX)),
+        None => time,
     }
 }
 

@@ -174,7 +174,7 @@ impl Retention {
     }
 
     /// The entries of all [`Keep`] statements.
-    pub(crate) fn entries(&self) -> impl Iterator<Item = Index> {
+    pub fn entries(&self) -> impl Iterator<Item = Index> {
         self.statements.values().flat_map(|statements| statements.keys().copied())
     }
 

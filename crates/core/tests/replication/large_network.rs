@@ -15,7 +15,7 @@ use serde_json::json;
 use sha2::{Digest as _, Sha256};
 
 use crate::common::World;
-use crate::common::records::isolate;
+use crate::common::records::{isolate, old, period, set};
 use crate::common::systems::{answer, taken};
 
 /// 15 seconds for each of 32 offices.
@@ -239,4 +239,67 @@ fn an_announcement_settles_only_its_authors_edits_and_never_an_erasure() {
     assert_eq!(settled_within(&mut world, 3, "call"), 1);
     assert_eq!(held_and_confirmed(&mut world, observer, "call").0, 3);
     assert_eq!(world.ask(observer, Erasures).unwrap()[0].waits_for.len(), 1);
+}
+
+/// An office that the founder has no link with.
+fn far_from_founder(offices: &[OfficeId]) -> OfficeId {
+    let neighbors = Overlay::new(offices.iter(), &offices[0]).neighbours;
+    *offices[1..].iter().find(|office| !neighbors.contains(office)).unwrap()
+}
+
+/// Reconnects the office that moved the event `moved` to 2030. The event `left` had the same date.
+fn assert_only_the_moved_event_stays(world: &mut World, offices: &[OfficeId], mover: OfficeId) {
+    for neighbor in Overlay::new(offices.iter(), &mover).neighbours {
+        world.link(mover, neighbor);
+    }
+    // All offices report a policy at once, and the next daily scan follows.
+    world.publish(offices[0], "RETURN", "2090-01-01");
+    world.settle();
+    world.sleep(86_400);
+    world.settle();
+
+    for at in [offices[0], mover] {
+        assert_eq!(world.event(at, "moved").unwrap().event["start"], "2030-04-01T09:00:00");
+        assert!(world.event(at, "left").is_none());
+    }
+}
+
+#[test]
+fn a_new_period_waits_for_the_move_of_an_office_that_is_cut_off() {
+    let (mut world, offices) = network();
+    let (founder, far) = (offices[0], far_from_founder(&offices));
+    for uid in ["moved", "left"] {
+        world.put(founder, uid, old("Review", "default", "public"));
+    }
+    world.settle();
+
+    isolate(&mut world, far);
+    world.patch(far, "moved", json!({"start": "2030-04-01T09:00:00"}));
+    set(&mut world, founder, period("default", 12));
+
+    assert_only_the_moved_event_stays(&mut world, &offices, far);
+}
+
+#[test]
+fn an_expiry_waits_for_the_move_of_an_office_that_was_cut_off_the_day_before() {
+    const HOUR: u64 = 3600;
+    let (mut world, offices) = network();
+    let (founder, far) = (offices[0], far_from_founder(&offices));
+    for uid in ["moved", "left"] {
+        world.put(founder, uid, json!({"title": "Review", "start": "2023-10-25T09:00:00"}));
+    }
+    set(&mut world, founder, period("default", 1));
+
+    // Every office reports 12 hours before the events expire.
+    let expiry = world.status(founder).kept[0].next.unwrap();
+    world.sleep((expiry - world.wall()).unsigned_abs() / 1000 - 12 * HOUR);
+    world.publish(founder, "LAST", "2090-01-01");
+    world.settle();
+
+    isolate(&mut world, far);
+    world.patch(far, "moved", json!({"start": "2030-04-01T09:00:00"}));
+    world.sleep(25 * HOUR);
+    world.settle();
+
+    assert_only_the_moved_event_stays(&mut world, &offices, far);
 }

@@ -142,14 +142,35 @@ impl Gossip {
     }
 
     /// Whether every other office that can edit an event is reachable.
-    pub fn reaches_all_writers(&self, replica: &Replica, wall: i64) -> bool {
-        others(replica).all(|office| self.is_reachable(office, wall))
+    ///
+    /// In a large network, an office without a link may be cut off since its last report. That report must therefore
+    /// acknowledge the entries in `rules`, which can make an event expire at once.
+    pub fn reaches_all_writers(&self, replica: &Replica, rules: &[Index], wall: i64) -> bool {
+        let graph = replica.graph();
+        let has_rules = |office: &OfficeId| {
+            let known = self.known_to(graph, office);
+            rules.iter().all(|at| graph.is_in(*at, &known))
+        };
+        let mut unlinked = others(replica).filter(|office| !self.is_in_touch(office));
+        unlinked.all(|office| self.recent_report(office, wall).is_some() && has_rules(office))
+    }
+
+    /// The time up to which this node knows the edits of all reachable offices. In a mesh, that is `wall`.
+    pub fn current_until(&self, replica: &Replica, wall: i64) -> i64 {
+        let unlinked = others(replica).filter(|office| !self.is_in_touch(office));
+        unlinked.filter_map(|office| self.recent_report(office, wall)).fold(wall, i64::min)
     }
 
     fn is_reachable(&self, office: &OfficeId, wall: i64) -> bool {
-        let was_heard_lately = !self.overlay.mesh
-            && self.contacts.last(office) > Some(wall.saturating_sub(SILENCE_MAX));
-        self.is_in_touch(office) || was_heard_lately
+        self.is_in_touch(office) || self.recent_report(office, wall).is_some()
+    }
+
+    /// When an office of a large network was last heard from, unless that was more than [`SILENCE_MAX`] ago.
+    fn recent_report(&self, office: &OfficeId, wall: i64) -> Option<i64> {
+        if self.overlay.mesh {
+            return None;
+        }
+        self.contacts.last(office).filter(|time| *time > wall.saturating_sub(SILENCE_MAX))
     }
 
     /// The offices for which an erasure still waits.
