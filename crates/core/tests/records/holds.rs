@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 use crate::common::World;
 use crate::common::records::{
-    heal, hold, isolate, network, old, pass_days, period, set, set_unmatched, stores,
+    activate, heal, hold, isolate, network, old, pass_days, period, set, set_unmatched, stores,
 };
 
 fn calendar(id: &str, title: &str, privacy: &str) -> EditCalendar {
@@ -356,4 +356,75 @@ fn a_stored_statement_of_level_5_keeps_the_hold_that_it_repeats() {
     set(&mut world, second, period("default", 12));
     heal(&mut world);
     assert_eq!(rules(&mut world, admin)["default"], json!([null, ["A"]]));
+}
+
+/// A rule in the protocol's vectors, such as `84:A,B`.
+struct VectorRule<'a> {
+    months: Option<u16>,
+    reasons: Vec<&'a str>,
+}
+
+impl<'a> VectorRule<'a> {
+    fn parse(text: &'a str) -> Self {
+        let (months, reasons) = text.split_once(':').unwrap();
+        Self { months: months.parse().ok(), reasons: reasons.split_terminator(',').collect() }
+    }
+
+    /// Writes this rule with the one request that leads to it from `old`.
+    fn write(&self, world: &mut World, at: OfficeId, old: &Self) {
+        let released = old.reasons.iter().find(|reason| !self.reasons.contains(reason));
+        let placed = self.reasons.iter().find(|reason| !old.reasons.contains(reason));
+        if self.months != old.months {
+            world.ask(at, KeepEdit { months: Some(self.months), ..period("default", 1) }).unwrap();
+        } else if let Some(reason) = released {
+            world.ask(at, release("default", reason)).unwrap();
+        } else {
+            let reason = placed.or(self.reasons.first());
+            world.ask(at, hold("default", reason.copied())).unwrap();
+        }
+        self.assert_at(world, at, "the written rule");
+    }
+
+    fn assert_at(&self, world: &mut World, at: OfficeId, context: &str) {
+        assert_eq!(rules(world, at)["default"], json!([self.months, self.reasons]), "{context}");
+    }
+}
+
+/// The network is at level 5. An admin whose statements are of level 6 activates that during the partition.
+#[test]
+fn the_protocols_vectors_hold() {
+    const PROTOCOL: &str = include_str!("../../../../docs/protocol.md");
+    let block = PROTOCOL.split_once("```keeps\n").unwrap().1.split_once("```").unwrap().0;
+    for line in block.lines() {
+        let (sides, result) = line.split_once("=>").unwrap();
+        let merged = VectorRule::parse(result.split_whitespace().next().unwrap());
+
+        let (mut world, first) = World::at_level(Level(5));
+        let second = world.join_as(first, 2, &[Role::Admin, Role::Office]);
+        heal(&mut world);
+        for edit in [period("default", 84), hold("default", Some("A")), hold("default", Some("B"))]
+        {
+            set(&mut world, first, edit);
+        }
+
+        isolate(&mut world, second);
+        for (admin, side) in [first, second].into_iter().zip(sides.split('|')) {
+            if side.trim().starts_with("6@") {
+                activate(&mut world, admin);
+            }
+            let mut old = VectorRule::parse("84:A,B");
+            for keep in side.split_whitespace() {
+                let rule = VectorRule::parse(keep.split_once('@').unwrap().1);
+                rule.write(&mut world, admin, &old);
+                old = rule;
+            }
+        }
+        heal(&mut world);
+
+        world.offices[&second].disk.fold_anew();
+        world.restart(second);
+        for admin in [first, second] {
+            merged.assert_at(&mut world, admin, line);
+        }
+    }
 }
