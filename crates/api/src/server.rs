@@ -91,6 +91,8 @@ pub async fn serve(
         tracing::warn!(%error, "cannot provide the accounts to the core");
     }
 
+    departures::finish_interrupted(app.clone()).await;
+
     // Dropping the set ends these tasks.
     let mut background = JoinSet::new();
     background.spawn(revocations::Reconciler::start(app.clone()).await.run());

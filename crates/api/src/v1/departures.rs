@@ -101,23 +101,49 @@ pub(super) async fn require_confirmation(app: &AppState, user: &User) -> Result<
 /// Revokes the credentials of a disabled or removed user, and lists the remaining work. `existing` is the result of
 /// [`credentials::local`] before the change.
 pub(super) async fn depart(app: &AppState, user: &User, existing: Vec<Credential>) -> Offboarding {
-    let mut revocations = credentials::revoke_all(app, &user.account, existing).await;
-    let warnings = &mut revocations.warnings;
-
-    let expiry = app.tokens.expire_created_by(&app.node, &user.account).await;
-    let expired_tokens = or_warn(expiry, "the user's tokens are still valid", warnings);
-    let pause = app.people.pause_subscriptions_of(&user.account).await;
-    let paused = or_warn(pause, "the user's subscriptions may still be active", warnings);
+    let revocations = credentials::revoke_all(app, &user.account, existing).await;
+    let mut result = stop_programs(app, user, revocations).await;
+    let warnings = &mut result.revocations.warnings;
 
     let users = users_set_up_by(app, user);
     warnings.extend(password_warning(&users));
-    let set_up = paused.into_iter().map(SetUp::subscription).chain(users).collect();
+    result.set_up.extend(users);
 
     let count = count_upcoming_events(app, user).await;
     if count > 0 {
         let id = user.account.id();
         warnings.push(Warning::new(WarningKind::EventsLeft, format!("upcoming events of this user: {count}; see fasti user hand-over {id} --to NAME --dry-run")));
     }
+    result
+}
+
+/// Stops the programs that disabled and removed users still have, as after a crash or an upgrade. Call it at the start.
+pub(crate) async fn finish_interrupted(server: ServerState) {
+    let app = AppState::of_node(server.clone());
+    let has_left = |user: &User| user.removed.is_some() || user.is_disabled();
+    for user in app.people.list().into_iter().filter(has_left) {
+        let result = stop_programs(&app, &user, Revocations::default()).await;
+        for warning in &result.revocations.warnings {
+            tracing::warn!(error = warning.text.as_str(), "cannot finish a user's departure");
+        }
+
+        let stopped = result.for_audit();
+        if !stopped.is_empty() {
+            let did = format!("finished the departure of {}{stopped}", user.label());
+            audit_log::write_internal(server.clone(), did).await;
+        }
+    }
+}
+
+/// Lets the tokens that a departed user created expire, and pauses the subscriptions that they set up.
+async fn stop_programs(app: &AppState, user: &User, mut revocations: Revocations) -> Offboarding {
+    let warnings = &mut revocations.warnings;
+    let expiry = app.tokens.expire_created_by(&app.node, &user.account).await;
+    let expired_tokens = or_warn(expiry, "the user's tokens are still valid", warnings);
+    let pause = app.people.pause_subscriptions_of(&user.account).await;
+    let paused = or_warn(pause, "the user's subscriptions may still be active", warnings);
+
+    let set_up = paused.into_iter().map(SetUp::subscription).collect();
     Offboarding { revocations, expired_tokens, set_up }
 }
 

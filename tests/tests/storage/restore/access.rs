@@ -1,5 +1,6 @@
 //! Access that was revoked after a backup ends again once the restored node has caught up.
 
+use fasti_store::Store;
 use fasti_tests::{Cluster, Dav, Node, System, fasti, wait_for};
 use serde_json::{Value, json};
 
@@ -378,4 +379,50 @@ fn a_backup_of_an_older_release_revives_no_access() {
     let listed = run(&cluster.nodes[1], "system list");
     assert_eq!(listed.matches("paused").count(), 1, "{listed}");
     assert_eq!(former.taken().requests, 0);
+}
+
+/// Marks a stopped node's user as disabled and does nothing else, as release 0.8 or a crash does.
+fn disable_on_disk(node: &Node, name: &str) {
+    let store = Store::open(node.dir(), 1 << 20).unwrap();
+    let stored = store.setting("users").unwrap().unwrap();
+    let mut users: Value = serde_json::from_slice(&stored).unwrap();
+    users["fasti:users"][name]["disabled"] = json!(1);
+    store.set("users", users.to_string().as_bytes()).unwrap();
+    store.close();
+}
+
+#[test]
+fn a_start_stops_the_programs_of_a_user_who_left_earlier() {
+    let mut cluster = Cluster::of(&fasti(), &["Core"]).unwrap();
+    let system = System::start(0).unwrap();
+    let core = &mut cluster.nodes[0];
+    let tokens = ["dana", "olga"].map(|name| {
+        let password = field(core, &format!("user add {name} --role operator"), "password");
+        let post = |path: &str, body: Value| {
+            let headers = [("content-type", "application/json")];
+            let operator = user(core, name, &password);
+            let answer = operator.request("POST", path, &headers, &body.to_string()).unwrap();
+            assert!(answer.status < 300, "{}", answer.body);
+            serde_json::from_str::<Value>(&answer.body).unwrap()
+        };
+        let url = format!("{}?{name}", system.url);
+        post("/v1/subscriptions", json!({ "name": name, "kind": "webhook", "callback_url": url }));
+        let added = post("/v1/tokens", json!({ "name": format!("of-{name}"), "scope": "read" }));
+        added["token"].as_str().unwrap().to_owned()
+    });
+    let is_paused = |node: &Node, name: &str| {
+        node.api().get(&format!("/v1/subscriptions/{name}")).unwrap()["state"] == "paused"
+    };
+
+    core.stop().unwrap();
+    disable_on_disk(core, "dana");
+    core.start().unwrap();
+    assert_eq!(["dana", "olga"].map(|name| is_paused(core, name)), [true, false]);
+    assert_eq!(tokens.map(|token| reads(core, &token)), [false, true]);
+
+    // An operator has checked the subscription, so the next start leaves it running.
+    run(core, "subscription resume dana");
+    core.stop().unwrap();
+    core.start().unwrap();
+    assert!(!is_paused(core, "dana"));
 }

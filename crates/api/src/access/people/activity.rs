@@ -64,6 +64,9 @@ impl People {
     ) -> Result<Vec<SubscriptionView>, Problem> {
         let user = self.resolve(&account.id().to_string());
         let ids = user.map(|user| user.set_up).unwrap_or_default();
+        if ids.is_empty() {
+            return Ok(Vec::new());
+        }
 
         let mut subscriptions = self.handle.ask(Subscriptions).await?;
         subscriptions.retain(|view| ids.contains(&view.id.to_string()));
