@@ -270,7 +270,7 @@ impl RevocationLog {
 
     /// Increments an item's counter. While the node catches up, this is deferred: the new counter could equal one that the
     /// disk has missed, and so hide that revocation.
-    fn count_revocation(&mut self, pages: &mut Pages, id: AccessId) {
+    pub(crate) fn count_revocation(&mut self, pages: &mut Pages, id: AccessId) {
         if Recovery::open(pages).is_catching_up() {
             pages.put_as(Table::Meta, &key(DEFERRED, id), &true);
             return;

@@ -2,6 +2,7 @@
 
 use fasti_base::account::Account;
 use fasti_base::error::Condition;
+use fasti_replication::bodies::revocations::AccessId;
 use fasti_replication::statement::Invite;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -22,6 +23,8 @@ requests! {
     UnlinkUser {
         /// The account that is about to be deleted.
         account: Account,
+        /// The node logs this as revoked, so that a restore does not bring the account back.
+        erasure: AccessId,
     } for Anyone;
     /// All addresses of some users at any office.
     UserAddresses {

@@ -204,7 +204,7 @@ async fn erase(
         // user's account is deleted only after a complete erasure.
         let is_complete = outcome.plan.plan.kept.is_empty();
         if is_complete && let Some(user) = user.filter(|user| user.removed.is_some()) {
-            app.people.forget(user.account).await?;
+            app.people.forget(user).await?;
         }
     }
     Ok((done, EraseResponse::Started(Accepted(Json(outcome)))))

@@ -85,7 +85,9 @@ impl Handler<EraseUser> for Dispatcher<'_> {
 
 impl Handler<UnlinkUser> for Dispatcher<'_> {
     fn handle(&mut self, actor: &Actor, request: UnlinkUser) -> Handled<UnlinkUser> {
-        erase_person::unlink(&mut self.transaction(actor), &request.account)
+        erase_person::unlink(&mut self.transaction(actor), &request.account)?;
+        self.revocations.count_revocation(self.pages, request.erasure);
+        Ok(())
     }
 }
 

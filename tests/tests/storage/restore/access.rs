@@ -426,3 +426,38 @@ fn a_start_stops_the_programs_of_a_user_who_left_earlier() {
     core.start().unwrap();
     assert!(!is_paused(core, "dana"));
 }
+
+#[test]
+fn a_restore_revives_no_erased_account() {
+    let mut cluster = Cluster::of(&fasti(), &["Core", "Denver"]).unwrap();
+    let core = &cluster.nodes[0];
+    for name in ["kimberly", "leonard", "olga"] {
+        let password = field(core, &format!("user add {name} --role editor"), "password");
+        let visit = json!({ "title": "Dentist", "start": "2090-01-01T09:00:00", "privacy": "secret" });
+        let path = format!("/v1/events/visit-{}", &name[..1]);
+        let headers = [("content-type", "application/json")];
+        let answer = user(core, name, &password).request("PUT", &path, &headers, &visit.to_string());
+        assert_eq!(answer.unwrap().status, 201);
+    }
+
+    // The backup has one of them as a removed user, and the other as a current one.
+    revoke(core, "user remove kimberly");
+    let file = back_up(core);
+    revoke(core, "user remove leonard");
+    for name in ["kimberly", "leonard"] {
+        run(core, &format!("event erase --person {name} --yes"));
+    }
+    // Revocations are logged in order, so the log has the erasures once it has this one.
+    revoke(core, "user edit olga --role reader");
+    cluster.wait_until_equal().unwrap();
+
+    let core = &mut cluster.nodes[0];
+    restore(core, &file);
+    let is_listed = |name: &str| {
+        ["user list", "user removed"].iter().any(|line| run(core, line).contains(name))
+    };
+    wait_for("the deletions", || Ok(!is_listed("kimberly") && !is_listed("leonard"))).unwrap();
+    assert!(is_listed("olga"));
+    let has_visit = |uid: &str| core.api().get(&format!("/v1/events/{uid}")).is_ok();
+    assert_eq!(["visit-k", "visit-l", "visit-o"].map(has_visit), [false, false, true]);
+}

@@ -2,6 +2,8 @@
 //!
 //! Removing a user ends their access, but keeps their names and addresses on this node. A request to erase the person, which
 //! may come from another office through the log, deletes those too. A background task looks for such requests.
+//!
+//! The deletion is logged as a revocation. A node that is restored from an earlier backup therefore deletes the account again.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,16 +11,18 @@ use std::time::Duration;
 use fasti_base::account::Account;
 use fasti_model::command::UnlinkUser;
 
-use super::{People, PeopleError};
+use super::rights::erasure_id;
+use super::{People, PeopleError, User};
 use crate::http::problem::Problem;
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 impl People {
     /// Deletes the names and addresses of a removed user, and their link to the private events that remain.
-    pub(crate) async fn forget(self: &Arc<Self>, account: Account) -> Result<(), Problem> {
-        self.handle.ask(UnlinkUser { account: account.clone() }).await?;
-        self.change(move |people| people.delete_account(&account)).await
+    pub(crate) async fn forget(self: &Arc<Self>, user: User) -> Result<(), Problem> {
+        let unlink = UnlinkUser { account: user.account.clone(), erasure: erasure_id(&user) };
+        self.handle.ask(unlink).await?;
+        self.change(move |people| people.delete_account(&user.account)).await
     }
 
     fn delete_account(&self, account: &Account) -> Result<(), PeopleError> {
@@ -29,7 +33,7 @@ impl People {
         self.store(&mut users, changed)
     }
 
-    /// Deletes the accounts that other offices' erasure requests cover. Runs until it is dropped.
+    /// Deletes the accounts that other offices' erasure requests cover, or that a restore has brought back. Runs until it is dropped.
     pub(crate) async fn follow_erasures(self: Arc<Self>) {
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
@@ -44,14 +48,15 @@ impl People {
         let erased = self.handle.read(|reader| Ok::<_, Problem>(reader.erased_accounts()?)).await?;
         let mut due = Vec::new();
         for user in &self.users().removed {
-            let Some(&erased_at) = erased.get(&user.account.id().to_string()) else { continue };
+            let erased_at = erased.get(&user.account.id().to_string());
             // A user who stayed after the erasure may have new events.
-            if user.removed <= Some(erased_at) {
-                due.push(user.account.clone());
+            let is_requested = erased_at.is_some_and(|time| user.removed <= Some(*time));
+            if is_requested || user.is_erased {
+                due.push(user.clone());
             }
         }
-        for account in due {
-            self.forget(account).await?;
+        for user in due {
+            self.forget(user).await?;
         }
         Ok(())
     }

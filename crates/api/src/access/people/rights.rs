@@ -41,7 +41,7 @@ impl People {
         items(&self.users(), salt).into_iter().map(|item| (item.id, item.extent)).collect()
     }
 
-    /// Takes these rights from the users who have them.
+    /// Takes these rights from the users who have them, and removes the users whose erasure is among them.
     pub(crate) fn suspend(
         &self,
         revoked: &BTreeSet<AccessId>,
@@ -49,6 +49,8 @@ impl People {
     ) -> Result<Vec<Suspension>, PeopleError> {
         let mut users = self.users();
         let mut changed = users.clone();
+        remove_erased(&mut changed, revoked);
+
         let mut suspensions = Vec::new();
         for item in items(&users, salt).into_iter().filter(|item| revoked.contains(&item.id)) {
             let Some(user) = changed.current.get_mut(&item.author) else { continue };
@@ -95,6 +97,26 @@ impl Right {
                 "removed an address of"
             }
         }
+    }
+}
+
+/// Stands for the erasure of a user's account. It is never granted, so only an erasure revokes it, and not a loss of the users.
+pub(super) fn erasure_id(user: &User) -> AccessId {
+    AccessId::new("erased user", &format!("{} {}", user.added, user.account.id()))
+}
+
+/// Removes and marks the users whose erasure is in `revoked`. [`People::follow_erasures`] then deletes them.
+fn remove_erased(registry: &mut Registry, revoked: &BTreeSet<AccessId>) {
+    let is_erased = |user: &User| revoked.contains(&erasure_id(user));
+    let current = registry.current.extract_if(.., |_, user| is_erased(user));
+    registry.removed.extend(current.map(|(_, user)| user));
+
+    for user in registry.removed.iter_mut().filter(|user| is_erased(user)) {
+        user.passwords = Vec::new();
+        user.chosen = None;
+        user.removed.get_or_insert_with(now);
+        user.may_return = false;
+        user.is_erased = true;
     }
 }
 

@@ -69,6 +69,9 @@ pub(crate) struct User {
     /// Whether single sign-on refuses this removed user, until an operator enables them.
     #[serde(default)]
     pub(crate) is_barred: bool,
+    /// Whether this removed user was erased after the restored backup, and is about to be deleted again.
+    #[serde(default)]
+    pub(super) is_erased: bool,
     pub(crate) role: PersonRole,
     /// The time of creation. All times here are Unix milliseconds.
     pub(crate) added: i64,

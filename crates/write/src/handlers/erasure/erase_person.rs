@@ -339,6 +339,15 @@ fn unlink_user(tx: &mut Transaction<'_>, user: &User) -> Result<(), CommandError
     while let Some(after) = next {
         let mut uids = tx.calendars().private().uids_after(&after, PERSON_EVENTS_AT_ONCE);
         for uid in &uids {
+            // A restore brings back the secret appointments, whose destruction is not in the log.
+            let is_secret_appointment =
+                tx.calendars().private().is_secret(uid) && is_private_appointment(tx, uid, user);
+            if is_secret_appointment && !is_held_for(tx, &rules, uid, user) {
+                holds::check_caught_up(tx.is_catching_up())?;
+                tx.expire_private(uid);
+                continue;
+            }
+
             let people = tx.calendars().people().of(uid);
             // An appointment can list its creator's address. Only the link to that creator then hides it from the address's heir.
             let hides_from_heir =
