@@ -194,6 +194,10 @@ fn a_lost_log_returns_from_a_peer_and_local_data_stays() {
     office.write(2);
     wait_for("a delivery", || Ok(office.receiver.has("policy-Denver2"))).unwrap();
     assert_eq!(office.node().api().get("/v1/status").unwrap()["forks"], 0);
+
+    office.node().call(&["event", "erase", "policy-A", "--yes"]).unwrap();
+    let is_reported = || fs::read_to_string(kept.join("report.txt")).unwrap().contains("policy-A");
+    wait_for("the document to leave the report", || Ok(!is_reported())).unwrap();
 }
 
 #[test]
@@ -293,12 +297,17 @@ fn an_erasure_reaches_the_files_of_a_repair_and_spares_other_lost_data() {
     let saved = Path::new(report["kept"].as_str().unwrap()).join("events.jsonl");
     let is_saved = |text| fs::read_to_string(&saved).unwrap().contains(text);
     assert!(is_saved("Title of private1") && is_saved("Kim Lee"));
+    let is_reported =
+        |uid| fs::read_to_string(saved.with_file_name("report.txt")).unwrap().contains(uid);
+    assert!(is_reported("private1"));
 
     // The damaged database may have the only copy of held data.
     let hold = ["retention", "--event", "public2"];
     office.node().call(&[&hold[..], &["--hold", "case 2"]].concat()).unwrap();
     office.node().call(&["event", "erase", "private1", "public1", "--yes"]).unwrap();
     wait_for("the saved event to leave", || Ok(!is_saved("Title of private1"))).unwrap();
+    wait_for("its UID to leave", || Ok(!is_reported("private1"))).unwrap();
+    assert!(is_reported("confidential1"));
     office.node().call(&[&hold[..], &["--release", "--yes"]].concat()).unwrap();
     office.node().stop().unwrap();
     assert!(saved.with_file_name(DATABASE).exists());

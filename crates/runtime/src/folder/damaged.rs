@@ -15,6 +15,7 @@ use fasti_query::Reader;
 use fasti_state::backup;
 use fasti_store::Store;
 use serde::Deserialize;
+use serde_json::json;
 
 use super::{documents, keys, trial};
 
@@ -73,8 +74,13 @@ fn remove_erased_from(dir: &Path, kept: &Path, store: &Store) -> anyhow::Result<
     let key = keys::read(dir)?;
     let core = trial::open_core(Arc::new(snapshot), store.meta().network, &key)?;
 
+    let entries = fs::read_to_string(kept.join(ENTRIES)).unwrap_or_default();
+    let entries = entries.parse().unwrap_or_default();
     if kept.join(EVENTS).exists() {
-        remove_erased_events(kept, &core)?;
+        remove_erased_events(kept, &core, entries)?;
+    }
+    if kept.join(REPORT).exists() {
+        remove_erased_names(kept, &core, entries)?;
     }
     if !core.has_holds() {
         let database = Store::FILES.map(|name| kept.join(name));
@@ -112,10 +118,7 @@ fn directories(dir: &Path) -> Vec<PathBuf> {
 }
 
 /// Rewrites the file of saved events without the erased ones, and removes the rescued documents that only those have.
-fn remove_erased_events(kept: &Path, core: &Core) -> anyhow::Result<()> {
-    let entries = fs::read_to_string(kept.join(ENTRIES)).unwrap_or_default();
-    let entries = entries.parse().unwrap_or_default();
-
+fn remove_erased_events(kept: &Path, core: &Core, entries: u64) -> anyhow::Result<()> {
     let rescued = documents::files(kept)?;
     let mut of_erased = Vec::new();
     let mut of_remaining = Vec::new();
@@ -139,6 +142,24 @@ fn remove_erased_events(kept: &Path, core: &Core) -> anyhow::Result<()> {
     rescued.iter().filter(is_erased).try_for_each(fs::remove_file)?;
     rest.into_inner()?.sync_all()?;
     Ok(fs::rename(unfinished, kept.join(EVENTS))?)
+}
+
+/// Rewrites the report without the erased events and their documents. It has one lost item on each indented line.
+fn remove_erased_names(kept: &Path, core: &Core, entries: u64) -> anyhow::Result<()> {
+    let is_erased = |item: &str| {
+        let uid = documents::described_uid(item).unwrap_or_else(|| item.to_owned());
+        core.has_erased(&json!({ "uid": uid, "title": item }), entries)
+    };
+
+    let unfinished = kept.join(REPORT).with_extension("new");
+    let mut rest = BufWriter::new(File::create(&unfinished)?);
+    for line in fs::read_to_string(kept.join(REPORT))?.lines() {
+        if !line.strip_prefix("  ").is_some_and(is_erased) {
+            writeln!(rest, "{line}")?;
+        }
+    }
+    rest.into_inner()?.sync_all()?;
+    Ok(fs::rename(unfinished, kept.join(REPORT))?)
 }
 
 /// The number of a repair's saved events that the database still lacks. Stops at the first unreadable line.

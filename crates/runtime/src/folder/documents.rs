@@ -181,6 +181,12 @@ fn describe(reference: &DocumentReference) -> String {
     format!("{:?} of {:?}", reference.document.name, reference.uid)
 }
 
+/// The UID in a text that ends with the result of [`describe`], which may be in parentheses.
+pub(super) fn described_uid(text: &str) -> Option<String> {
+    let (_name, quoted_uid) = text.trim_end_matches(')').rsplit_once("\" of ")?;
+    serde_json::from_str(quoted_uid).ok()
+}
+
 fn sha256(mut file: File) -> io::Result<[u8; 32]> {
     let mut hasher = Sha256::new();
     let mut buffer = vec![0; 64 << 10];
