@@ -16,9 +16,11 @@ const SECTIONS = Array.from({ length: 60 }, (_, at) => {
 const TEXT = SECTIONS.join('\n\n');
 
 class App {
-  static async start(urls) {
+  static async start(urls, initScript) {
     const app = new App();
-    app.page = await (await newProfile()).newPage();
+    const profile = await newProfile();
+    if (initScript) await profile.addInitScript(initScript);
+    app.page = await profile.newPage();
     app.address = await serveApp(`${repository}/examples/automerge`, urls);
     await app.page.goto(app.address);
     return app;
@@ -308,9 +310,9 @@ async function rejection(ohio) {
   await app.shows('#error', '');
 }
 
-async function twoTabs(ohio) {
+async function twoTabs(ohio, initScript) {
   await ohio.create('A', { title: 'Meals' });
-  const first = await App.start([(await ohio.networkEditor('ann')).websocket]);
+  const first = await App.start([(await ohio.networkEditor('ann')).websocket], initScript);
   await first.click('Edit A');
   const second = await first.newTab();
   await second.shows('#offices', 'Waiting for another tab to close');
@@ -322,4 +324,9 @@ async function twoTabs(ohio) {
   await second.shows('#error', '');
 }
 
-await main({ rejection, twoTabs, offlineDraft, erasure, slashInId, amendmentAndConflict, restoreAndRevocation });
+/** A page that is neither HTTPS nor localhost has no Web Locks. */
+function twoTabsOnPlainHttp(ohio) {
+  return twoTabs(ohio, () => delete Navigator.prototype.locks);
+}
+
+await main({ rejection, twoTabs, twoTabsOnPlainHttp, offlineDraft, erasure, slashInId, amendmentAndConflict, restoreAndRevocation });

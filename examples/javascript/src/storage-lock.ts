@@ -3,6 +3,7 @@
 // A calendar reads its storage once, and then writes from memory. Two would overwrite each other's records of a draft.
 
 import type { StorageAdapterInterface } from '@automerge/automerge-repo/slim';
+import { lockDatabase } from './database-lock.js';
 import { tryLockDirectory } from './directory-lock.js';
 import { FastiError } from './error.js';
 
@@ -49,11 +50,30 @@ async function storageId(adapter: StorageAdapterInterface): Promise<string> {
 
 function acquire(name: string, signal?: AbortSignal): Promise<Release> {
   const locks = globalThis.navigator?.locks;
-  if (!locks) return poll(() => tryLockInProgram(name), signal);
+  if (!locks) return acquireWithoutWebLocks(name, signal);
 
   // A Web Lock is held until its callback's promise resolves.
   return new Promise((resolve, reject) => {
     locks.request(name, { signal }, () => new Promise<void>((release) => resolve(release))).catch(reject);
+  });
+}
+
+/** A page that is neither HTTPS nor localhost has no Web Locks. */
+async function acquireWithoutWebLocks(name: string, signal?: AbortSignal): Promise<Release> {
+  // A request for a database cannot be canceled. The program's own lock keeps its retries from queuing more of them.
+  const releaseInProgram = await poll(() => tryLockInProgram(name), signal);
+
+  return new Promise((resolve, reject) => {
+    signal?.addEventListener('abort', () => reject(signal.reason));
+    void lockDatabase(name).then((releaseDatabase) => {
+      const release = () => {
+        releaseDatabase();
+        releaseInProgram();
+      };
+      if (!signal?.aborted) return resolve(release);
+      release();
+      reject(signal.reason);
+    });
   });
 }
 

@@ -320,6 +320,7 @@ fn the_app_shows_the_rejection_and_the_approval_of_a_draft() {
 #[ignore = "needs Node.js, Chromium and the example's packages"]
 fn the_app_waits_for_another_tab_and_continues_its_draft() {
     run("network-app.mjs", "twoTabs", &["Ohio"]);
+    run("network-app.mjs", "twoTabsOnPlainHttp", &["Ohio"]);
 }
 
 #[test]
