@@ -306,7 +306,8 @@ pub fn request(
     Ok(views::erasures::of_person(tx.context(), at))
 }
 
-/// Removes an erased user as the creator and owner of private events and calendars, except held ones.
+/// Removes an erased user as the creator and owner of private events and calendars, except held ones. Destroys any secret
+/// appointments that they still have.
 pub fn unlink(tx: &mut Transaction<'_>, account: &Account) -> Result<(), CommandError> {
     let user = user_of(tx, account);
     unlink_user(tx, &user)?;
