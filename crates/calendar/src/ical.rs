@@ -141,10 +141,8 @@ fn read_event(
     let mut event = Object::new();
     event.insert("uid".into(), json!(uid));
 
-    // A `JSPROP` line can replace the title or the start.
-    let is_identified_by_lines = !uid.ends_with(NO_UID) && main.line(JSPROP).is_none();
-    if depth == Depth::Identity && is_identified_by_lines {
-        event.extend(reading::title_and_start(main, zones)?);
+    if depth == Depth::Identity && is_plain(uid, main, overrides) {
+        event.extend(reading::title_and_times(main, zones)?);
         return Ok(event);
     }
 
@@ -160,6 +158,14 @@ fn read_event(
     original.remove(&(String::new(), JSPROP.to_owned()));
     kept::keep(&original, &mut event);
     Ok(event)
+}
+
+/// Whether an event has a UID of its own and one occurrence, and no `JSPROP` line that could replace its title or times.
+fn is_plain(uid: &str, main: &Component, overrides: &[&Component]) -> bool {
+    const SPECIAL: [&str; 4] = ["RRULE", "RDATE", "RECURRENCE-ID", JSPROP];
+
+    let has_special_line = main.lines.iter().any(|line| SPECIAL.contains(&line.name.as_str()));
+    !uid.ends_with(NO_UID) && overrides.is_empty() && !has_special_line
 }
 
 /// Applies the members in `JSPROP` lines, except those whose standard lines were edited after the export.

@@ -44,7 +44,14 @@ pub fn read_file(
 ) -> Result<Summary, Error> {
     let file = File::open(bytes, options)?;
     let recognition = recognize(&file, options)?;
+    if options.omits_past_events && recognition.is_all_past {
+        return Ok(Summary::default());
+    }
+
     let mut summary = read_grouped(&file, &recognition, is_grouped, |mut items| {
+        if options.omits_past_events && items.iter().all(Item::is_over) {
+            return true;
+        }
         items.iter_mut().for_each(|item| recognition.mark(item));
         take(items)
     })?;

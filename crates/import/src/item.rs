@@ -8,11 +8,18 @@ use std::collections::BTreeMap;
 use fasti_calendar::Object;
 use fasti_calendar::ical::{NO_UID, fingerprint};
 use fasti_model::command::RowStatus;
+use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
+use jiff::{Span, Timestamp, ToSpan as _};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The payload field that makes a row an amendment.
 pub(crate) const FROM: &str = "fasti:from";
+
+/// The members with which an event can have other times than its `start` and `duration` give.
+const OTHER_TIMES: [&str; 5] =
+    ["recurrenceRules", "recurrenceOverrides", "recurrenceId", "due", "fasti:policy"];
 
 /// The kind of data in a file.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -112,6 +119,25 @@ impl Item {
         let description = hash(&["description"]);
         let details = hash(&["duration", "timeZone", "keywords", "links", "privacy", "status"]);
         Some(format!("{key} {location} {description} {details}"))
+    }
+
+    /// Whether it is a single event that has ended, in whichever time zone it is.
+    pub(crate) fn is_over(&self) -> bool {
+        // A scheduling message may have no start of its own.
+        let is_message = self.method.as_deref().is_some_and(|method| method != "PUBLISH");
+        if is_message || OTHER_TIMES.iter().any(|name| self.content.contains_key(*name)) {
+            return false;
+        }
+
+        let yesterday = TimeZone::UTC.to_datetime(Timestamp::now()).saturating_sub(1.day());
+        self.local_end().is_some_and(|end| end < yesterday)
+    }
+
+    fn local_end(&self) -> Option<DateTime> {
+        let text = |name: &str| self.content.get(name)?.as_str();
+        let start: DateTime = text("start")?.parse().ok()?;
+        let duration: Span = text("duration").unwrap_or("PT0S").parse().ok()?;
+        start.checked_add(duration).ok()
     }
 
     /// Identifies the row within its source. An amendment shares its policy's key, so it adds its day.

@@ -38,17 +38,20 @@ pub struct Options {
     pub overwrites: bool,
     /// Whether the missing rows will be canceled.
     pub cancels_missing: bool,
+    /// Whether [`read_file`](crate::read_file) leaves out the events that are over.
+    pub(crate) omits_past_events: bool,
 }
 
 impl Options {
-    /// Whether an import can have effects that need a confirmation. It then gets a dry run first, so that it is refused as a whole.
+    /// The options for the dry run that precedes an import, so that it is refused as a whole if it needs a confirmation. `None`
+    /// if it cannot need one.
     ///
-    /// In a network that `has_resources`, any event may name or invite one that is taken.
-    pub fn may_need_confirmation(&self, has_resources: bool) -> bool {
-        has_resources
-            || self.subject == Subject::Policies
-            || self.overwrites
-            || self.cancels_missing
+    /// In a network that `has_resources`, any upcoming event may name or invite one that is taken.
+    pub fn for_screening(&self, has_resources: bool) -> Option<Self> {
+        if self.subject == Subject::Policies || self.overwrites || self.cancels_missing {
+            return Some(self.clone());
+        }
+        has_resources.then(|| Self { omits_past_events: true, ..self.clone() })
     }
 
     /// The defaults: UTC, and archives of up to 32 MiB.
@@ -69,6 +72,7 @@ impl Options {
             is_same_list: false,
             overwrites: false,
             cancels_missing: false,
+            omits_past_events: false,
         }
     }
 }

@@ -40,6 +40,8 @@ pub(crate) struct Recognition {
     namesakes: Namesakes,
     /// False if each item is alone in its [group](Self::group).
     pub(crate) may_have_groups: bool,
+    /// Whether every item [is over](Item::is_over).
+    pub(crate) is_all_past: bool,
     departed: DepartedRows,
     continues: Option<Continued>,
     /// Higher than that of every other source. See [`Mapping::sequence`].
@@ -72,6 +74,7 @@ pub(crate) fn recognize(file: &File<'_>, options: &Options) -> Result<Recognitio
         list: None,
         namesakes: Namesakes::default(),
         may_have_groups: true,
+        is_all_past: false,
         departed: DepartedRows::default(),
         continues,
         sequence,
@@ -94,6 +97,7 @@ pub(crate) fn recognize(file: &File<'_>, options: &Options) -> Result<Recognitio
     }
     found.namesakes = survey.namesakes();
     found.may_have_groups = survey.may_repeat_keys() || !found.namesakes.is_empty();
+    found.is_all_past = survey.is_all_past;
 
     // The list's other editions count too, because a source does not take over the rows that its files lack.
     for other in others {

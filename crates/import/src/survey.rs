@@ -28,6 +28,8 @@ pub(crate) struct Survey {
     contents: BTreeSet<String>,
     /// Whether two items have the same [`Item::group_key`].
     repeats_keys: bool,
+    /// Whether every item [is over](Item::is_over).
+    pub(crate) is_all_past: bool,
     pub(crate) summary: Summary,
     /// False if the import would fail as a whole with these choices.
     pub(crate) is_readable: bool,
@@ -72,8 +74,10 @@ impl Survey {
         let mut contents = BTreeSet::new();
         let mut group_keys = BTreeSet::new();
         let mut repeats_keys = false;
+        let mut is_all_past = true;
         let mut take = |item: Item| {
             repeats_keys |= !group_keys.insert(item.group_key(options.subject));
+            is_all_past = is_all_past && item.is_over();
             contents.extend(item.traits().as_deref().and_then(content_key));
             rows.extend(hashes(&item, options.subject));
             true
@@ -85,7 +89,7 @@ impl Survey {
         if let Err(Error::Columns { sheets, .. }) = result {
             summary.sheets = sheets;
         }
-        Self { rows, contents, repeats_keys, summary, is_readable }
+        Self { rows, contents, repeats_keys, is_all_past, summary, is_readable }
     }
 
     /// Whether two items may have the same key in the real reading, which replaces the keys of events without a UID.

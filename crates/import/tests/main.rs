@@ -8,6 +8,7 @@ mod encodings;
 mod guesses;
 mod number_formats;
 mod registers;
+mod screening;
 mod spreadsheets;
 
 use fasti_import::{Error, Item, Message, Options};

@@ -63,8 +63,8 @@ pub struct Report {
 pub enum Depth {
     /// The event as it is stored.
     Whole,
-    /// Enough to tell it from other events: its UID, title and start. An event without a UID of its own is recognized by its
-    /// details, and so has all members except the preserved lines.
+    /// Enough to tell it from other events: its UID, title and times. A series has all members except the preserved lines. So
+    /// has an event without a UID of its own, which is recognized by its details.
     Identity,
 }
 

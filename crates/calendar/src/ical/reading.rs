@@ -91,7 +91,7 @@ pub(super) fn event(
 }
 
 /// Converts only a component's title and times. Fails if [`event`] does.
-pub(super) fn title_and_start(main: &Component, zones: &Zones<'_>) -> Result<Object, Problem> {
+pub(super) fn title_and_times(main: &Component, zones: &Zones<'_>) -> Result<Object, Problem> {
     let kind = Kind::of_component(&main.name).unwrap_or(Kind::Event);
     let mut object = Object::new();
     let clock = times(main, zones, kind, &mut object, &mut Vec::new())

@@ -62,11 +62,14 @@ pub(super) async fn import_file(
     options.encoding = options.encoding.or(file.charset);
     let upload = Upload { bytes: file.bytes, options, is_preview };
 
-    let has_resources = !app.handle.ask(Resources).await?.is_empty();
-    let may_need_confirmation = upload.options.may_need_confirmation(has_resources);
-    let needs_screening = may_need_confirmation && !query.dry_run && !app.handle.is_confirmed;
-    if needs_screening || *condition != Condition::Always {
+    if *condition != Condition::Always {
         try_first(app, upload.clone(), &query, condition).await?;
+    } else if !query.dry_run && !app.handle.is_confirmed {
+        let has_resources = !app.handle.ask(Resources).await?.is_empty();
+        if let Some(options) = upload.options.for_screening(has_resources) {
+            let trial = Upload { bytes: upload.bytes.clone(), options, is_preview };
+            try_first(app, trial, &query, condition).await?;
+        }
     }
 
     let mut result = import(app, upload, &query).await?;

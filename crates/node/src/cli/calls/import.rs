@@ -235,11 +235,9 @@ impl Job<'_> {
             return Ok(());
         }
         let has_resources = !super::room_zone::all(client)?.is_empty();
-        if !self.options.may_need_confirmation(has_resources) {
-            return Ok(());
-        }
+        let Some(options) = self.options.for_screening(has_resources) else { return Ok(()) };
 
-        let dry_run = Self { dry_run: true, ..self.clone() };
+        let dry_run = Self { options, dry_run: true, ..self.clone() };
         let effects = dry_run.import(bytes, Some(&*client))?.report.effects_to_confirm();
         if !effects.is_empty() {
             Refused::unconfirmed(effects).ask()?;
