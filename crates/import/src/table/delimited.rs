@@ -140,9 +140,11 @@ fn look_like_rows<'a>(
     width: usize,
 ) -> bool {
     let day_column = |line: &str| line.split(separator).position(|cell| has_day(cell.trim()));
-    let mut columns = lines.clone().map(day_column);
-    let first = columns.next().flatten();
-    let repeats_date = first.is_some() && columns.any(|column| column == first);
+    let repeats_date = lines.clone().next().and_then(day_column).is_some_and(|column| {
+        // Most lines of prose have no such column.
+        let mut wide = lines.clone().skip(1).filter(|line| line.split(separator).count() > column);
+        wide.any(|line| day_column(line) == Some(column))
+    });
     repeats_date || lines.all(|line| line.split(separator).count() == width)
 }
 

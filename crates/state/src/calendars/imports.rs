@@ -260,25 +260,30 @@ impl ImportIndex {
 
     /// The sources that have a row about an event.
     pub fn sources(&self, uid: &str) -> Vec<Tag> {
-        let mut sources = Vec::new();
+        self.row_keys(uid).into_keys().collect()
+    }
+
+    /// The key of each source's row about an event. An amendment's index key is longer, and is left out.
+    fn row_keys(&self, uid: &str) -> BTreeMap<Tag, Vec<u8>> {
+        let mut keys = BTreeMap::new();
         let prefix = key(RowKind::ByEvent, Tag::of(uid), &[]);
         let end = end_of_tags(&prefix);
-        self.pages.each_between(Table::Meta, &prefix, &end, |key, _| {
-            sources.extend(key.get(prefix.len()..).and_then(|tag| tag.try_into().ok()).map(Tag));
+        self.pages.each_between(Table::Meta, &prefix, &end, |key, row_key| {
+            if let Some(source) = key.get(prefix.len()..).and_then(|tag| tag.try_into().ok()) {
+                keys.insert(Tag(source), row_key.to_vec());
+            }
             true
         });
-        sources
+        keys
     }
 
     /// The rows about an event, except for amendments, each with its source and its name.
     pub fn rows_about(&self, uid: &str) -> Vec<(Tag, String, SourceRow)> {
-        let row = |source: Tag| {
-            let row_key =
-                self.pages.read(Table::Meta, &key(RowKind::ByEvent, Tag::of(uid), &source.0))?;
+        let row = |(source, row_key): (Tag, Vec<u8>)| {
             let name = key_text(row_key.strip_prefix(&key(RowKind::SourceRow, source, &[])[..])?);
             Some((source, name, self.pages.read_as(Table::Meta, &row_key)?))
         };
-        self.sources(uid).into_iter().filter_map(row).collect()
+        self.row_keys(uid).into_iter().filter_map(row).collect()
     }
 
     /// Whether a user erased the event that a source's row had become.

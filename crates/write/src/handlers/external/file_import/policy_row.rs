@@ -79,8 +79,10 @@ pub(super) fn import(
     };
 
     status::follow(tx, &mut row, id, &mut outcome, &mut notes.warnings)?;
-    let canceled = status::cancellation_warning(tx, source.context, &uid, &outcome, notes);
-    notes.warnings.extend(canceled);
+    if kind == PolicyKind::Update {
+        let canceled = status::cancellation_warning(tx, source.context, &uid, &outcome, notes);
+        notes.warnings.extend(canceled);
+    }
 
     // Extend the baseline instead of replacing it, so that a column that is hidden for now keeps its entry.
     row.recorded.baseline.extend(next_baseline);
