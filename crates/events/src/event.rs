@@ -133,19 +133,29 @@ pub fn stored_bytes(fields: &Flat) -> usize {
 
 fn value_bytes(leaf: &Leaf) -> usize {
     match leaf {
-        Leaf::Text(text) => text.len() + text.bytes().map(escape_bytes).sum::<usize>(),
+        Leaf::Text(text) => text.len() + escape_bytes(text),
         Leaf::Json(json) => json.len(),
         Leaf::Bool(_) | Leaf::Int(_) | Leaf::Float(_) => 10,
     }
 }
 
-/// The bytes that JSON adds to escape a byte, as in `\n` and `\u0001`.
-fn escape_bytes(byte: u8) -> usize {
-    match byte {
-        b'"' | b'\\' | b'\n' | b'\r' | b'\t' => 1,
-        ..0x20 => 5,
-        _ => 0,
-    }
+/// The bytes that JSON adds to escape a text, as in `\n` and `\u0001`.
+fn escape_bytes(text: &str) -> usize {
+    // A `match` in the loop below would take a mispredicted branch at each word.
+    static ADDED: [u8; 256] = {
+        let mut added = [0; 256];
+        let mut byte = 0;
+        while byte < added.len() {
+            added[byte] = match byte as u8 {
+                b'"' | b'\\' | b'\n' | b'\r' | b'\t' => 1,
+                ..0x20 => 5,
+                _ => 0,
+            };
+            byte += 1;
+        }
+        added
+    };
+    text.bytes().map(|byte| usize::from(ADDED[usize::from(byte)])).sum()
 }
 
 /// Adds the fields of the object at `prefix`. `keeps_null` tells by its path whether a null is stored.
