@@ -6,6 +6,7 @@
 //!
 //! If the node refuses a write until it is confirmed, the client asks the user and sends it again. Commands need no code for that.
 
+use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -17,6 +18,7 @@ use fasti_runtime::folder::{NodeFile, keys, local, startup};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use serde_json::value::RawValue;
 use ureq::http::{Request, Response};
 use ureq::{Agent, AsSendBody, Body};
 
@@ -167,28 +169,35 @@ fn hint(problem: &str) -> Option<&'static str> {
     })
 }
 
+const OTHER_VERSION: &str =
+    "cannot read the node's response, because it runs another version of fasti; restart it";
+
 /// Reads a response, or a part of one, as a type.
 pub(crate) fn read<T: DeserializeOwned>(response: &Value) -> anyhow::Result<T> {
-    T::deserialize(response).context(
-        "cannot read the node's response, because it runs another version of fasti; restart it",
-    )
+    T::deserialize(response).context(OTHER_VERSION)
 }
 
-/// The field of a list's page that continues the list.
+/// Like [`read`], from the JSON's text.
+fn parse<T: DeserializeOwned>(json: &str) -> anyhow::Result<T> {
+    serde_json::from_str(json).context(OTHER_VERSION)
+}
+
+/// A page of a list. Each route has the items under a field of its own, and `next` continues the list.
 #[derive(Deserialize)]
-struct Cursor {
-    next: Option<String>,
-}
+struct Page(BTreeMap<String, Box<RawValue>>);
 
-/// The path of the page that follows one of the list at `path`.
-fn path_after(path: &str, page: &Value) -> anyhow::Result<Option<String>> {
-    let Cursor { next } = read(page)?;
-    Ok(next.map(|next| format!("{path}&after={}", path_segment(&next))))
-}
+impl Page {
+    /// A missing field counts as null.
+    fn field<T: DeserializeOwned>(&self, name: &str) -> anyhow::Result<T> {
+        let json = self.0.get(name).map_or("null", |json| json.get());
+        parse(json)
+    }
 
-/// The items of a page, which each route has under a field of its own.
-fn items<T: DeserializeOwned>(page: &Value, field: &str) -> anyhow::Result<Vec<T>> {
-    read(page.get(field).unwrap_or(&Value::Null))
+    /// The path of the following page of the list at `path`.
+    fn next_path(&self, path: &str) -> anyhow::Result<Option<String>> {
+        let next: Option<String> = self.field("next")?;
+        Ok(next.map(|next| format!("{path}&after={}", path_segment(&next))))
+    }
 }
 
 /// `&name=value` for each parameter that has a value.
@@ -314,9 +323,10 @@ impl Client {
         self.ask("GET", path, None, None).map(|(json, _)| json)
     }
 
-    /// Like [`Self::get`], for a response that is not printed as JSON.
+    /// Like [`Self::get`], for a response that is not printed as JSON. It parses only the fields that `T` names.
     pub(crate) fn fetch<T: DeserializeOwned>(&self, path: &str) -> anyhow::Result<T> {
-        read(&self.get(path)?)
+        let (json, _) = self.decode::<Box<RawValue>>(self.send("GET", path, None, None)?)?;
+        parse(json.get())
     }
 
     /// Like [`Self::get`], for a request that reads the whole log, which can take minutes.
@@ -347,9 +357,9 @@ impl Client {
     ) -> anyhow::Result<()> {
         let mut next_path = Some(path.to_owned());
         while let Some(page_path) = next_path {
-            let page = self.get(&page_path)?;
-            next_path = path_after(path, &page)?;
-            items(&page, field)?.into_iter().try_for_each(&mut visit)?;
+            let page: Page = self.fetch(&page_path)?;
+            next_path = page.next_path(path)?;
+            page.field::<Vec<T>>(field)?.into_iter().try_for_each(&mut visit)?;
         }
         Ok(())
     }
@@ -357,15 +367,18 @@ impl Client {
     /// A list's last page, with the items of all pages. In a `backward` list, each page precedes the previous one.
     pub(crate) fn joined(&self, path: &str, field: &str, backward: bool) -> anyhow::Result<Value> {
         let mut all = Vec::new();
-        let mut page = self.get(path)?;
+        let mut json: Box<RawValue> = self.fetch(path)?;
         loop {
+            let page: Page = parse(json.get())?;
             let at = if backward { 0 } else { all.len() };
-            all.splice(at..at, items::<Value>(&page, field)?);
-            let Some(next) = path_after(path, &page)? else { break };
-            page = self.get(&next)?;
+            all.splice(at..at, page.field::<Vec<Value>>(field)?);
+            let Some(next) = page.next_path(path)? else { break };
+            json = self.fetch(&next)?;
         }
-        page[field] = Value::Array(all);
-        Ok(page)
+
+        let mut last: Value = parse(json.get())?;
+        last[field] = Value::Array(all);
+        Ok(last)
     }
 
     /// Sends a request that makes the node scan all events.
@@ -473,7 +486,7 @@ impl Client {
 
     fn failure(&self, response: Response<Body>) -> anyhow::Error {
         let unexpected = || anyhow!("unexpected response from the node at {}", self.node.http);
-        self.decode(response).err().unwrap_or_else(unexpected)
+        self.decode::<Value>(response).err().unwrap_or_else(unexpected)
     }
 
     /// The error for a request that got no response.
@@ -511,7 +524,7 @@ impl Client {
             let follows_question = !self.is_confirmed && sent_path != path;
             let response =
                 self.send("POST", sent_path, follows_question.then_some(etag), Some(body))?;
-            Ok(self.decode(response)?.0)
+            Ok(self.decode::<Value>(response)?.0)
         })
     }
 
@@ -545,16 +558,17 @@ impl Client {
     }
 
     /// The JSON and the ETag of a successful response. Any other response is an error.
-    fn decode(&self, mut response: Response<Body>) -> anyhow::Result<(Value, String)> {
+    fn decode<T: DeserializeOwned>(
+        &self,
+        mut response: Response<Body>,
+    ) -> anyhow::Result<(T, String)> {
         let status = response.status();
         let etag = header(&response, "etag").unwrap_or_default().trim_matches('"').to_owned();
         let text = response.body_mut().with_config().limit(RESPONSE_BYTES_MAX).read_to_string()?;
 
         if status.is_success() {
-            if text.is_empty() {
-                return Ok((Value::Null, etag));
-            }
-            if let Ok(json) = serde_json::from_str(&text) {
+            let text = if text.is_empty() { "null" } else { &text };
+            if let Ok(json) = serde_json::from_str(text) {
                 return Ok((json, etag));
             }
         } else if let Ok(problem) = serde_json::from_str(&text) {

@@ -40,9 +40,9 @@ struct Row {
 }
 
 impl Row {
-    fn new(listed: Whole<ListedEvent>, zone: &TimeZone, json: bool) -> Self {
-        let local_start = local_start(&listed.fields.event, zone);
-        let event = EventFields::of(&listed.fields.event);
+    fn new(listed: ListedEvent, zone: &TimeZone) -> Self {
+        let local_start = local_start(&listed.event, zone);
+        let event = EventFields::of(&listed.event);
         let written_start = event.start.map(str::to_owned);
         Self {
             start: local_start.map(|local| local.to_string()).or(written_start),
@@ -50,10 +50,14 @@ impl Row {
             title: event.title.unwrap_or_default().to_owned(),
             is_all_day: event.is_all_day,
             status: event.status.map(str::to_owned),
-            is_reviewed: listed.fields.is_reviewed(),
-            json: if json { format!("{:#}", listed.json) } else { String::new() },
-            uid: listed.fields.uid,
+            is_reviewed: listed.is_reviewed(),
+            json: String::new(),
+            uid: listed.uid,
         }
+    }
+
+    fn with_json(listed: Whole<ListedEvent>, zone: &TimeZone) -> Self {
+        Self { json: format!("{:#}", listed.json), ..Self::new(listed.fields, zone) }
     }
 }
 
@@ -80,10 +84,21 @@ pub(super) fn list(
         let found =
             occurrences::fetch(lister, from.as_str(), to.as_str(), zone.as_str(), version, None)?;
         anyhow::ensure!(!found.more, "too many results; request fewer days");
-        rows.extend(found.items.into_iter().map(|listed| Row::new(listed, &rules, json)));
+        for listed in found.items {
+            rows.push(if json {
+                Row::with_json(listed, &rules)
+            } else {
+                Row::new(listed.fields, &rules)
+            });
+        }
+    } else if json {
+        each(lister, from.as_ref(), to.as_ref(), version, |listed| {
+            rows.push(Row::with_json(listed, &rules));
+            Ok(())
+        })?;
     } else {
         each(lister, from.as_ref(), to.as_ref(), version, |listed| {
-            rows.push(Row::new(listed, &rules, json));
+            rows.push(Row::new(listed, &rules));
             Ok(())
         })?;
     }

@@ -3,7 +3,7 @@
 //! No event can be written before all have arrived, because the file's time zones are defined from its earliest event on. A
 //! request that fails then leaves no partial file either.
 
-use std::io::{self, BufReader, Seek as _, Write as _};
+use std::io::{self, BufRead as _, BufReader, Seek as _, Write as _};
 
 use fasti_base::error::Object;
 use fasti_calendar::ical::Survey;
@@ -19,7 +19,7 @@ pub(super) type Pieces = Box<dyn Iterator<Item = io::Result<Vec<u8>>>>;
 pub(super) struct Spool {
     pub(super) count: u64,
     survey: Survey,
-    /// Their JSON. The file has no name, so no other user can read it.
+    /// Their JSON, each on a line. The file has no name, so no other user can read it.
     file: SpooledTempFile,
 }
 
@@ -33,7 +33,9 @@ impl Spool {
     pub(super) fn push(&mut self, event: &Object) -> io::Result<()> {
         self.count += 1;
         self.survey.add(event);
-        self.file.write_all(&serde_json::to_vec(event)?)
+        let mut line = serde_json::to_vec(event)?;
+        line.push(b'\n');
+        self.file.write_all(&line)
     }
 
     pub(super) fn into_objects(self) -> io::Result<Vec<Object>> {
@@ -59,6 +61,8 @@ impl Spool {
 
 fn read(mut file: SpooledTempFile) -> io::Result<impl Iterator<Item = io::Result<Object>>> {
     file.rewind()?;
-    let events = serde_json::Deserializer::from_reader(BufReader::new(file)).into_iter::<Object>();
-    Ok(events.map(|event| event.map_err(io::Error::from)))
+    // Parsing a string takes less than half as long as parsing from a reader.
+    let parse =
+        |line: io::Result<String>| -> io::Result<Object> { Ok(serde_json::from_str(&line?)?) };
+    Ok(BufReader::new(file).lines().map(parse))
 }
