@@ -76,7 +76,7 @@ pub fn listed_policies(
     let is_for_here_and_now = viewpoint.on.is_none() && viewpoint.office.is_none();
     if is_for_here_and_now
         && let Some((range, Caches { slots, index })) = cached_range(plan)
-        && let Some(opened) = open_current(plan, disk, slots)?
+        && let Some(opened) = open_current(plan, disk)?
     {
         let cache = &**slots.list.get_or_init(new_cache);
         return opened.finish(|state| {
@@ -143,7 +143,7 @@ fn cached_schedule(
     new_cache: fn() -> Box<dyn TextCache>,
 ) -> Result<Option<ScheduleBatch>, CommandError> {
     let Some((range, Caches { slots, index })) = cached_range(plan) else { return Ok(None) };
-    let Some(opened) = open_current(plan, disk, slots)? else { return Ok(None) };
+    let Some(opened) = open_current(plan, disk)? else { return Ok(None) };
 
     opened.finish(|state| {
         let query = EvidenceQuery { policy: None, as_of: AsOf::Now };

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use fasti_base::disk::Disk;
 use fasti_base::error::CommandError;
-use fasti_model::read_cache::CacheSlots;
+use fasti_model::read_cache::Caches;
 use fasti_model::read_plan::{Opaque, ReadPlan, ReadScope};
 use fasti_query::views;
 use fasti_replication::log::graph::{Clock, Index};
@@ -53,13 +53,8 @@ pub(crate) fn open(plan: &ReadPlan, disk: &Arc<dyn Disk>) -> Result<Opened, Comm
 pub(crate) fn open_current(
     plan: &ReadPlan,
     disk: &Arc<dyn Disk>,
-    slots: &CacheSlots,
 ) -> Result<Option<Opened>, CommandError> {
-    let mut log = open_log(plan, disk)?;
-    // Every batch replays the same few statements, and reading one would decompress its whole block.
-    log.borrow_bodies(slots.statements.get_or_init(|| log.small_bodies(&plan.statements)));
-
-    let opened = replay_statements(plan, log, disk, ReplayedStatements::WithoutErasures);
+    let opened = open(plan, disk)?;
     Ok(opened.is_plan_current.then_some(opened))
 }
 
@@ -103,6 +98,11 @@ fn replay_statements(
     let mut calendars = CalendarState::open_without_conflicts(plan.network, disk);
     let newer = log.replayed_from(plan.hashes.length());
     let is_plan_current = newer.is_empty();
+    if is_plan_current && let Some(Caches { slots, .. }) = &plan.caches {
+        // Every read replays the same few statements, and reading one would decompress its whole block.
+        log.borrow_bodies(slots.statements.get_or_init(|| log.small_bodies(&plan.statements)));
+    }
+
     let mut statements = plan.statements.clone();
     if replay.has_erasures() {
         statements.extend(&plan.erasures);

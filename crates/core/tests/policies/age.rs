@@ -11,6 +11,7 @@ use fasti_model::command::{
     Approve, AsOf, Erase, PlanPolicyCalendar, PolicyRange, Propose, ReadScope, Reject,
     ReportDetail, Request, SignOff,
 };
+use fasti_model::read_plan::ReadPlan;
 use fasti_policy::PolicyEvent;
 use fasti_replication::statement::Remove;
 use fasti_reports::{effects, outline, planned};
@@ -103,11 +104,11 @@ impl Policy {
         costs.insert("the duties", take(world));
 
         let all = ReadScope::Range(PolicyRange { limit: 10, ..PolicyRange::default() });
-        planned::dated_policies(&plan(world, editor, all), &snapshot).unwrap();
+        planned::dated_policies(&first_plan(world, editor, all), &snapshot).unwrap();
         costs.insert("the list", take(world));
 
         effects::history_with_effects(
-            &plan(world, editor, ReadScope::One(UID.into())),
+            &first_plan(world, editor, ReadScope::One(UID.into())),
             &snapshot,
             None,
             10,
@@ -208,6 +209,11 @@ impl Policy {
             ),
         ]
     }
+}
+
+/// A plan whose reader gets nothing from earlier readers, like the first one after a restart.
+fn first_plan(world: &mut World, at: OfficeId, scope: ReadScope) -> ReadPlan {
+    ReadPlan { caches: None, ..plan(world, at, scope) }
 }
 
 fn sentence(number: usize, days: usize) -> String {
