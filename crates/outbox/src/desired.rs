@@ -237,6 +237,11 @@ impl<'a> Desired<'a> {
     fn count_discarded(&self, last: Index) -> usize {
         let source = &self.current.source;
         let State { log, calendars } = self.current.state;
+        // Most logs have no such entry, which spares reading a long history for each edit.
+        if log.graph().rejected == 0 && log.graph().deferred.is_empty() {
+            return 0;
+        }
+
         let entries = history::entries(calendars, source).into_iter();
         entries.filter(|at| *at <= last && !log.is_accepted(*at)).count()
     }
