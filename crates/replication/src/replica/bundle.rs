@@ -10,7 +10,7 @@ use fasti_base::ids::{EntryHash, NetworkId, OfficeId};
 use crate::log::entry::{BODY_BYTES_MAX, Capacity, Entry, Link, Run, Signature, first_prev};
 use crate::log::graph::Graph;
 use crate::membership::roster::{Context, Roster};
-use crate::statement::{ACTIVATE, Statement, Unreadable, is_erasable};
+use crate::statement::{ACTIVATE, ERASE, Statement, Unreadable, is_erasable};
 
 /// Why no entry of a bundle was stored.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -98,6 +98,10 @@ pub(super) fn is_bulk(runs: &[NewRun]) -> bool {
         subjects.len() < count
     };
     count > FEW && repeats_subject()
+}
+
+pub(super) fn has_erasure(runs: &[NewRun]) -> bool {
+    entries(runs).any(|(_, entry)| entry.link.kind == ERASE)
 }
 
 /// The checks that need no stored entry.

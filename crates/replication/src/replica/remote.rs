@@ -76,6 +76,7 @@ impl Replica {
         order: Vec<usize>,
     ) -> Vec<RunCost> {
         let bulk = bundle::is_bulk(&runs);
+        let has_erasure = bundle::has_erasure(&runs);
         let mut costs: Vec<RunCost> = runs.iter().map(NewRun::cost).collect();
         let mut remaining: Vec<_> = runs.into_iter().map(NewRun::into_entries).collect();
         for run in order {
@@ -88,8 +89,11 @@ impl Replica {
                      clock, if it is slow)"
                 ));
             }
+
+            // An erased subject is merged again from its first entry, so an edit that comes with the erasure waits for that.
+            let awaits_rebuild = has_erasure && !state.erasures_of(&entry.link.about).is_empty();
             let before = self.graph.histories();
-            self.insert(state, hash, entry, signature, bulk);
+            self.insert(state, hash, entry, signature, bulk || awaits_rebuild);
             costs[run].histories += (self.graph.histories() - before) as u64;
         }
         costs

@@ -71,7 +71,7 @@ pub enum Update<'a> {
         counter: u32,
     },
     /// An entry is accepted, or rejected for a reason that can go away. Statements about membership
-    /// are not reported. With `bulk`, many more follow, and expensive work should be postponed.
+    /// are not reported. With `bulk`, many more follow or the subject was just erased, and expensive work should be postponed.
     Validated {
         /// The entry.
         at: Index,

@@ -81,7 +81,7 @@ impl StateMachine for CalendarState {
             Update::Mentioned { at, subject, counter } => {
                 self.documents.add_without_folding(graph, &subject, at, counter);
             }
-            // Many more edits follow, so the merge waits in the queue.
+            // Many more edits follow, or the event awaits a rebuild, so the merge waits in the queue.
             Update::Validated { at, counter, statement: Statement::Edit(edit), bulk: true } => {
                 let needs_queuing = self.documents.defer_edit(graph, &edit.uid, at, counter);
                 if needs_queuing {

@@ -126,7 +126,10 @@ fn store_edited(
         let is_new = changed.paths.contains("@type") || calendars.projection().is_unverified(uid);
         let finds_author = is_new || changed.is_rebuilt;
         people::update(log, calendars, uid, event, finds_author);
-        if is_new && event.object().contains_key("relatedTo") {
+
+        // An event that is written again after an erasure has its own reminders already.
+        let may_be_new_part = is_new && event.object().contains_key("relatedTo");
+        if may_be_new_part && !history::was_erased(State::new(log, calendars), uid) {
             people::inherit_personal(log, calendars, uid);
         }
     } else {

@@ -13,6 +13,7 @@ use fasti_replication::log::entry::BODY_BYTES_MAX;
 use fasti_replication::statement::annotation::{Annotation, Cause, FieldNote, FieldNotes};
 use fasti_state::calendars::private::Overlay;
 use fasti_state::calendars::seen_addresses;
+use fasti_state::derive;
 use fasti_state::retention::SweepTriggers;
 
 use super::Transaction;
@@ -39,6 +40,9 @@ impl Transaction<'_> {
         rivals: &Flat,
         review: Option<&str>,
     ) -> Result<(), CommandError> {
+        // Drop the erased edits first. Merging the new ones with them is slow, and the queued rebuild would discard the result.
+        derive::merge_now(self.log, self.calendars, uid);
+
         let review_mark =
             review.map(|review| (REVIEW_PATH.to_owned(), Some(Leaf::Text(review.into()))));
         let mut entry = RewriteEntry::default();

@@ -15,6 +15,7 @@ use fasti_events::merge::SIDES_MAX;
 use fasti_policy::{self as policy, marks};
 use fasti_replication::log::entry::About;
 use fasti_replication::log::graph::{Graph, Index};
+use fasti_replication::log::row::Verdict;
 use fasti_replication::statement::{EDIT, EventEdit, Statement};
 use serde::{Deserialize, Serialize};
 
@@ -123,7 +124,9 @@ impl Open {
         self.row.folded = self.row.past.count;
 
         // Within a batch, edits bypass Automerge, and `tighten` passes only the result to it.
-        let is_batch = rest.iter().filter(|entry| graph.node(entry.at).kind == EDIT).count() > 1;
+        let nodes = rest.iter().map(|entry| graph.node(entry.at));
+        let edits = nodes.filter(|node| node.kind == EDIT && node.verdict == Verdict::Accepted);
+        let is_batch = edits.count() > 1;
         if is_batch && let Ok(document) = &mut self.document {
             document.loosen();
         }
