@@ -126,7 +126,7 @@ impl Handle {
         Arc::clone(&self.search_index).lock_owned().await
     }
 
-    /// Waits for the index that all reports on a person share.
+    /// Waits for the index that all reports on a person and erasures of one share.
     pub(crate) async fn records_index(&self) -> OwnedMutexGuard<RecordsIndex> {
         Arc::clone(&self.records_index).lock_owned().await
     }

@@ -6,7 +6,7 @@ use fasti_base::level::Level;
 use fasti_model::command::{
     ActivateLevel, Approve, Call, ErasePerson, ErasurePlan, KeepEdit, RequestPersonErasure,
 };
-use fasti_query::{Reader, Subject};
+use fasti_query::{Reader, RecordsIndex, Subject};
 use fasti_replication::bodies::retention::Kept;
 use fasti_replication::statement::Role;
 use serde_json::{Value, json};
@@ -93,7 +93,7 @@ pub fn erase_person(
     dry_run: bool,
 ) -> ErasurePlan {
     let found =
-        Reader::office(&*world.offices[&at].disk.0).find_person(&Subject::named(person)).unwrap();
+        Reader::office(&*world.offices[&at].disk.0).find_person(&mut RecordsIndex::default(), &Subject::named(person)).unwrap();
     let void_approvals = void.iter().map(|uid| (*uid).to_owned()).collect();
     let request =
         ErasePerson { names: found.names.clone(), uids: found.uids, void_approvals, dry_run };

@@ -11,7 +11,7 @@ use fasti_model::command::{
 };
 use fasti_model::systems::{NewSubscription, Secret, Start, Target};
 use fasti_policy::PolicyEvent;
-use fasti_query::{Reader, Subject};
+use fasti_query::{Reader, RecordsIndex, Subject};
 use fasti_replication::notice::systems::Filter;
 use fasti_reports::effects;
 use jiff::Timestamp;
@@ -70,7 +70,7 @@ fn history(world: &mut World, at: OfficeId) -> Vec<String> {
 
 fn mentions(world: &World, at: OfficeId, person: &str) -> bool {
     Reader::office(&*world.offices[&at].disk.0)
-        .find_person(&Subject::named(person))
+        .find_person(&mut RecordsIndex::default(), &Subject::named(person))
         .unwrap()
         .uids
         .contains(UID)

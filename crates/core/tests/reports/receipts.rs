@@ -22,7 +22,7 @@ use fasti_model::evidence::Evidence;
 use fasti_model::receipt_proof::{ClaimKind, ReceiptProof, ReceiptProofError};
 use fasti_model::systems::{NewSubscription, Outcome, Secret, Start, Target};
 use fasti_policy::PolicyEvent;
-use fasti_query::{Reader, Subject};
+use fasti_query::{Reader, RecordsIndex, Subject};
 use fasti_replication::bodies::receipts::{self, Receipt};
 use fasti_replication::gossip::message::Message;
 use fasti_replication::log::row::{Rejection, Verdict};

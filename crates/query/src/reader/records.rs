@@ -183,17 +183,16 @@ impl Reader<'_> {
     ///
     /// # Errors
     /// [`DiskError`]
-    pub fn find_person(&self, subject: &Subject) -> Result<PersonMatches, DiskError> {
-        let mut index = RecordsIndex::default();
-        index.update(*self)?;
-        let names = subject.search_terms(&index, &index.people());
+    pub fn find_person(&self, index: &mut RecordsIndex, subject: &Subject) -> Result<PersonMatches, DiskError> {
+        index.update(Reader::office(self.disk))?;
+        let names = subject.search_terms(index, &index.people());
         let person = Names::new(&names);
         let search = Search::without_event(&person);
 
         let mut uids = BTreeSet::new();
         let mut other_records = 0;
         let all_time = i64::MIN..=i64::MAX;
-        self.each_record(&index, subject, &names, &all_time, |Found { record, is_erasable }| {
+        self.each_record(index, subject, &names, &all_time, |Found { record, is_erasable }| {
             if record.event.is_none()
                 && let Some(id) = record.said["resource"].as_str()
             {

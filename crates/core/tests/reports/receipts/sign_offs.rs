@@ -138,7 +138,7 @@ fn erasing_a_person_reaches_sign_off_notes() {
     sign_off(&mut world, second, None, "Ask Kim Lee").unwrap();
     world.settle();
     let found = Reader::office(&*world.offices[&core].disk.0)
-        .find_person(&Subject::named("Kim Lee"))
+        .find_person(&mut RecordsIndex::default(), &Subject::named("Kim Lee"))
         .unwrap();
     let request = ErasePerson {
         names: found.names,
