@@ -178,7 +178,7 @@ fn simplify(name: &str) -> String {
 pub fn tokens(text: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     // No address starts before `plain_until`. This keeps the scan linear.
-    let mut plain_until = 0;
+    let mut plain_until = if text.contains('@') { 0 } else { text.len() };
     let mut at = 0;
     while let Some(first) = text[at..].chars().next() {
         let rest = &text[at..];

@@ -175,6 +175,9 @@ fn first_word(term: &str) -> Option<&str> {
 /// Whether encoded bytes contain one of these normalized words, ignoring case and the way that accents are encoded.
 fn has_any_word(bytes: &[u8], words: &[&str]) -> bool {
     let has_word = |text: &str| words.iter().any(|word| text.contains(word));
-    let text = String::from_utf8_lossy(bytes).to_lowercase();
-    has_word(&text) || has_word(&compose(&text))
+    // No word spans invalid bytes. Most of the parts between them are ASCII, which is cheap to convert.
+    bytes.utf8_chunks().any(|chunk| {
+        let text = chunk.valid().to_lowercase();
+        has_word(&text) || has_word(&compose(&text))
+    })
 }

@@ -51,12 +51,18 @@ impl Words {
     }
 
     fn add_tokens(&mut self, text: &str) {
-        self.0.extend(tokens(text).into_iter().map(|range| {
+        let mut word = String::new();
+        for range in tokens(text) {
+            word.clear();
+            for letter in text[range].chars().flat_map(char::to_lowercase) {
+                // The lowercase form of a sigma depends on what follows the word.
+                word.push(if letter == 'ς' { 'σ' } else { letter });
+            }
+
             let mut hasher = DefaultHasher::new();
-            // The lowercase form of a sigma depends on what follows the word.
-            text[range].to_lowercase().replace('ς', "σ").hash(&mut hasher);
-            hasher.finish()
-        }));
+            word.hash(&mut hasher);
+            self.0.push(hasher.finish());
+        }
     }
 }
 
