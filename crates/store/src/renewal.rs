@@ -7,6 +7,7 @@
 //! wait only while the last of them are replayed.
 
 use std::fs::File;
+use std::ops::Bound;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -114,6 +115,9 @@ fn copy_table(old: &Snapshot, new: &Database, table: Table) -> Result<(), Commit
         txn.set_durability(Durability::None).map_err(CommitError::storage)?;
         {
             let mut copied = txn.open_table(rows_of(table)).map_err(CommitError::storage)?;
+            // The rows are sorted, so a cursor can append them without a search for each.
+            let mut end =
+                copied.upper_bound_mut(Bound::<&[u8]>::Unbounded).map_err(CommitError::storage)?;
             let mut bytes = 0;
             for item in rows.range(&first[..]..).map_err(read_failed)? {
                 let (key, value) = item.map_err(read_failed)?;
@@ -123,8 +127,9 @@ fn copy_table(old: &Snapshot, new: &Database, table: Table) -> Result<(), Commit
                     break;
                 }
                 bytes += key.value().len() + value.value().len();
-                copied.insert(key.value(), value.value()).map_err(CommitError::storage)?;
+                end.insert_before(key.value(), value.value()).map_err(CommitError::storage)?;
             }
+            end.close().map_err(CommitError::storage)?;
         }
         txn.commit().map_err(CommitError::storage)?;
     }

@@ -362,7 +362,8 @@ pub(super) async fn search(
 
     let subject = found.subject.clone();
     let mut index = app.handle.records_index().await;
-    let search = app.handle.read(move |reader| Ok::<_, Problem>(reader.find_person(&mut index, &subject)?));
+    let search =
+        app.handle.read(move |reader| Ok::<_, Problem>(reader.find_person(&mut index, &subject)?));
     Ok((found, search.await?))
 }
 

@@ -92,8 +92,9 @@ pub fn erase_person(
     void: &[&str],
     dry_run: bool,
 ) -> ErasurePlan {
-    let found =
-        Reader::office(&*world.offices[&at].disk.0).find_person(&mut RecordsIndex::default(), &Subject::named(person)).unwrap();
+    let found = Reader::office(&*world.offices[&at].disk.0)
+        .find_person(&mut RecordsIndex::default(), &Subject::named(person))
+        .unwrap();
     let void_approvals = void.iter().map(|uid| (*uid).to_owned()).collect();
     let request =
         ErasePerson { names: found.names.clone(), uids: found.uids, void_approvals, dry_run };

@@ -183,7 +183,11 @@ impl Reader<'_> {
     ///
     /// # Errors
     /// [`DiskError`]
-    pub fn find_person(&self, index: &mut RecordsIndex, subject: &Subject) -> Result<PersonMatches, DiskError> {
+    pub fn find_person(
+        &self,
+        index: &mut RecordsIndex,
+        subject: &Subject,
+    ) -> Result<PersonMatches, DiskError> {
         index.update(Reader::office(self.disk))?;
         let names = subject.search_terms(index, &index.people());
         let person = Names::new(&names);
