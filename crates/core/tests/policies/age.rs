@@ -213,7 +213,7 @@ impl Policy {
 
 /// A plan whose reader gets nothing from earlier readers, like the first one after a restart.
 fn first_plan(world: &mut World, at: OfficeId, scope: ReadScope) -> ReadPlan {
-    ReadPlan { caches: None, ..plan(world, at, scope) }
+    ReadPlan { caches: None, ..*plan(world, at, scope) }
 }
 
 fn sentence(number: usize, days: usize) -> String {
