@@ -217,11 +217,30 @@ fn read_back(event: &Object) -> Object {
     lines_of(event, &StoredCache::default().of(event)).as_read
 }
 
-/// An event's standard lines.
+/// An event's standard lines, with its timestamps.
 struct Export {
-    groups: Groups,
-    /// The event that a reader would get from `groups`.
+    /// The main component, and then its overrides.
+    components: Vec<Component>,
+    /// The event that a reader would get from `components`.
     as_read: Object,
+    /// The members in which `as_read` differs from the event, except derived ones.
+    altered: BTreeSet<String>,
+}
+
+impl Export {
+    /// `is_wanted` selects the groups that get their preserved lines.
+    fn new(event: &Object, own_zones: &[Arc<Stored>], is_wanted: &dyn Fn(&str) -> bool) -> Self {
+        let mut groups = kept::restore(event, is_wanted);
+        add_timestamps(&mut groups, event);
+        let components = exported(event, &groups);
+        let as_read = read_exported(event, &components, own_zones);
+
+        let differing = event.iter().filter(|(name, value)| as_read.get(*name) != Some(*value));
+        let added = as_read.keys().filter(|name| !event.contains_key(*name));
+        let names = differing.map(|(name, _)| name).chain(added);
+        let altered = names.filter(|name| !DERIVED.contains(&name.as_str())).cloned().collect();
+        Self { components, as_read, altered }
+    }
 }
 
 /// Chooses the lines to export for an event.
@@ -229,29 +248,21 @@ struct Export {
 /// Preserved lines are used unless they contradict the event. Any editor can store any preserved line, which only
 /// calendar apps would show.
 fn lines_of(event: &Object, own_zones: &[Arc<Stored>]) -> Export {
-    let original = kept::restore(event, &|_| true);
-    let as_read = read_groups(event, &original, own_zones);
-    let is_intact = |read: &Object, name: &str| read.get(name) == event.get(name);
-    let names = event.keys().chain(as_read.keys()).map(String::as_str);
-    let altered: Vec<&str> =
-        names.filter(|name| !DERIVED.contains(name) && !is_intact(&as_read, name)).collect();
-    if altered.is_empty() {
-        return Export { groups: original, as_read };
+    let original = Export::new(event, own_zones, &|_| true);
+    // No standard line maps to a vendor's member, such as `fasti:calendar`.
+    let is_standard_altered = original.altered.iter().any(|name| !name.contains(':'));
+    if !is_standard_altered || !event.contains_key(KEPT) {
+        return original;
     }
 
     // `X-` properties map to no member, so they cannot be the cause.
-    let generated = kept::restore(event, &|group| group.starts_with("X-"));
-    let generated_as_read = read_groups(event, &generated, own_zones);
-    if altered.iter().any(|name| is_intact(&generated_as_read, name)) {
-        Export { groups: generated, as_read: generated_as_read }
-    } else {
-        Export { groups: original, as_read }
-    }
+    let generated = Export::new(event, own_zones, &|group| group.starts_with("X-"));
+    let repairs_a_member = !original.altered.is_subset(&generated.altered);
+    if repairs_a_member { generated } else { original }
 }
 
-/// The event that a reader would get from these lines. `own_zones` are the definitions in its `timeZones`.
-fn read_groups(event: &Object, groups: &Groups, own_zones: &[Arc<Stored>]) -> Object {
-    let components = exported(event, groups);
+/// The event that a reader would get from these components. `own_zones` are the definitions in its `timeZones`.
+fn read_exported(event: &Object, components: &[Component], own_zones: &[Arc<Stored>]) -> Object {
     let zones = Zones::of_stored(own_zones, dropped::zones(event));
     let Some((main, overrides)) = components.split_first() else { return Object::new() };
     let overrides: Vec<&Component> = overrides.iter().collect();
@@ -359,6 +370,11 @@ pub struct Survey {
 }
 
 impl Survey {
+    /// Whether [`Self::add`] reads this member of the next event. A caller need not parse the others.
+    pub fn reads(&self, member: &str) -> bool {
+        !self.has_events || FIRST_TIMES.contains(&member)
+    }
+
     /// Notes one of the file's events.
     pub fn add(&mut self, event: &Object) {
         self.calendar_lines =
@@ -433,43 +449,36 @@ const END: &str = "END:VCALENDAR\r\n";
 
 /// The components to export for an event: the main one, and then its overrides.
 fn components(event: &Object, own_zones: &[Arc<Stored>]) -> Vec<Component> {
-    let Export { mut groups, as_read } = lines_of(event, own_zones);
-    add_json_members(&mut groups, event, &as_read);
-    add_timestamps(&mut groups, event);
-    exported(event, &groups)
+    let Export { mut components, altered, .. } = lines_of(event, own_zones);
+    if let Some(main) = components.first_mut() {
+        kept::insert(main, JSPROP, altered.iter().map(|name| json_line(event, name)));
+    }
+    components
 }
 
-/// Adds a `JSPROP` line for each member that the standard lines do not convey.
-fn add_json_members(groups: &mut Groups, event: &Object, as_read: &Object) {
-    let names: BTreeSet<&String> = event.keys().chain(as_read.keys()).collect();
-    for name in names.into_iter().filter(|name| !DERIVED.contains(&name.as_str())) {
-        if event.get(name) != as_read.get(name) {
-            let value = event.get(name).cloned().unwrap_or(Value::Null).to_string();
-            let line = Line::new(JSPROP, &[("JSPTR", name)], &values::escaped(&value));
-            groups.entry((String::new(), JSPROP.to_owned())).or_default().push(line.text);
-        }
-    }
+/// The `JSPROP` line for a member that the standard lines do not convey.
+fn json_line(event: &Object, name: &str) -> Line {
+    let json = event.get(name).unwrap_or(&Value::Null).to_string();
+    Line::new(JSPROP, &[("JSPTR", name)], &values::escaped(&json))
 }
 
 /// Adds the missing timestamps to each component except alarms.
 fn add_timestamps(groups: &mut Groups, event: &Object) {
-    const STAMPS: [(&str, &str); 3] =
-        [("DTSTAMP", "updated"), ("LAST-MODIFIED", "updated"), ("CREATED", "created")];
     let stamp = |member: &str| writing::utc_time(event.get(member)?.as_str()?);
+    let updated = stamp("updated");
+    let created = if kept::knows_created(event) { None } else { stamp("created") };
+    let stamps = [
+        // This property is required (RFC 5545, section 3.6.1).
+        ("DTSTAMP", updated.as_deref().or(Some("19700101T000000Z"))),
+        ("LAST-MODIFIED", updated.as_deref()),
+        ("CREATED", created.as_deref()),
+    ];
 
-    let places = groups.keys().map(|(place, _)| place.clone());
-    let places: BTreeSet<String> = places.filter(|place| !place.contains("/alerts/")).collect();
-    for place in places {
-        for (name, member) in STAMPS {
-            let value = match (name, stamp(member)) {
-                ("CREATED", _) if kept::knows_created(event) => continue,
-                (_, Some(value)) => value,
-                // This property is required (RFC 5545, section 3.6.1).
-                ("DTSTAMP", None) => "19700101T000000Z".to_owned(),
-                _ => continue,
-            };
+    for place in groups::places(groups).into_iter().filter(|place| !place.contains("/alerts/")) {
+        for (name, value) in stamps {
+            let Some(value) = value else { continue };
             let key = (place.clone(), name.to_owned());
-            groups.entry(key).or_insert_with(|| vec![Line::new(name, &[], &value).text]);
+            groups.entry(key).or_insert_with(|| vec![Line::text_of(name, &[], value)]);
         }
     }
 }
@@ -494,9 +503,12 @@ fn undisguise_attachments(component: &mut Component) {
     component.components.iter_mut().for_each(undisguise_attachments);
 }
 
+/// The members that can hold an event's first time: its start, or else a task's due time.
+const FIRST_TIMES: [&str; 2] = ["start", "due"];
+
 /// The local start of an event, or else a task's due time.
 fn first_time(event: &Object) -> Option<DateTime> {
-    values::parse_local(event.get("start").or_else(|| event.get("due"))?.as_str()?)
+    values::parse_local(FIRST_TIMES.iter().find_map(|name| event.get(*name))?.as_str()?)
 }
 
 /// The definitions of the zones that these components use, from `start` on. Skips the names in `written`, and adds the

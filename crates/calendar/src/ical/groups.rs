@@ -48,6 +48,13 @@ pub(super) fn component_path(occurrence: &str, alarm: &str) -> String {
     }
 }
 
+/// The places that have lines, in order.
+pub(super) fn places(groups: &Groups) -> Vec<String> {
+    let mut places: Vec<&String> = groups.keys().map(|(place, _)| place).collect();
+    places.dedup();
+    places.into_iter().cloned().collect()
+}
+
 /// The group of a property. The three ways to state an end share one.
 pub(super) fn group(name: &str) -> &str {
     match name {

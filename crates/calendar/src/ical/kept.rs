@@ -12,7 +12,7 @@
 //! {"#SUMMARY": [["SUMMARY;LANGUAGE=de:Treffen"], ["SUMMARY:Treffen"]], "#X-COLOR": [["X-COLOR:red"], []]}
 //! ```
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
@@ -125,8 +125,12 @@ pub(super) fn lasting(kept: &Value) -> BTreeMap<&String, &Value> {
 
 fn hash(groups: &Groups) -> String {
     let mut sha = Sha256::new();
+    let mut json = Vec::new();
     for ((place, group), lines) in groups {
-        sha.update(serde_json::to_vec(&(place, group, lines)).unwrap_or_default());
+        json.clear();
+        // Writing texts to memory cannot fail.
+        let _ = serde_json::to_writer(&mut json, &(place, group, lines));
+        sha.update(&json);
     }
     hex::encode(&sha.finalize()[..8])
 }
@@ -176,7 +180,7 @@ pub(super) fn restore(event: &Object, is_wanted: &dyn Fn(&str) -> bool) -> Group
     let Some(kept) = event.get(KEPT).and_then(Value::as_object) else { return groups };
     let is_policy = event.contains_key(POLICY);
     let is_unedited = kept.get(WHOLE).and_then(Value::as_str) == Some(&*hash(&groups));
-    let places: BTreeSet<String> = groups.keys().map(|(place, _)| place.clone()).collect();
+    let places = groups::places(&groups);
 
     for (key, entry) in kept {
         let Some((place, group)) = key.split_once('#') else { continue };
@@ -184,7 +188,7 @@ pub(super) fn restore(event: &Object, is_wanted: &dyn Fn(&str) -> bool) -> Group
             continue;
         }
         let is_stale = STAMPS.contains(&group) && !is_unedited;
-        let is_component_removed = !places.contains(place);
+        let is_component_removed = places.binary_search_by_key(&place, String::as_str).is_err();
         let is_unapproved = is_policy && !groups::is_reminder_state(place, group);
         if is_stale || is_component_removed || is_unapproved {
             continue;
@@ -247,7 +251,7 @@ impl Preserved {
 
     /// Restores the unedited attendees. An occurrence may list them in another order than Fasti generates.
     fn restore_by_address(self, current: Vec<String>) -> Vec<String> {
-        let address = |line: &str| Line::parse(line).map(|line| line.value.to_lowercase());
+        let address = |line: &str| lines::split(line).map(|line| line.value().to_lowercase());
         let mut originals: BTreeMap<_, _> =
             self.original.into_iter().map(|line| (address(&line), line)).collect();
         let restored = |line: String| match originals.remove(&address(&line)) {
@@ -305,7 +309,8 @@ fn file_hash(data: &str) -> String {
 /// The `SCHEDULE-AGENT` of each attendee that has one, by lowercase URI.
 fn schedule_agents(lines: &[String]) -> BTreeMap<String, String> {
     let agent = |line: Line| Some((line.value.to_lowercase(), line.param(AGENT)?.to_owned()));
-    lines.iter().filter_map(|line| agent(Line::parse(line)?)).collect()
+    let candidates = lines.iter().filter(|line| line.to_ascii_uppercase().contains(AGENT));
+    candidates.filter_map(|line| agent(Line::parse(line)?)).collect()
 }
 
 /// A rewritten line keeps the parameter. Otherwise an app's next upload would ask for an invitation.
@@ -320,10 +325,11 @@ fn restore_schedule_agent(text: &mut String, agents: &BTreeMap<String, String>) 
 
 /// Whether a text is exactly one content line. Only the group of a nested component may contain BEGIN and END.
 fn is_line(group: &str, line: &str) -> bool {
-    let parsed = Line::parse(line);
-    let is_whole = !line.chars().any(|c| c == '\r' || c == '\n');
-    let boundary = parsed.as_ref().is_some_and(|line| matches!(&*line.name, "BEGIN" | "END"));
-    is_whole && parsed.is_some() && (!boundary || group.starts_with("BEGIN:"))
+    let Some(parts) = lines::split(line) else { return false };
+    let is_whole = !line.contains('\r') && !line.contains('\n');
+    let name = parts.name();
+    let is_boundary = name.eq_ignore_ascii_case("BEGIN") || name.eq_ignore_ascii_case("END");
+    is_whole && (!is_boundary || group.starts_with("BEGIN:"))
 }
 
 /// The order of lines that people are used to; all others follow, by name.
@@ -341,6 +347,20 @@ const ORDER: [&str; 12] = [
     "EXDATE",
     "SUMMARY",
 ];
+
+/// The key that sorts a component's groups. Nested components come last.
+fn order(group: &str) -> (bool, usize, &str) {
+    let rank = ORDER.iter().position(|known| *known == group).unwrap_or(ORDER.len());
+    (group.starts_with("BEGIN:"), rank, group)
+}
+
+/// Adds the lines of a group to an assembled component, in the position that [`components`] gives that group.
+pub(super) fn insert(component: &mut Component, group: &str, lines: impl Iterator<Item = Line>) {
+    let own = order(group);
+    let is_later = |line: &Line| order(groups::group(&line.name)) > own;
+    let at = component.lines.iter().position(is_later).unwrap_or(component.lines.len());
+    component.lines.splice(at..at, lines);
+}
 
 /// Assembles an event's components: the main one first, and then its overrides.
 pub(super) fn components(event: &Object, groups: &Groups) -> Vec<Component> {
@@ -368,12 +388,10 @@ pub(super) fn components(event: &Object, groups: &Groups) -> Vec<Component> {
 }
 
 fn assemble(name: &str, mut groups: Vec<(&str, &Vec<String>)>) -> Component {
-    groups.sort_by_key(|(group, _)| {
-        let rank = ORDER.iter().position(|known| known == group).unwrap_or(ORDER.len());
-        (group.starts_with("BEGIN:"), rank)
-    });
+    groups.sort_by_cached_key(|&(group, _)| order(group));
 
     let mut component = Component::new(name);
+    component.lines.reserve(groups.iter().map(|(_, lines)| lines.len()).sum());
     for (group, lines) in groups {
         if group.starts_with("BEGIN:") {
             let (nested, _) = lines::components(lines.join("\n").as_bytes());

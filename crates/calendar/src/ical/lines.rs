@@ -5,7 +5,7 @@ mod unfolding;
 use std::borrow::Cow;
 use std::fmt::Write as _;
 
-use vparser::{ParamIter, Parser};
+use vparser::{ContentLine, ParamIter, Parser};
 
 use self::unfolding::{decode, unfolded};
 
@@ -52,24 +52,31 @@ pub(crate) struct BadLine {
 /// Whether a line has a colon outside quoted parameters. The value after it may be empty.
 fn has_value(text: &str) -> bool {
     let mut is_quoted = false;
-    text.chars().any(|c| {
-        is_quoted ^= c == '"';
-        c == ':' && !is_quoted
+    text.bytes().any(|byte| {
+        is_quoted ^= byte == b'"';
+        byte == b':' && !is_quoted
     })
+}
+
+/// The parts of a line that [`Line::parse`] accepts, as they are written. It copies nothing.
+pub(super) fn split(text: &str) -> Option<ContentLine<'_>> {
+    let line = Parser::new(text).next()?;
+    let name = line.name();
+    let is_name = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.');
+    let is_line = has_value(text) && !name.is_empty() && name.bytes().all(is_name);
+    is_line.then_some(line)
 }
 
 impl Line {
     /// Parses one unfolded line. Returns `None` if it has no valid name, or no colon before its value.
     pub fn parse(text: &str) -> Option<Self> {
-        let line = Parser::new(text).next()?;
+        let line = split(text)?;
         let params = line.params();
         let params = ParamIter::new(&params)
             .map(|param| (param.name().to_ascii_uppercase(), values_of(param.value())))
             .collect();
         let (name, value) = (line.name().to_ascii_uppercase(), line.value().into_owned());
-        let is_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
-        let is_line = has_value(text) && !name.is_empty() && name.chars().all(is_name);
-        is_line.then(|| Self { text: text.to_owned(), name, params, value })
+        Some(Self { text: text.to_owned(), name, params, value })
     }
 
     /// Builds a line from an already escaped value. It omits empty parameters, and the value's control characters
@@ -86,9 +93,14 @@ impl Line {
 
     /// The text of the line that [`Self::new`] builds.
     pub(super) fn text_of(name: &str, params: &[(&str, &str)], value: &str) -> String {
-        let mut text = name.to_owned();
-        for (name, value) in params.iter().filter(|(_, value)| !value.is_empty()) {
-            let _ = write!(text, ";{name}={}", quoted(value));
+        let params = params.iter().filter(|(_, value)| !value.is_empty());
+        let params_bytes: usize =
+            params.clone().map(|(name, value)| ";=".len() + name.len() + value.len()).sum();
+        let mut text = String::with_capacity(name.len() + params_bytes + ":".len() + value.len());
+
+        text.push_str(name);
+        for (name, value) in params {
+            text.extend([";", *name, "=", &*quoted(value)]);
         }
         text.push(':');
         text + &*without_controls(value)
@@ -106,7 +118,7 @@ impl Line {
         }
         self.text.clone_from(&self.name);
         for (name, values) in &self.params {
-            let values: Vec<String> = values.iter().map(|value| quoted(value)).collect();
+            let values: Vec<Cow<'_, str>> = values.iter().map(|value| quoted(value)).collect();
             let _ = write!(self.text, ";{name}={}", values.join(","));
         }
         let _ = write!(self.text, ":{}", self.value);
@@ -174,9 +186,14 @@ impl Component {
 
     /// Appends the component to `out`, with folded lines and CRLF line endings.
     pub fn write(&self, out: &mut String) {
-        for text in self.texts() {
-            fold(&text, out);
+        fold(&["BEGIN:", &self.name].concat(), out);
+        for line in &self.lines {
+            fold(&line.text, out);
         }
+        for component in &self.components {
+            component.write(out);
+        }
+        fold(&["END:", &self.name].concat(), out);
     }
 }
 
@@ -188,20 +205,22 @@ fn without_controls(value: &str) -> Cow<'_, str> {
 
 /// Lines longer than 75 bytes go on in the next one, after a space.
 fn fold(text: &str, out: &mut String) {
+    let mut rest = text;
     let mut room = 75;
-    for c in text.chars() {
-        if c.len_utf8() > room {
-            out.push_str("\r\n ");
-            room = 74;
-        }
-        out.push(c);
-        room -= c.len_utf8();
+    while rest.len() > room {
+        let (fitting, remainder) = rest.split_at(rest.floor_char_boundary(room));
+        out.extend([fitting, "\r\n "]);
+        rest = remainder;
+        room = 74;
     }
-    out.push_str("\r\n");
+    out.extend([rest, "\r\n"]);
 }
 
 /// Splits a parameter's values at the commas outside quotes.
 fn values_of(text: &str) -> Vec<String> {
+    if !text.contains(['"', ',']) {
+        return vec![unescaped(text.to_owned())];
+    }
     let mut in_quotes = false;
     let is_separator = |c: char| {
         in_quotes ^= c == '"';
@@ -233,8 +252,12 @@ fn unescaped(value: String) -> String {
 }
 
 /// A parameter's value as it is written: RFC 6868, and quotes where they are needed.
-fn quoted(value: &str) -> String {
-    let mut text = String::new();
+fn quoted(value: &str) -> Cow<'_, str> {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b" -./@_".contains(&byte);
+    if value.bytes().all(is_plain) {
+        return value.into();
+    }
+    let mut text = String::with_capacity(value.len());
     for c in value.chars() {
         match c {
             '^' => text.push_str("^^"),
@@ -244,7 +267,7 @@ fn quoted(value: &str) -> String {
             c => text.push(c),
         }
     }
-    if text.contains([',', ';', ':']) { format!("\"{text}\"") } else { text }
+    if text.contains([',', ';', ':']) { format!("\"{text}\"").into() } else { text.into() }
 }
 
 /// Parses a file. Returns its top-level components and its syntax errors.

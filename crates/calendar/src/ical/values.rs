@@ -226,12 +226,12 @@ pub(crate) fn texts(value: &str) -> Vec<String> {
 /// Escapes a TEXT value (RFC 5545, section 3.3.11).
 pub(crate) fn escaped(plain: &str) -> String {
     let mut value = String::with_capacity(plain.len());
-    for c in crate::encoding::with_line_feeds(plain).chars() {
-        match c {
-            '\\' | ';' | ',' => value.extend(['\\', c]),
-            '\n' => value.push_str("\\n"),
-            c => value.push(c),
-        }
+    let plain = crate::encoding::with_line_feeds(plain);
+    let mut rest = &*plain;
+    while let Some(at) = rest.bytes().position(|byte| matches!(byte, b'\\' | b';' | b',' | b'\n')) {
+        let special = &rest[at..=at];
+        value.extend([&rest[..at], "\\", if special == "\n" { "n" } else { special }]);
+        rest = &rest[at + 1..];
     }
-    value
+    value + rest
 }

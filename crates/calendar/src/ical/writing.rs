@@ -212,7 +212,7 @@ impl Writer<'_> {
         let clocks = match (clock.is_date, clock.is_utc) {
             (true, _) => Some(("VALUE", "DATE")),
             (false, true) => None,
-            (false, false) => Some(("TZID", &*tzid)),
+            (false, false) => Some(("TZID", tzid)),
         };
         let params: Vec<_> = param.into_iter().chain(clocks).collect();
         self.line(name, &params, &clock.write(at));
@@ -322,7 +322,7 @@ impl Writer<'_> {
         let zone = if clock.is_utc { None } else { event.get("timeZone").and_then(Value::as_str) };
         let tzid = zone.map(|id| zones::tzid(event, id)).unwrap_or_default();
         let period = format!("{}/{duration}", clock.write(start));
-        self.line("RDATE", &[("VALUE", "PERIOD"), ("TZID", &tzid)], &period);
+        self.line("RDATE", &[("VALUE", "PERIOD"), ("TZID", tzid)], &period);
     }
 
     fn keywords_and_relations(&mut self, object: &Object) {

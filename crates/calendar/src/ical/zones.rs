@@ -335,9 +335,9 @@ fn definition(name: &str, component: &Component) -> Option<Value> {
 }
 
 /// The TZID of a zone that an event names.
-pub(super) fn tzid(object: &Object, id: &str) -> String {
+pub(super) fn tzid<'a>(object: &'a Object, id: &'a str) -> &'a str {
     let own = object.get("timeZones").and_then(|zones| zones.get(id)?.get("tzId"));
-    own.and_then(Value::as_str).unwrap_or(id).to_owned()
+    own.and_then(Value::as_str).unwrap_or(id)
 }
 
 /// Converts one of an event's `timeZones` to a VTIMEZONE.

@@ -7,7 +7,7 @@
 use std::ops::RangeInclusive;
 
 use jiff::civil::{Date, DateTime, Weekday, date};
-use jiff::tz::{Dst, Offset, TimeZone};
+use jiff::tz::{Dst, Offset, TimeZone, TimeZoneTransition};
 use jiff::{Timestamp, ToSpan as _};
 
 use super::{LOCATION, by_any_name, iana, is_unambiguous, observance, plain};
@@ -15,13 +15,11 @@ use crate::ical::lines::{Component, Line};
 use crate::ical::values;
 
 /// When clocks change in a zone.
-struct Change {
+struct Change<'a> {
     /// On the clock before it.
     at: DateTime,
     from: Offset,
-    to: Offset,
-    name: String,
-    dst: Dst,
+    to: TimeZoneTransition<'a>,
 }
 
 /// The days of a month on which a yearly change can fall. It takes the one that has its weekday.
@@ -65,15 +63,15 @@ pub(in crate::ical) fn definition_of(name: &str, from: DateTime) -> Option<Compo
 }
 
 /// An observance for each change, except that one with a yearly rule replaces all later changes of its kind.
-fn observances_for(changes: &[Change], last_year: i16) -> Vec<Component> {
+fn observances_for(changes: &[Change<'_>], last_year: i16) -> Vec<Component> {
     let mut parts = Vec::new();
-    let mut with_rule: Vec<&Change> = Vec::new();
+    let mut with_rule: Vec<&Change<'_>> = Vec::new();
     for (index, change) in changes.iter().enumerate() {
         if with_rule.iter().any(|earlier| earlier.is_like(change)) {
             continue;
         }
-        let mut part =
-            observance(observance_kind(change.dst), &change.name, change.from, change.to);
+        let Change { from, to, .. } = change;
+        let mut part = observance(observance_kind(to.dst()), to.abbreviation(), *from, to.offset());
         part.lines.insert(0, Line::new("DTSTART", &[], &values::date_time(change.at)));
 
         let repeats = changes[index..].iter().filter(|later| later.is_like(change));
@@ -87,13 +85,13 @@ fn observances_for(changes: &[Change], last_year: i16) -> Vec<Component> {
     parts
 }
 
-impl Change {
+impl Change<'_> {
     /// Whether one yearly rule could give both changes.
     ///
     /// Egypt's Friday after the last Thursday in October can be November 1. Each of the two months gets its own rule.
     fn is_like(&self, other: &Self) -> bool {
         self.from == other.from
-            && self.to == other.to
+            && self.to.offset() == other.to.offset()
             && self.at.time() == other.at.time()
             && self.at.month() == other.at.month()
             && self.at.weekday() == other.at.weekday()
@@ -147,7 +145,7 @@ impl Days {
     }
 }
 
-fn changes(zone: &TimeZone, start: Timestamp, last_year: i16) -> Vec<Change> {
+fn changes(zone: &TimeZone, start: Timestamp, last_year: i16) -> Vec<Change<'_>> {
     let mut before = zone.to_offset(start);
     let mut changes = Vec::new();
     for change in zone.following(start) {
@@ -155,16 +153,11 @@ fn changes(zone: &TimeZone, start: Timestamp, last_year: i16) -> Vec<Change> {
         if at.year() > last_year {
             break;
         }
-        if change.offset() != before {
-            changes.push(Change {
-                at,
-                from: before,
-                to: change.offset(),
-                name: change.abbreviation().to_owned(),
-                dst: change.dst(),
-            });
+        let after = change.offset();
+        if after != before {
+            changes.push(Change { at, from: before, to: change });
         }
-        before = change.offset();
+        before = after;
     }
     changes
 }
