@@ -66,17 +66,17 @@ pub(crate) struct WriteNotes {
 
 /// An event, or one occurrence of it, in `GET /v1/events`.
 #[derive(Deserialize)]
-pub(crate) struct ListedEvent {
+pub(crate) struct ListedEvent<Event = Value> {
     pub(crate) uid: String,
     #[serde(default)]
     pub(crate) etag: String,
     /// The JSCalendar object. Read it with [`EventFields`].
     #[serde(default)]
-    pub(crate) event: Value,
+    pub(crate) event: Event,
     approval: Option<IgnoredAny>,
 }
 
-impl ListedEvent {
+impl<Event> ListedEvent<Event> {
     /// Whether it is a policy that awaits a decision, or has had one.
     pub(crate) fn is_reviewed(&self) -> bool {
         self.approval.is_some()

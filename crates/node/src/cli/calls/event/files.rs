@@ -6,9 +6,9 @@ use std::io::{self, IsTerminal as _, Write as _};
 use std::path::Path;
 
 use anyhow::Context as _;
-use fasti_base::error::Object;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
+use serde_json::value::RawValue;
 
 use super::automerge;
 use super::spool::{Pieces, Spool};
@@ -99,7 +99,7 @@ struct Selected {
 
 #[derive(Deserialize)]
 struct Page {
-    events: Vec<ListedEvent>,
+    events: Vec<ListedEvent<Box<RawValue>>>,
     /// The UIDs of the private and confidential ones.
     #[serde(default)]
     private: BTreeSet<String>,
@@ -127,24 +127,17 @@ fn select(client: &Client, args: &ExportArgs) -> anyhow::Result<Selected> {
         selected.omitted += page.omitted_private.values().sum::<u64>();
         for listed in page.events {
             let is_reviewed = listed.is_reviewed();
-            let Value::Object(event) = listed.event else { continue };
+            let is_object = listed.event.get().starts_with('{');
+            if !is_object {
+                continue;
+            }
             selected.private += u64::from(page.private.contains(&listed.uid));
             if is_reviewed {
                 selected.reviewed.insert(listed.uid);
             }
-            let event = without_room_mark(event);
-            selected.events.push(&event).context("cannot write a temporary file")?;
+            selected.events.push(&listed.event).context("cannot write a temporary file")?;
         }
         next = page.next;
     }
     Ok(selected)
-}
-
-/// In a file, a booked room is an ordinary location. An import recognizes it by its name.
-fn without_room_mark(mut event: Object) -> Object {
-    let places = event.get_mut("locations").and_then(Value::as_object_mut).into_iter().flatten();
-    for place in places.filter_map(|(_, place)| place.as_object_mut()) {
-        place.shift_remove("fasti:booked");
-    }
-    event
 }
