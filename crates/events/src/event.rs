@@ -23,7 +23,7 @@ use jiff::civil::DateTime;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-pub use self::edits::{carried_over, each_edited, edited, merge_patch, replace, replace_members};
+pub use self::edits::{carried_over, each_edited, edited, merge_patch, replace, replace_members, replace_owned};
 pub use self::validation::{validate, validate_overrides};
 use crate::schedule::Schedule;
 use crate::status::Status;
@@ -79,16 +79,16 @@ pub fn join(prefix: &str, key: &str) -> String {
     path
 }
 
-fn leaf(path: &str, value: Value) -> Result<Leaf, CommandError> {
+fn leaf(path: &str, value: &Value) -> Result<Leaf, CommandError> {
     match value {
-        Value::Bool(value) => Ok(Leaf::Bool(value)),
+        Value::Bool(value) => Ok(Leaf::Bool(*value)),
         Value::Number(number) => match (number.as_i64(), number.as_f64()) {
             (Some(int), _) => Ok(Leaf::Int(int)),
             (None, Some(float)) if !number.is_u64() && float.is_finite() => Ok(Leaf::Float(float)),
             _ => Err(invalid(path, "the number is outside of the 64-bit range")),
         },
-        Value::String(text) => Ok(Leaf::Text(text)),
-        other => Ok(Leaf::Json(canonical(&other))),
+        Value::String(text) => Ok(Leaf::Text(text.clone())),
+        other => Ok(Leaf::Json(canonical(other))),
     }
 }
 
@@ -116,8 +116,12 @@ fn check_count(fields: usize) -> Result<(), CommandError> {
 
 /// Refuses an event that outgrows the limits, even over several edits. An event that merging made
 /// too large can still be canceled or shortened.
-pub fn check_size(fields: &Flat, before: &Flat, capacity: Capacity) -> Result<(), CommandError> {
-    let size = stored_bytes(fields);
+pub fn check_size(
+    fields: &[(&String, &Leaf)],
+    before: &Flat,
+    capacity: Capacity,
+) -> Result<(), CommandError> {
+    let size = stored_bytes(fields.iter().copied());
     if size > EVENT_BYTES_MAX && size > stored_bytes(before) {
         return Err(CommandError::TooLarge { size, max: EVENT_BYTES_MAX });
     }
@@ -125,9 +129,9 @@ pub fn check_size(fields: &Flat, before: &Flat, capacity: Capacity) -> Result<()
 }
 
 /// At least the size of these fields in an entry, and about their size in JSON. A cancellation adds nothing.
-pub fn stored_bytes(fields: &Flat) -> usize {
+pub fn stored_bytes<'a>(fields: impl IntoIterator<Item = (&'a String, &'a Leaf)>) -> usize {
     let marks_cancellation = |path: &str| Status::FIELDS.contains(&path) || path == "fasti:removed";
-    let counted = fields.iter().filter(|(path, _)| !marks_cancellation(path));
+    let counted = fields.into_iter().filter(|(path, _)| !marks_cancellation(path));
     counted.map(|(path, leaf)| path.len() + value_bytes(leaf) + 8).sum()
 }
 
@@ -175,7 +179,7 @@ fn flatten_into(
             }
             other => {
                 check_depth(&path, other, depth)?;
-                let leaf = leaf(&path, other.clone())?;
+                let leaf = leaf(&path, other)?;
                 flat.insert(path, leaf);
                 check_count(flat.len())?;
             }

@@ -5,6 +5,7 @@
 //! one that repeated an unchanged title would conflict with another office's new title.
 
 use std::collections::BTreeSet;
+use std::ops::Bound;
 
 use fasti_base::error::{CommandError, Object};
 use serde_json::Value;
@@ -34,13 +35,24 @@ pub fn each_edited<'a>(
 
 /// The edits that turn `present` into `wanted`.
 pub fn replace(present: &Flat, wanted: &Flat) -> FieldEdits {
-    let gone =
-        present.keys().filter(|path| !wanted.contains_key(*path)).map(|path| (path.clone(), None));
     let set = wanted
         .iter()
         .filter(|(path, leaf)| present.get(*path) != Some(leaf))
         .map(|(path, leaf)| (path.clone(), Some(leaf.clone())));
-    gone.chain(set).collect()
+    removals(present, wanted).into_iter().chain(set).collect()
+}
+
+/// Like [`replace`], without copying the values.
+pub fn replace_owned(present: &Flat, wanted: Flat) -> FieldEdits {
+    let gone = removals(present, &wanted);
+    let changed = wanted.into_iter().filter(|(path, leaf)| present.get(path) != Some(leaf));
+    gone.into_iter().chain(changed.map(|(path, leaf)| (path, Some(leaf)))).collect()
+}
+
+/// The edits that remove the fields which `wanted` lacks.
+fn removals(present: &Flat, wanted: &Flat) -> Vec<(String, Option<Leaf>)> {
+    let gone = present.keys().filter(|path| !wanted.contains_key(*path));
+    gone.map(|path| (path.clone(), None)).collect()
 }
 
 /// Like [`replace`], for only the named members of two versions.
@@ -56,7 +68,7 @@ pub fn replace_members(
         let members = object.iter().filter(|(name, _)| names.contains(name.as_str()));
         flatten(&members.map(|(name, value)| (name.clone(), value.clone())).collect())
     };
-    Ok(replace(&of(present)?, &of(wanted)?))
+    Ok(replace_owned(&of(present)?, of(wanted)?))
 }
 
 /// Rebases edits of another version onto `present`. It drops those that change nothing, and removes the fields above
@@ -130,7 +142,7 @@ fn patch_into(
                     continue;
                 }
                 check_depth(&path, value, depth)?;
-                let leaf = leaf(&path, value.clone())?;
+                let leaf = leaf(&path, value)?;
                 if present.get(&path) != Some(&leaf) {
                     edits.insert(path, Some(leaf));
                     check_count(edits.len().saturating_sub(present.len()))?;
@@ -143,6 +155,7 @@ fn patch_into(
 
 /// The fields inside a member.
 fn under<'a>(flat: &'a Flat, path: &str) -> impl Iterator<Item = (&'a String, &'a Leaf)> {
-    let prefix = format!("{path}/");
-    flat.range(prefix.clone()..).take_while(move |(path, _)| path.starts_with(&prefix))
+    let prefix = [path, "/"].concat();
+    let following = flat.range::<str, _>((Bound::Included(prefix.as_str()), Bound::Unbounded));
+    following.take_while(move |(path, _)| path.starts_with(&prefix))
 }

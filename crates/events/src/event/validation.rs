@@ -154,7 +154,8 @@ fn check_zone_names(event: &Object) -> Result<(), CommandError> {
 /// Every export parses the preserved lines again.
 fn check_preserved_lines(event: &Object) -> Result<(), CommandError> {
     let Some(lines) = event.get(KEPT) else { return Ok(()) };
-    if ical::weight(lines.to_string().as_bytes()) > EVENT_WEIGHT_MAX {
+    let json = serde_json::to_vec(lines).unwrap_or_default();
+    if ical::weight(&json) > EVENT_WEIGHT_MAX {
         return Err(invalid(
             KEPT,
             format!("the lines have more than {EVENT_WEIGHT_MAX} parameters"),

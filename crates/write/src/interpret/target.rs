@@ -145,7 +145,7 @@ impl<'a> EditTarget<'a> {
         event.entry("@type").or_insert(Kind::Event.name().into());
         let wanted = event::flatten(&event)?;
 
-        let mut edits = event::replace(&self.fields, &wanted);
+        let mut edits = event::replace_owned(&self.fields, wanted);
         self.keep_hidden_values(&mut edits);
         Ok(edits)
     }
@@ -224,9 +224,11 @@ impl<'a> EditTarget<'a> {
 
     /// The result of these edits, if it is valid.
     pub(crate) fn after(&self, edits: &FieldEdits) -> Result<Object, CommandError> {
-        let mut fields = event::edited(self.fields.clone(), edits);
-        fields.remove(policy::marks::REVIEW_PATH);
-        let object = event::unflatten(&fields);
+        let mut fields = Vec::from_iter(event::each_edited(&self.fields, edits));
+        fields.retain(|(path, _)| *path != marks::REVIEW_PATH);
+        fields.sort_by_key(|(path, _)| *path);
+
+        let object = event::unflatten(fields.iter().copied());
         if !is_calendar(self.uid) {
             event::validate(&object, self.current().map(|copy| copy.event.object()))?;
         }

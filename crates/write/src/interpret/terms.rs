@@ -57,7 +57,7 @@ pub(super) fn resolve(
         }
     }
 
-    check_counts(fields, &event::edited(fields.clone(), &edits))?;
+    check_counts(fields, &edits)?;
     Ok(edits)
 }
 
@@ -112,10 +112,11 @@ fn without_room_name(meeting: &Leaf) -> Value {
 }
 
 /// Refuses too many deadlines, moves or amendments. A policy that is already over a limit, as after a merge, stays editable.
-fn check_counts(before: &Flat, after: &Flat) -> Result<(), CommandError> {
+fn check_counts(before: &Flat, edits: &FieldEdits) -> Result<(), CommandError> {
     let limits = [(DEADLINES, DEADLINES_MAX), (MOVES, MOVES_MAX), (AMENDMENTS, AMENDMENTS_MAX)];
     for (term, max) in limits {
-        if count_members(after, &term) > count_members(before, &term).max(max) {
+        let after = event::each_edited(before, edits).map(|(path, _)| path);
+        if count_members(after, &term) > count_members(before.keys(), &term).max(max) {
             let problem = format!("a policy has at most {max} {}", term.label.to_lowercase());
             return Err(invalid(&term.path(), problem));
         }
@@ -124,7 +125,7 @@ fn check_counts(before: &Flat, after: &Flat) -> Result<(), CommandError> {
 }
 
 /// The number of deadlines, moves or amendments, each of which can have several fields.
-fn count_members(fields: &Flat, term: &Term) -> usize {
-    let keys = fields.keys().filter_map(|path| term.rest_of(path)?.split('/').nth(1));
+fn count_members<'a>(paths: impl Iterator<Item = &'a String>, term: &Term) -> usize {
+    let keys = paths.filter_map(|path| term.rest_of(path)?.split('/').nth(1));
     BTreeSet::from_iter(keys).len()
 }
