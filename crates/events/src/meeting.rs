@@ -117,5 +117,5 @@ impl Meeting {
 
 /// Whether the series or any occurrence has a participant.
 pub fn has_participants(event: &Object) -> bool {
-    !Participant::all(event).is_empty() || !Participant::of_overrides(event).is_empty()
+    Participant::unparsed(event).next().is_some() || !Participant::of_overrides(event).is_empty()
 }

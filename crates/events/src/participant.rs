@@ -55,8 +55,12 @@ impl Response {
 impl Participant {
     /// The participants of a JSCalendar object or of one of its occurrences.
     pub fn all(event: &Object) -> Vec<Self> {
-        let all = event.get(PARTICIPANTS).and_then(Value::as_object).into_iter().flatten();
-        all.map(|(id, fields)| Self::parse(id, fields)).collect()
+        Self::unparsed(event).map(|(id, fields)| Self::parse(id, fields)).collect()
+    }
+
+    /// The ID and the JSON of each participant in [`Self::all`].
+    pub(crate) fn unparsed(event: &Object) -> impl Iterator<Item = (&String, &Value)> {
+        event.get(PARTICIPANTS).and_then(Value::as_object).into_iter().flatten()
     }
 
     /// The participants of each occurrence that changes them, by recurrence ID.
@@ -127,16 +131,16 @@ impl Participant {
     }
 
     fn parse(id: &str, fields: &Value) -> Self {
-        let uri = fields["sendTo"]["imip"].as_str();
+        let uri = member(member(fields, "sendTo"), "imip").as_str();
         Self {
             id: id.to_owned(),
-            name: fields["name"].as_str().map(str::to_owned),
-            email: uri.or(fields["email"].as_str()).map(|text| without_mailto(text).to_owned()),
+            name: member(fields, "name").as_str().map(str::to_owned),
+            email: uri.or(member(fields, "email").as_str()).map(|text| without_mailto(text).to_owned()),
             address: uri.map(address::in_uri),
-            sent_by: fields["invitedBy"].as_str().map(str::to_owned),
-            is_owner: fields["roles"]["owner"] == true,
-            expects_reply: fields["expectReply"] == true,
-            response: match fields["participationStatus"].as_str() {
+            sent_by: member(fields, "invitedBy").as_str().map(str::to_owned),
+            is_owner: member(member(fields, "roles"), "owner") == true,
+            expects_reply: member(fields, "expectReply") == true,
+            response: match member(fields, "participationStatus").as_str() {
                 Some("accepted") => Response::Accepted,
                 Some("declined") => Response::Declined,
                 Some("tentative") => Response::Tentative,
@@ -145,6 +149,12 @@ impl Participant {
             },
         }
     }
+}
+
+/// Like `value[name]`. A participant has so few members that comparing their names is faster than hashing one.
+fn member<'a>(value: &'a Value, name: &str) -> &'a Value {
+    let mut members = value.as_object().into_iter().flatten();
+    members.find(|(other, _)| *other == name).map_or(&Value::Null, |(_, member)| member)
 }
 
 fn without_mailto(text: &str) -> &str {
