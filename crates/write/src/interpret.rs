@@ -122,8 +122,7 @@ pub(crate) struct EditImpact {
     /// `None` for a new event.
     pub(crate) before: Option<Event>,
     pub(crate) after: Event,
-    /// The new ETag, unless only merging can tell.
-    pub(crate) etag: Option<String>,
+    pub(crate) etag: NewEtag,
     pub(crate) warnings: Vec<Warning>,
     /// For each saved field, whether it was applied.
     pub(crate) outcomes: Vec<FieldOutcome>,
@@ -143,6 +142,16 @@ pub(crate) struct EditImpact {
     pub(crate) merges: FieldNotes,
     /// The values that a second edit must propose to keep them pending, because this one applies at once.
     pub(crate) carried_proposal: FieldEdits,
+}
+
+/// An event's ETag after an edit.
+pub(crate) enum NewEtag {
+    /// The edit leaves the event, and so this ETag, as it is.
+    Unchanged(String),
+    /// It is the hash of [`EditImpact::after`].
+    Predictable,
+    /// Only merging can tell.
+    Unknown,
 }
 
 /// The circumstances of a change, which all steps share.
@@ -276,12 +285,12 @@ impl Edit {
 
         let shown = match winning {
             Some(Self(winning)) => winning.effect,
-            None => EditImpact::new(None, current.clone(), None),
+            None => EditImpact::new(None, current.clone(), NewEtag::Unknown),
         };
         parts.effect.before = Some(current);
         parts.effect.after = shown.after;
         parts.effect.warnings = shown.warnings;
-        parts.effect.etag = None;
+        parts.effect.etag = NewEtag::Unknown;
     }
 
     pub(crate) fn into_parts(self) -> DividedEdit {
@@ -313,7 +322,7 @@ impl Edit {
         };
         let effect = EditImpact {
             is_own_part: true,
-            ..EditImpact::new(Some(event.clone()), event, Some(etag))
+            ..EditImpact::new(Some(event.clone()), event, NewEtag::Unchanged(etag))
         };
 
         let shared = FieldEdits::new();
@@ -330,7 +339,7 @@ impl Edit {
 }
 
 impl EditImpact {
-    fn new(before: Option<Event>, after: Event, etag: Option<String>) -> Self {
+    fn new(before: Option<Event>, after: Event, etag: NewEtag) -> Self {
         Self {
             before,
             after,

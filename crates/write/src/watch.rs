@@ -29,7 +29,7 @@ use fasti_state::snapshot::Snapshot;
 use fasti_state::{CalendarState, State, derive};
 
 use self::succession::Act;
-use crate::interpret::EditImpact;
+use crate::interpret::{EditImpact, NewEtag};
 
 /// The maximum number of warnings about one command's effects.
 const WARNINGS_MAX: usize = 20;
@@ -106,7 +106,7 @@ impl Watch {
     /// Keeps an edit's result, so that [`Self::compare`] need not read the event again.
     pub(crate) fn after_edit(&mut self, uid: &str, edit: &EditImpact) {
         let Some(touched) = self.touched.get_mut(uid) else { return };
-        let is_result_known = edit.etag.is_some();
+        let is_result_known = !matches!(edit.etag, NewEtag::Unknown);
         touched.after = is_result_known.then(|| edit.after.clone());
     }
 

@@ -13,6 +13,7 @@ use fasti_base::ids::EntryHash;
 use fasti_base::warning::{Warning, WarningKind, WarningList as _};
 use fasti_events::address;
 use fasti_events::meeting::Meeting;
+use fasti_events::parsed::Event;
 use fasti_events::place::{CALENDAR, CALENDAR_UIDS, Place};
 use fasti_events::privacy::Privacy;
 use fasti_events::schedule_input;
@@ -30,7 +31,7 @@ pub(super) use self::uploads::{show_note, upload};
 use super::adoption::{carry, submission};
 use super::namesakes;
 use super::rooms::claims;
-use crate::interpret::{Change, Edit, EditImpact, Interpretation, Reply};
+use crate::interpret::{Change, Edit, EditImpact, Interpretation, NewEtag, Reply};
 use crate::transaction::Transaction;
 
 /// Interprets a change and applies it.
@@ -162,13 +163,36 @@ pub(super) fn apply(
         }
     };
 
+    let Applied { written, after, etag } = apply_edit(tx, uid, *edit)?;
+    let etag = match etag {
+        NewEtag::Unchanged(etag) => etag,
+        NewEtag::Predictable => fasti_events::event::etag(after.object()),
+        NewEtag::Unknown => tx.event(uid).map(|merged| merged.etag).unwrap_or_default(),
+    };
+    Ok(Written { etag: own_etag(tx, uid, etag), ..written })
+}
+
+/// The result of [`apply_edit`].
+pub(super) struct Applied {
+    /// The response, with an empty ETag.
+    pub(super) written: Written,
+    after: Event,
+    etag: NewEtag,
+}
+
+/// The part of [`apply`] that writes. It leaves out the ETag, which takes hashing or merging the whole event.
+pub(super) fn apply_edit(
+    tx: &mut Transaction<'_>,
+    uid: &str,
+    edit: Edit,
+) -> Result<Applied, CommandError> {
     namesakes::check_policy(tx, uid, edit.effect())?;
 
     let (entry, effect) = if edit.is_concurrent() {
-        commit_concurrent(tx, *edit)?
+        commit_concurrent(tx, edit)?
     } else {
         // If the edit withdraws a change to a policy, this also takes that change out of later amendments.
-        carry::commit(tx, *edit)?
+        carry::commit(tx, edit)?
     };
     let EditImpact { before, after, etag, warnings, outcomes, is_own_part, cause, .. } = effect;
 
@@ -181,10 +205,8 @@ pub(super) fn apply(
         }
     }
 
-    // The effect lacks the ETag if only merging can tell it.
-    let etag = etag.or_else(|| Some(tx.event(uid).ok()?.etag)).unwrap_or_default();
     let is_new = before.is_none();
-    let mut written = Written::new(uid, entry, own_etag(tx, uid, etag), is_new);
+    let mut written = Written::new(uid, entry, String::new(), is_new);
     if !is_own_part {
         let edit = tx.log().graph().index(&entry);
         // A publication that changed nothing but its type counts as repeating the working copy.
@@ -192,7 +214,7 @@ pub(super) fn apply(
         written = note_pending(tx, Written { warnings, ..written }, edit);
     }
     tx.report(outcomes, written.pending, &mut written.warnings);
-    Ok(written)
+    Ok(Applied { written, after, etag })
 }
 
 /// Commits an edit on a branch. Only the merge shows which values won, so the effect has the merged event.

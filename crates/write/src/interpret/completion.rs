@@ -32,7 +32,7 @@ use fasti_state::rules::conflicts;
 use super::privacy::{self, PrivateUpdate};
 use super::target::EditTarget;
 use super::{
-    Channel, Edit, EditImpact, Interpretation, Request, import, invited_rooms, ownership, review,
+    Channel, Edit, EditImpact, Interpretation, NewEtag, Request, import, invited_rooms, ownership, review,
     terms,
 };
 
@@ -100,7 +100,7 @@ pub(super) fn of_current_version(
     let before = target.into_current().map(|current| current.event);
     let created = before.as_ref().and_then(|event| event.object().get("created")).cloned();
     add_derived(&mut after, uid, created, time);
-    let etag = is_predictable.then(|| event::etag(&after));
+    let etag = if is_predictable { NewEtag::Predictable } else { NewEtag::Unknown };
 
     let effect = EditImpact { warnings, ..EditImpact::new(before, Event::new(after), etag) };
     Ok(Edit::of_event(uid, shared, private, None, effect))
@@ -126,7 +126,7 @@ pub(super) fn of_earlier_version(
     }
 
     let before = target.into_current().map(|current| current.event);
-    let effect = EditImpact::new(before, Event::new(after), None);
+    let effect = EditImpact::new(before, Event::new(after), NewEtag::Unknown);
     Ok(Edit::of_event(uid, edits, None, Some(branch), effect))
 }
 

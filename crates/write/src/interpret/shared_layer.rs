@@ -20,7 +20,7 @@ use super::mistakes::Checks;
 use super::pending_parts::AsProposal;
 use super::target::{EditTarget, Resolved};
 use super::{
-    Channel, Edit, EditImpact, Interpretation, Request, booking_zone, completion, descriptions,
+    Channel, Edit, EditImpact, Interpretation, NewEtag, Request, booking_zone, completion, descriptions,
     others, ownership, privacy,
 };
 
@@ -150,5 +150,6 @@ fn reclassify(
     let uid = target.uid();
     let after = Event::new(event::unflatten(target.fields()));
     let before = target.into_current().map(|current| current.event);
-    Ok(Edit::of_event(uid, shared, private, None, EditImpact::new(before, after, None)))
+    let effect = EditImpact::new(before, after, NewEtag::Unknown);
+    Ok(Edit::of_event(uid, shared, private, None, effect))
 }

@@ -155,7 +155,7 @@ fn apply(
     warnings.extend(outcomes::warnings(&effect.outcomes));
 
     let earlier_conflicts = tx.ended_conflicts().len();
-    let written = events::apply(tx, uid, Interpretation::Edit(edit))?;
+    let written = events::apply_edit(tx, uid, *edit)?.written;
     if written.pending {
         warnings.push(Warning::new(
             WarningKind::Pending,
