@@ -41,7 +41,7 @@ fn read(file: &str) -> Object {
 }
 
 fn incoming(file: &str) -> Incoming {
-    Incoming { event: read(file), method: None, modified: None }
+    Incoming { event: Arc::new(read(file)), method: None, modified: None }
 }
 
 /// The series as an import stores it.

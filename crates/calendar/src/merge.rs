@@ -12,6 +12,8 @@ mod parts;
 mod reply;
 mod update;
 
+use std::sync::Arc;
+
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
@@ -30,11 +32,18 @@ const PRIVACY: &str = "privacy";
 #[derive(Clone, Debug, PartialEq)]
 pub struct Incoming {
     /// The event, or some of its occurrences. A `privacy` of null states that it is not private.
-    pub event: Object,
+    pub event: Arc<Object>,
     /// The METHOD of the enclosing calendar, in uppercase. `None` is treated as PUBLISH.
     pub method: Option<String>,
     /// When the file's author last changed the event.
     pub modified: Option<Timestamp>,
+}
+
+impl Incoming {
+    /// The event, which is copied first if it is shared.
+    pub fn event_mut(&mut self) -> &mut Object {
+        Arc::make_mut(&mut self.event)
+    }
 }
 
 /// The result of [`merge`].
@@ -90,7 +99,7 @@ pub fn merge(stored: Option<&Object>, incoming: &Incoming, overwrite: bool) -> M
         (Some(stored), "ADD") => {
             // An ADD message names its new occurrence by its start (RFC 5546, section 3.2.4).
             let mut added = incoming.clone();
-            added.event.insert("recurrenceId".into(), json!(incoming.event.get("start")));
+            added.event_mut().insert("recurrenceId".into(), json!(incoming.event.get("start")));
             occurrences::apply(stored, &added, overwrite)
         }
         (Some(stored), "PUBLISH" | "REQUEST" | "CANCEL") => {
@@ -109,8 +118,10 @@ pub fn merge(stored: Option<&Object>, incoming: &Incoming, overwrite: bool) -> M
     };
 
     // A null `privacy` is only an instruction to the merge, and is not stored.
-    if let Some(event) = &mut merged.event {
-        event.retain(|name, value| name != PRIVACY || !value.is_null());
+    if let Some(event) = &mut merged.event
+        && event.get(PRIVACY).is_some_and(Value::is_null)
+    {
+        event.shift_remove(PRIVACY);
     }
     merged.event = merged.event.filter(|event| Some(event) != stored);
     merged
@@ -144,7 +155,7 @@ pub fn is_unrelated(stored: &Object, incoming: &Incoming, is_other_calendar: boo
 /// `replyTo`, either is a single occurrence, the item's METHOD is one other than PUBLISH or REQUEST, or the stored
 /// event is a policy.
 pub fn is_addressed_to(stored: &Object, incoming: &Incoming) -> bool {
-    let event = &incoming.event;
+    let event = &*incoming.event;
     let is_same_meeting =
         stored.contains_key("replyTo") && stored.get("replyTo") == event.get("replyTo");
     let is_series_part = [stored, event].iter().any(|side| side.contains_key("recurrenceId"));
@@ -205,7 +216,7 @@ fn is_later(stored: &Object, incoming: &Incoming) -> bool {
 fn create(event: &Object) -> Merged {
     let mut baseline = Baseline::default();
     let parts = Parts::of(event);
-    parts.names().for_each(|name| baseline.record(name, parts.get(name)));
+    parts.iter().for_each(|(name, value)| baseline.record(name, Some(value)));
 
     let mut event = event.clone();
     baseline.store(&mut event);
@@ -220,7 +231,7 @@ fn add_series(occurrence: &Object, series: &Object) -> Merged {
     {
         event.entry(name).or_insert_with(|| value.clone());
     }
-    let update = Incoming { event: occurrence.clone(), method: None, modified: None };
+    let update = Incoming { event: Arc::new(occurrence.clone()), method: None, modified: None };
     Merged {
         event: occurrences::apply(&event, &update, false).event.or(Some(event)),
         notes: Vec::new(),

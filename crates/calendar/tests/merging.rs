@@ -18,7 +18,7 @@ fn incoming(method: &str, events: &[&str]) -> Incoming {
     let report = ical::read_entries(&ical::parse(file.as_bytes()).0, &options, |entry| {
         found
             .replace(Incoming {
-                event: entry.event,
+                event: entry.event.into(),
                 method: entry.method,
                 modified: entry.modified,
             })

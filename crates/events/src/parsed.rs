@@ -49,10 +49,15 @@ pub struct Event {
 impl Event {
     /// Parses an object.
     pub fn new(object: Object) -> Self {
+        Self::shared(Arc::new(object))
+    }
+
+    /// Like [`Self::new`], for an object that has other owners.
+    pub fn shared(object: Arc<Object>) -> Self {
         Self {
             status: Status::of(&object),
             privacy: Privacy::of(&object),
-            object: Arc::new(object),
+            object,
             schedule: OnceCell::new(),
             policy: OnceCell::new(),
             participants: OnceCell::new(),

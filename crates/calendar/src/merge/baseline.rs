@@ -8,7 +8,7 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::parts::{SCHEDULE, set_entry};
@@ -71,18 +71,22 @@ impl Baseline {
     pub(super) fn store(&self, event: &mut Object) {
         if !event.contains_key("fasti:policy") {
             let pairs: Vec<String> =
-                self.0.iter().map(|(name, value)| format!("{name}={value}")).collect();
-            set_entry(event, KEPT, KEY, Some(json!(pairs.join(" "))));
+                self.0.iter().map(|(name, value)| [name.as_str(), "=", value.as_str()].concat()).collect();
+            set_entry(event, KEPT, KEY, Some(pairs.join(" ").into()));
         }
     }
 }
 
 fn key(name: &str) -> String {
-    hex::encode(&Sha256::digest(name)[..4])
+    digest(name.as_bytes())
 }
 
 fn hash(value: &Value) -> String {
     let mut sorted = value.clone();
     sorted.sort_all_objects();
-    key(&sorted.to_string())
+    digest(&serde_json::to_vec(&sorted).unwrap_or_default())
+}
+
+fn digest(bytes: &[u8]) -> String {
+    hex::encode(&Sha256::digest(bytes)[..4])
 }

@@ -63,6 +63,10 @@ impl<'a> Parts<'a> {
         self.0.keys().map(|name| &**name)
     }
 
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&str, &Value)> {
+        self.0.iter().map(|(name, value)| (&**name, &**value))
+    }
+
     pub(super) fn get(&self, name: &str) -> Option<&Value> {
         self.0.get(name).map(Cow::as_ref)
     }

@@ -301,7 +301,7 @@ pub fn is_destroyed(state: State<'_>, uid: &str) -> bool {
 
 /// Whether the event [is destroyed](is_destroyed) because a user erased it.
 pub fn is_erased_by_user(state: State<'_>, uid: &str) -> bool {
-    is_destroyed(state, uid) && !has_expired(state, uid)
+    was_erased(state, uid) && !has_expired(state, uid) && state.event(uid).is_none()
 }
 
 /// Whether an edit published a policy's terms again, and so changed nothing but the type of publication.

@@ -173,7 +173,7 @@ fn request(item: Item, query: &ItemsQuery) -> (Message, ItemImport) {
         Subject::Events => {
             let modified = modified.and_then(|second| Timestamp::from_second(second).ok());
             let method = method.map(|method| method.to_ascii_uppercase());
-            let incoming = Incoming { event: content, method, modified };
+            let incoming = Incoming { event: content.into(), method, modified };
             SourceItem::Event {
                 incoming,
                 former_uid,

@@ -9,6 +9,7 @@
 //! *foreign* if it matched another office's or user's event.
 
 use std::borrow::Cow;
+use std::sync::Arc;
 
 use fasti_base::error::{CommandError, Object, invalid};
 use fasti_base::warning::{Warning, WarningKind};
@@ -55,7 +56,7 @@ pub(super) fn import(
     // A new event must not disclose the private event that it may duplicate.
     let is_privacy_omitted = !incoming.event.contains_key(Privacy::FIELD);
     if is_privacy_omitted && stored.is_none() && inherited_privacy != Privacy::Public {
-        incoming.to_mut().event.insert(Privacy::FIELD.into(), json!(inherited_privacy.as_str()));
+        incoming.to_mut().event_mut().insert(Privacy::FIELD.into(), json!(inherited_privacy.as_str()));
     }
 
     // Merge it with the stored event. If that was canceled because its row had left the file, the row's return undoes this.
@@ -153,13 +154,13 @@ fn as_stored<'a>(
     let mut incoming = Cow::Borrowed(incoming);
     if booked_room::may_remove(tx.state(), uid, &incoming.event) {
         let archive = booked_room::InputKind::Archive;
-        booked_room::remove(tx.state(), uid, &mut incoming.to_mut().event, archive);
+        booked_room::remove(tx.state(), uid, incoming.to_mut().event_mut(), archive);
     }
     if incoming.event.get("uid").and_then(Value::as_str) != Some(uid) {
-        incoming.to_mut().event.insert("uid".into(), json!(uid));
+        incoming.to_mut().event_mut().insert("uid".into(), json!(uid));
     }
     if let Some(known_as) = known_as {
-        incoming.to_mut().event.insert(KNOWN_AS.to_owned(), json!(known_as));
+        incoming.to_mut().event_mut().insert(KNOWN_AS.to_owned(), json!(known_as));
     }
     incoming
 }
@@ -181,7 +182,7 @@ fn find_list_row(
         return Ok(found);
     }
 
-    let event = Event::new(placement.incoming.event.clone());
+    let event = Event::shared(Arc::clone(&placement.incoming.event));
     if let Some(former) = changed_ids::of_event(tx, placement.source, &event, placement.calendar)? {
         notes.former_key = former.key_fingerprint;
         // The warnings so far were about adding a new event.

@@ -150,14 +150,14 @@ fn cancel_event(
         NextOccurrence::AllOver | NextOccurrence::Unknown => None,
     };
     let mut message = match split {
-        Some((past, _)) => Incoming { event: past, method: None, modified: None },
-        None => Incoming { event: stored.clone(), method: Some("CANCEL".into()), modified: None },
+        Some((past, _)) => Incoming { event: past.into(), method: None, modified: None },
+        None => Incoming { event: stored.clone().into(), method: Some("CANCEL".into()), modified: None },
     };
 
     // A split links to the rest of the series, which is not stored.
-    message.event.shift_remove("relatedTo");
+    message.event_mut().shift_remove("relatedTo");
     if let Some(links) = stored.get("relatedTo") {
-        message.event.insert("relatedTo".to_owned(), links.clone());
+        message.event_mut().insert("relatedTo".to_owned(), links.clone());
     }
 
     let overwrite = true;

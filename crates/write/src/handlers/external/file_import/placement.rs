@@ -179,8 +179,8 @@ impl Placement<'_> {
 
     /// The UID of the event's copy in the import's calendar, if it needs one or already has one.
     fn copy_uid(&self, tx: &Transaction<'_>, original_uid: &str) -> Option<String> {
-        let needs_copy = self.needs_copy(tx, original_uid);
         let uid = uid_beside(original_uid, self.calendar?);
+        let needs_copy = self.needs_copy(tx, original_uid);
         (needs_copy || tx.working_copy(&uid).is_some()).then_some(uid)
     }
 
