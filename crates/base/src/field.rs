@@ -94,7 +94,8 @@ pub fn canonical_without(object: &Object, omitted: &[&str]) -> Vec<u8> {
     serde_json::to_vec(&sorted).unwrap_or_default()
 }
 
-struct Sorted<'a>(&'a Value);
+/// Serializes a value as in [`canonical`].
+pub struct Sorted<'a>(pub &'a Value);
 
 impl Serialize for Sorted<'_> {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {

@@ -4,10 +4,11 @@
 //! record confirms no guess.
 
 use std::collections::{BTreeMap, VecDeque};
+use std::ops::Bound;
 
-use fasti_events::event;
+use fasti_base::field::Sorted;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use crate::write_back::Salt;
 
@@ -154,14 +155,15 @@ impl SenderValues {
     }
 
     fn digest(&self, path: &str, value: Option<&Value>) -> Digest {
-        self.salt.digest(event::canonical(&json!([path, value])))
+        let json = serde_json::to_vec(&(path, value.map(Sorted))).unwrap_or_default();
+        self.salt.digest(json)
     }
 }
 
 impl Fields {
     fn at_or_under<'a>(&'a self, key: &'a [u8]) -> impl Iterator<Item = &'a Vec<u8>> {
-        let following = self.0.range(key.to_vec()..).map(|(other, _)| other);
-        following.take_while(move |other| other.starts_with(key))
+        let following = self.0.range::<[u8], _>((Bound::Included(key), Bound::Unbounded));
+        following.map(|(other, _)| other).take_while(move |other| other.starts_with(key))
     }
 
     fn bytes(&self) -> usize {

@@ -4,7 +4,7 @@
 //! versions give it different values. If a limit of 50 gets an amendment to 60 from March, and already had one to 70 from June,
 //! the change is from 50 to 60 for March through May.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use fasti_base::error::Object;
 use jiff::civil::Date;
@@ -61,7 +61,7 @@ pub(super) fn changes(before: Option<&Object>, after: Option<&Object>) -> Vec<Ch
 
     // A publisher's own fields sort after all of Fasti's terms.
     let position = |name: &str| TERMS.iter().take_while(|term| term.name != name).count();
-    changes.sort_by_key(|change| (change.days.from, position(&change.name)));
+    changes.sort_by_cached_key(|change| (change.days.from, position(&change.name)));
     changes
 }
 
@@ -97,7 +97,10 @@ fn values_by_period<'a>(
 
 /// Replays one field's values in both versions, and returns the runs of days on which they differ.
 fn changes_of_field((name, item): FieldKey<'_>, patches: &Pair<Patches<'_>>) -> Vec<Change> {
-    let days = BTreeSet::from_iter(patches.before.keys().chain(patches.after.keys()).copied());
+    let mut days = Vec::from_iter(patches.before.keys().chain(patches.after.keys()).copied());
+    days.sort_unstable();
+    days.dedup();
+
     let mut current = Pair { before: Value::Null, after: Value::Null };
     let differences = days.into_iter().map(|day| {
         if let Some(patch) = patches.before.get(&day) {
