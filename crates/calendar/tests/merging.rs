@@ -185,7 +185,7 @@ fn an_event_that_was_never_imported_yields_only_to_a_later_file() {
 fn a_short_uid_alone_does_not_make_two_events_the_same() {
     let check = |uid: &str, lines: &str, is_other_calendar| {
         let mut file = incoming("PUBLISH", &[lines]);
-        file.event["uid"] = json!(uid);
+        file.event_mut()["uid"] = json!(uid);
         is_unrelated(&stored(), &file, is_other_calendar)
     };
     let other = "SUMMARY:Closed\nDTSTART;VALUE=DATE:20270705";

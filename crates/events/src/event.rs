@@ -23,7 +23,9 @@ use jiff::civil::DateTime;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
-pub use self::edits::{carried_over, each_edited, edited, merge_patch, replace, replace_members, replace_owned};
+pub use self::edits::{
+    carried_over, each_edited, edited, merge_patch, replace, replace_members, replace_owned,
+};
 pub use self::validation::{validate, validate_overrides};
 use crate::schedule::Schedule;
 use crate::status::Status;

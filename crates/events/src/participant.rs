@@ -135,7 +135,9 @@ impl Participant {
         Self {
             id: id.to_owned(),
             name: member(fields, "name").as_str().map(str::to_owned),
-            email: uri.or(member(fields, "email").as_str()).map(|text| without_mailto(text).to_owned()),
+            email: uri
+                .or(member(fields, "email").as_str())
+                .map(|text| without_mailto(text).to_owned()),
             address: uri.map(address::in_uri),
             sent_by: member(fields, "invitedBy").as_str().map(str::to_owned),
             is_owner: member(member(fields, "roles"), "owner") == true,

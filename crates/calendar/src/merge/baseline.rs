@@ -70,8 +70,11 @@ impl Baseline {
     /// Policies get none, because their own versions decide what changes.
     pub(super) fn store(&self, event: &mut Object) {
         if !event.contains_key("fasti:policy") {
-            let pairs: Vec<String> =
-                self.0.iter().map(|(name, value)| [name.as_str(), "=", value.as_str()].concat()).collect();
+            let pairs: Vec<String> = self
+                .0
+                .iter()
+                .map(|(name, value)| [name.as_str(), "=", value.as_str()].concat())
+                .collect();
             set_entry(event, KEPT, KEY, Some(pairs.join(" ").into()));
         }
     }

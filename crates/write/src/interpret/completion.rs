@@ -32,8 +32,8 @@ use fasti_state::rules::conflicts;
 use super::privacy::{self, PrivateUpdate};
 use super::target::EditTarget;
 use super::{
-    Channel, Edit, EditImpact, Interpretation, NewEtag, Request, import, invited_rooms, ownership, review,
-    terms,
+    Channel, Edit, EditImpact, Interpretation, NewEtag, Request, import, invited_rooms, ownership,
+    review, terms,
 };
 
 /// The result of completing edits.

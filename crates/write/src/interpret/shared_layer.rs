@@ -20,8 +20,8 @@ use super::mistakes::Checks;
 use super::pending_parts::AsProposal;
 use super::target::{EditTarget, Resolved};
 use super::{
-    Channel, Edit, EditImpact, Interpretation, NewEtag, Request, booking_zone, completion, descriptions,
-    others, ownership, privacy,
+    Channel, Edit, EditImpact, Interpretation, NewEtag, Request, booking_zone, completion,
+    descriptions, others, ownership, privacy,
 };
 
 /// `condition` is the request's precondition on the shared layer.

@@ -56,7 +56,10 @@ pub(super) fn import(
     // A new event must not disclose the private event that it may duplicate.
     let is_privacy_omitted = !incoming.event.contains_key(Privacy::FIELD);
     if is_privacy_omitted && stored.is_none() && inherited_privacy != Privacy::Public {
-        incoming.to_mut().event_mut().insert(Privacy::FIELD.into(), json!(inherited_privacy.as_str()));
+        incoming
+            .to_mut()
+            .event_mut()
+            .insert(Privacy::FIELD.into(), json!(inherited_privacy.as_str()));
     }
 
     // Merge it with the stored event. If that was canceled because its row had left the file, the row's return undoes this.

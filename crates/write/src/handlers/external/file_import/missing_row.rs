@@ -151,7 +151,9 @@ fn cancel_event(
     };
     let mut message = match split {
         Some((past, _)) => Incoming { event: past.into(), method: None, modified: None },
-        None => Incoming { event: stored.clone().into(), method: Some("CANCEL".into()), modified: None },
+        None => {
+            Incoming { event: stored.clone().into(), method: Some("CANCEL".into()), modified: None }
+        }
     };
 
     // A split links to the rest of the series, which is not stored.
