@@ -10,6 +10,7 @@ use fasti_model::Appended;
 use fasti_outbox::{StepContext, stored};
 use fasti_replication::bodies::receipts::Claim;
 use fasti_state::State;
+use fasti_state::derive::copies::EditedCopies;
 use fasti_state::rules::history;
 
 use crate::receipt_queue::DueClaim;
@@ -25,6 +26,7 @@ impl Core {
         now: Now,
         appended: Vec<Appended>,
         redisplayed: &BTreeSet<String>,
+        copies: EditedCopies,
         effects: &mut Vec<Effect>,
     ) {
         let news_version = self.gossip.news_version();
@@ -37,7 +39,7 @@ impl Core {
         let has_news = has_new_notices || !appended.is_empty();
         self.upkeep.destroy_erased(&mut self.log, &mut self.calendars, &self.gossip, now, has_news);
 
-        self.advance_outbox(now, &appended, redisplayed, effects);
+        self.advance_outbox(now, &appended, redisplayed, copies, effects);
 
         // This follows the outbox, so that the status covers this step's entries.
         let Self { log, calendars, gossip, outbox, .. } = self;
@@ -59,6 +61,7 @@ impl Core {
         now: Now,
         appended: &[Appended],
         redisplayed: &BTreeSet<String>,
+        copies: EditedCopies,
         effects: &mut Vec<Effect>,
     ) {
         // A restored node would send outdated versions until it has caught up.
@@ -67,7 +70,7 @@ impl Core {
         let state = State::new(log, calendars);
 
         let cx = StepContext { state, gossip, now };
-        let attempts = outbox.advance(cx, recent, appended, redisplayed, is_paused);
+        let attempts = outbox.advance(cx, recent, appended, redisplayed, copies, is_paused);
         if !is_paused {
             for (entry, uid) in stored::review(outbox, cx) {
                 let due = DueClaim { claim: Claim::Stored, uid: &uid, entry };

@@ -249,7 +249,7 @@ impl Core {
         let frames = self.gossip.take_effects();
 
         let mut effects = Vec::new();
-        self.deliver(now, finished.appended, &finished.redisplayed, &mut effects);
+        self.deliver(now, finished.appended, &finished.redisplayed, finished.copies, &mut effects);
         self.collect_evidence(now);
         self.recent.drop_outdated(State::new(&self.log, &self.calendars));
         self.update_connections(now, &mut effects);

@@ -113,6 +113,13 @@ impl<'a> Current<'a> {
         Self::reusing(state, uid, finality, |_| None, Derived::default())
     }
 
+    /// Like [`Self::of`], for an event whose working copy is at hand. It must not be a policy's part.
+    pub(crate) fn of_copy(state: State<'a>, copy: WorkingCopy, finality: DeliveryState) -> Self {
+        let uid = copy.uid.clone();
+        let record = PolicyRecord::of_policy(state, &copy);
+        Self::new(state, &uid, uid.clone(), Some(copy), record, finality)
+    }
+
     /// Like [`Self::of`], with the results of an earlier read. `cached_record` looks up a policy's record by its UID.
     pub(crate) fn reusing(
         state: State<'a>,
@@ -121,13 +128,24 @@ impl<'a> Current<'a> {
         cached_record: impl FnOnce(&str) -> Option<PolicyRecord<'a>>,
         derived: Derived,
     ) -> Self {
-        let State { log, calendars } = state;
-        let source = effective::source(calendars, uid);
+        let source = effective::source(state.calendars, uid);
         let (copy, record) = match cached_record(&source) {
             Some(record) if source == uid => (Some(record.working().clone()), Some(record)),
             Some(record) => (state.event(uid), Some(record)),
             None => read_copy_and_record(state, uid, &source),
         };
+        Self { derived, ..Self::new(state, uid, source, copy, record, finality) }
+    }
+
+    fn new(
+        state: State<'a>,
+        uid: &str,
+        source: String,
+        copy: Option<WorkingCopy>,
+        record: Option<PolicyRecord<'a>>,
+        finality: DeliveryState,
+    ) -> Self {
+        let State { log, calendars } = state;
         // A confidential event has no entries. An erased one can keep its private details for a while.
         let is_private = copy.is_some() && calendars.private().contains(uid);
 
@@ -158,7 +176,7 @@ impl<'a> Current<'a> {
             state,
             uid: uid.to_owned(),
             source,
-            derived,
+            derived: Derived::default(),
             tombstone: OnceCell::new(),
             restricted,
             rooms: calendars.bookings().of_event(uid).collect(),

@@ -99,6 +99,7 @@ use fasti_model::systems::{Attempt, Owed, Subscription, SubscriptionId};
 use fasti_replication::gossip::Gossip;
 use fasti_replication::log::graph::Index;
 use fasti_state::State;
+use fasti_state::derive::copies::EditedCopies;
 use jiff::civil::Date;
 
 pub use self::delivered::confirmed_deliveries;
@@ -248,6 +249,7 @@ impl Outbox {
         recent: &mut RecentPolicies,
         appended: &[Appended],
         redisplayed: &BTreeSet<String>,
+        copies: EditedCopies,
         is_paused: bool,
     ) -> Vec<Attempt> {
         let StepContext { state, now, .. } = cx;
@@ -270,7 +272,7 @@ impl Outbox {
         self.status_changed |= !appended.is_empty();
 
         // Queue deliveries for the events that this step changed.
-        let mut cache = StepCache::new(state, recent);
+        let mut cache = StepCache::new(state, recent, copies);
         self.take_changes(cx, appended, redisplayed, first_new, &mut cache);
         rooms::follow(self, cx, appended);
 

@@ -8,6 +8,7 @@ use fasti_model::systems::DeliveryState;
 use fasti_state::State;
 use fasti_state::caching::is_caching;
 use fasti_state::calendars::policy_cache;
+use fasti_state::derive::copies::EditedCopies;
 use fasti_state::rules::effective;
 
 use crate::current::Current;
@@ -20,11 +21,12 @@ pub(crate) struct StepCache<'a> {
     state: State<'a>,
     events: Vec<Current<'a>>,
     recent: &'a mut RecentPolicies,
+    copies: EditedCopies,
 }
 
 impl<'a> StepCache<'a> {
-    pub(crate) fn new(state: State<'a>, recent: &'a mut RecentPolicies) -> Self {
-        Self { state, events: Vec::new(), recent }
+    pub(crate) fn new(state: State<'a>, recent: &'a mut RecentPolicies, copies: EditedCopies) -> Self {
+        Self { state, events: Vec::new(), recent, copies }
     }
 
     /// Reads an event with this finality. Give it back with [`Self::keep`].
@@ -32,6 +34,10 @@ impl<'a> StepCache<'a> {
         let is_match = |current: &Current<'_>| current.uid == uid && current.finality == finality;
         if let Some(position) = self.events.iter().position(is_match) {
             return self.events.swap_remove(position);
+        }
+
+        if let Some(copy) = self.copies.take(self.state, uid) {
+            return Current::of_copy(self.state, copy, finality);
         }
 
         self.release_record(uid);

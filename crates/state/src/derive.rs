@@ -10,6 +10,7 @@
 //! *merge queue* instead, and [`merge_queued`] merges a few in each step.
 
 mod affected;
+pub mod copies;
 pub mod destroy;
 mod effective;
 mod people;
@@ -28,6 +29,7 @@ use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 
 use self::affected::{Affected, Quiet};
+use self::copies::EditedCopies;
 use crate::CalendarState;
 use crate::calendars::changes::Change;
 use crate::calendars::merge_queue::Job;
@@ -43,6 +45,8 @@ pub struct Finished {
     pub appended: Vec<Appended>,
     /// The events that changed only in how calendars show them, as after an upgrade.
     pub redisplayed: BTreeSet<String>,
+    /// The edited events, for subscriptions.
+    pub copies: EditedCopies,
     /// Messages for the operator.
     pub alarms: Vec<String>,
 }
@@ -111,12 +115,13 @@ pub fn finish_step(
 
     // An event is stored with its change's number, so the changes come first.
     let (appended, numbers) = store_changes(log, calendars);
+    let copies = EditedCopies::of(calendars, &affected.edited);
     let alarms = storing::store_affected(log, calendars, records, affected, &numbers);
 
     calendars.backfill_imports();
     calendars.documents_mut().close();
     calendars.renew_reader_caches(log);
-    Finished { runs, appended, redisplayed, alarms }
+    Finished { runs, appended, redisplayed, copies, alarms }
 }
 
 /// Like [`finish_step`], for a state that only answers reports. It stores the working copies, and nothing that calendars show.

@@ -41,7 +41,7 @@ impl<'a> State<'a> {
     }
 
     /// Whether the projection is current for this UID.
-    fn is_projected(self, uid: &str) -> bool {
+    pub(crate) fn is_projected(self, uid: &str) -> bool {
         let Self { log, calendars } = self;
         let is_changed = calendars.documents.is_changed(uid) || calendars.private.is_changed(uid);
         !is_changed && !calendars.awaits_merge(log, uid)
