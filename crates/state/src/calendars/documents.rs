@@ -92,11 +92,11 @@ pub(crate) struct Changed {
 }
 
 /// An edit and its entry.
-pub(crate) struct EditEntry<'a> {
+pub(crate) struct EditEntry {
     pub(crate) at: Index,
     /// See [`fasti_replication::log::entry::Link::counter`].
     pub(crate) counter: u32,
-    pub(crate) edit: &'a EventEdit,
+    pub(crate) edit: EventEdit,
 }
 
 /// The documents of all events. An event is in at most one of `open` and `rows`, and otherwise only on disk.
@@ -222,7 +222,7 @@ impl Documents {
     }
 
     /// Adds an event's next edit, and folds it if it is accepted.
-    pub(crate) fn add_edit(&mut self, graph: &Graph, entry: &EditEntry<'_>, is_accepted: bool) {
+    pub(crate) fn add_edit(&mut self, graph: &Graph, entry: EditEntry, is_accepted: bool) {
         let about = self.about(&entry.edit.uid);
         self.listings.add(&about, entry.at);
 

@@ -89,7 +89,7 @@ impl StateMachine for CalendarState {
                 }
             }
             Update::Validated { at, counter, statement: Statement::Edit(edit), bulk: false } => {
-                self.apply_edit(members, &EditEntry { at, counter, edit: &edit });
+                self.apply_edit(members, EditEntry { at, counter, edit });
             }
             Update::Validated { at, statement, .. } => self.apply_statement(members, at, statement),
             Update::BodyArrived { at, statement } => self.apply_late_body(members, at, statement),
@@ -192,11 +192,12 @@ impl CalendarState {
     }
 
     /// Adds an edit to its event's history, and merges it at once if it is accepted.
-    fn apply_edit(&mut self, members: &Members<'_>, entry: &EditEntry<'_>) {
+    fn apply_edit(&mut self, members: &Members<'_>, entry: EditEntry) {
         let is_accepted = members.is_accepted(entry.at);
+        let uid = entry.edit.uid.clone();
         self.documents.add_edit(members.graph, entry, is_accepted);
         if is_accepted {
-            self.note_edited(&entry.edit.uid);
+            self.note_edited(&uid);
         }
     }
 

@@ -132,7 +132,7 @@ impl Open {
         }
         for PastEntry { at, counter, .. } in rest {
             if let Some(edit) = edit_of(graph, at) {
-                self.fold(graph, &EditEntry { at, counter, edit: &edit });
+                self.fold(graph, EditEntry { at, counter, edit });
             }
         }
         if is_batch
@@ -148,8 +148,8 @@ impl Open {
     }
 
     /// Applies one accepted edit.
-    pub(super) fn fold(&mut self, graph: &Graph, entry: &EditEntry<'_>) {
-        let EditEntry { at, counter, edit } = *entry;
+    pub(super) fn fold(&mut self, graph: &Graph, entry: EditEntry) {
+        let EditEntry { at, counter, edit } = entry;
         let node = graph.node(at);
         let by = author(&node.hash);
         let paths = || edit.fields.iter().map(|(path, _)| path);
@@ -160,7 +160,7 @@ impl Open {
         let first = self.row.created.unwrap_or((counter, by));
         self.row.created = Some(first.min((counter, by)));
 
-        let may_clash = is_concurrent && self.can_clash(edit);
+        let may_clash = is_concurrent && self.can_clash(&edit);
 
         // The edit replaces the values that its ancestors wrote.
         let known = &self.known;
@@ -184,10 +184,17 @@ impl Open {
         self.may_clash |= may_clash;
 
         let changed = self.changed.get_or_insert_default();
-        changed.paths.extend(paths().cloned());
         changed.overwrites |= paths().any(|path| keeps_conflict(path));
         changed.by.push(at);
         changed.is_concurrent |= is_concurrent;
+
+        // Collecting sorted paths needs no search for each.
+        let edited_paths = edit.fields.into_iter().map(|(path, _)| path);
+        if changed.paths.is_empty() {
+            changed.paths = edited_paths.collect();
+        } else {
+            changed.paths.extend(edited_paths);
+        }
     }
 
     /// Whether a concurrent edit, which is not applied yet, can start a clash. See [`Self::may_clash`].

@@ -136,8 +136,8 @@ fn edits_come_to_the_same_one_by_one_and_folded_anew_in_any_order() {
                 if roll(&mut rng, 3) == 0 {
                     events.defer_edit(&graph, UID, place, counter);
                 } else {
-                    let entry = EditEntry { at: place, counter, edit };
-                    events.add_edit(&graph, &entry, edits.counts(*at));
+                    let entry = EditEntry { at: place, counter, edit: edit.clone() };
+                    events.add_edit(&graph, entry, edits.counts(*at));
                 }
                 // The end of a step, and now and then a restart.
                 if roll(&mut rng, 3) == 0 {
