@@ -12,6 +12,7 @@ use fasti_events::meeting::Meeting;
 use fasti_events::parsed::Event;
 use fasti_events::place::{CALENDAR_UIDS, is_calendar};
 use fasti_events::privacy::Privacy;
+use fasti_replication::log::graph::Index;
 use fasti_replication::replica::Replica;
 
 use crate::rules::{history, series_parts};
@@ -43,9 +44,10 @@ pub(super) fn update(
         && is_secret != Some(true)
         && event.policy().is_none()
         && !history::was_erased(state, uid);
-    let new_author = if updates_author { author(state, uid) } else { None };
+    let creator = if updates_author { creator(state, uid) } else { None };
+    let new_author = creator.as_ref().and_then(|creator| creator.user(log));
     // An import records its system too, but a restored node gets its later imports from its peers.
-    let source = if updates_author { creating_system(state, uid) } else { None };
+    let source = creator.and_then(|creator| creator.local_system(log));
 
     // A private calendar concerns the invitees of all its events.
     let calendar = format!("{CALENDAR_UIDS}{}", event.calendar());
@@ -142,21 +144,31 @@ fn backfill_owner(log: &Replica, calendars: &mut CalendarState, uid: &str) {
     });
 }
 
-/// The address of the user who created an event. `None` if no user did.
-fn author(state: State<'_>, uid: &str) -> Option<Tag> {
+/// The user or system that an event's first edit names. `None` if the node itself wrote that edit.
+fn creator(state: State<'_>, uid: &str) -> Option<Creator> {
     let graph = state.log.graph();
-    let first = graph.index_by_prefix(&state.calendars.documents().created(graph, uid)?)?;
-    let name = state.log.person_of(first).filter(|name| is_user_name(name))?;
-    Some(Tag::of(&address::of_person(&name, &state.log.address_name_of(&graph.author(first)))))
+    let first_edit = graph.index_by_prefix(&state.calendars.documents().created(graph, uid)?)?;
+    Some(Creator { first_edit, name: state.log.person_of(first_edit)? })
 }
 
-/// The name of the system whose import at this office created an event.
-fn creating_system(state: State<'_>, uid: &str) -> Option<Tag> {
-    let graph = state.log.graph();
-    let first = graph.index_by_prefix(&state.calendars.documents().created(graph, uid)?)?;
-    if state.log.origin_of(first) != state.log.origin() {
-        return None;
+struct Creator {
+    first_edit: Index,
+    name: String,
+}
+
+impl Creator {
+    /// Its address, if it is a user.
+    fn user(&self, log: &Replica) -> Option<Tag> {
+        if !is_user_name(&self.name) {
+            return None;
+        }
+        let office = log.address_name_of(&log.graph().author(self.first_edit));
+        Some(Tag::of(&address::of_person(&self.name, &office)))
     }
-    let name = state.log.person_of(first)?;
-    name.starts_with(SYSTEM_PREFIX).then(|| Tag::of(&name))
+
+    /// Its name, if it is a system that this office imports from.
+    fn local_system(&self, log: &Replica) -> Option<Tag> {
+        let is_local = log.origin_of(self.first_edit) == log.origin();
+        (is_local && self.name.starts_with(SYSTEM_PREFIX)).then(|| Tag::of(&self.name))
+    }
 }

@@ -117,6 +117,10 @@ impl Detector<'_> {
         }
         let graph = self.state.log.graph();
         let documents = self.state.calendars.documents();
+        let has_one_entry = documents.extent(self.uid).is_some_and(|extent| extent.count == 1);
+        if has_one_entry {
+            return false;
+        }
 
         let is_about_time = |hint: &ConflictHint| matches!(hint, ConflictHint::Field(path) if times::is_relevant(path));
         let has_field_conflict = self.stored.iter().any(is_about_time);
