@@ -5,6 +5,7 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::ops::Bound;
 use std::sync::{Arc, PoisonError, RwLock};
 
 use serde::Serialize;
@@ -280,6 +281,9 @@ impl Disk for Memory {
     }
 }
 
+/// One table's buffered writes, by key. `None` deletes a row.
+type BufferedRows = BTreeMap<Vec<u8>, Option<Vec<u8>>>;
+
 /// A write buffer over a [`Disk`]. Reads include the writes of the current step.
 ///
 /// A failed read appears as a missing row, so that callers need not handle errors. The buffer records the failure, and
@@ -287,7 +291,7 @@ impl Disk for Memory {
 #[derive(Clone)]
 pub struct Pages {
     disk: Arc<dyn Disk>,
-    written: BTreeMap<(Table, Vec<u8>), Option<Vec<u8>>>,
+    written: BTreeMap<Table, BufferedRows>,
     failed: RefCell<Option<DiskError>>,
 }
 
@@ -310,7 +314,7 @@ impl Pages {
     /// The number of buffered writes, including deletions.
     #[expect(clippy::len_without_is_empty, reason = "this counts buffered writes, not rows")]
     pub fn len(&self) -> usize {
-        self.written.len()
+        self.written.values().map(BufferedRows::len).sum()
     }
 
     /// Ends the step, and returns its writes for the caller to commit.
@@ -322,13 +326,16 @@ impl Pages {
         if let Some(error) = self.failed.take() {
             return Err(error);
         }
-        let written = std::mem::take(&mut self.written).into_iter();
-        Ok(written.map(|((table, key), value)| Write { table, key, value }).collect())
+        let mut writes = Vec::with_capacity(self.len());
+        for (table, rows) in std::mem::take(&mut self.written) {
+            writes.extend(rows.into_iter().map(|(key, value)| Write { table, key, value }));
+        }
+        Ok(writes)
     }
 
     /// Buffers a row, replacing any row under its key.
     pub fn put(&mut self, table: Table, key: &[u8], value: Vec<u8>) {
-        self.written.insert((table, key.to_vec()), Some(value));
+        self.written.entry(table).or_default().insert(key.to_vec(), Some(value));
     }
 
     /// Like [`Self::put`], for a value to encode with postcard.
@@ -338,12 +345,14 @@ impl Pages {
 
     /// Buffers the deletion of a row.
     pub fn remove(&mut self, table: Table, key: &[u8]) {
-        self.written.insert((table, key.to_vec()), None);
+        self.written.entry(table).or_default().insert(key.to_vec(), None);
     }
 
     /// Drops a row's buffered write. For a row that was never committed, that deletes it without any work for the disk.
     pub fn discard(&mut self, table: Table, key: &[u8]) {
-        self.written.remove(&(table, key.to_vec()));
+        if let Some(rows) = self.written.get_mut(&table) {
+            rows.remove(key);
+        }
     }
 
     /// Buffers the deletion of all rows under a prefix.
@@ -413,7 +422,7 @@ impl Pages {
 
     /// Like [`Self::read`], but returns a read error instead of failing the step.
     pub fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
-        match self.written.get(&(table, key.to_vec())) {
+        match self.written.get(&table).and_then(|rows| rows.get(key)) {
             Some(written) => Ok(written.clone()),
             None => self.disk.get(table, key),
         }
@@ -438,10 +447,12 @@ impl Pages {
         each: &mut Each<'_>,
     ) -> Result<(), DiskError> {
         let is_inside = |key: &[u8]| to.is_none_or(|to| key < to);
-        let written = self.written.range((table, from.to_vec())..);
+        let bounds = (Bound::Included(from), Bound::Unbounded);
+        let written = self.written.get(&table).map(|rows| rows.range::<[u8], _>(bounds));
         let mut written = written
-            .take_while(|((of, key), _)| *of == table && is_inside(key))
-            .map(|((_, key), row)| (key.as_slice(), row))
+            .unwrap_or_default()
+            .map(|(key, row)| (key.as_slice(), row))
+            .take_while(|(key, _)| is_inside(key))
             .peekable();
         let mut wants_more = true;
         self.disk.range(table, from, &mut |key, value| {

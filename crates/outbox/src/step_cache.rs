@@ -25,7 +25,11 @@ pub(crate) struct StepCache<'a> {
 }
 
 impl<'a> StepCache<'a> {
-    pub(crate) fn new(state: State<'a>, recent: &'a mut RecentPolicies, copies: EditedCopies) -> Self {
+    pub(crate) fn new(
+        state: State<'a>,
+        recent: &'a mut RecentPolicies,
+        copies: EditedCopies,
+    ) -> Self {
         Self { state, events: Vec::new(), recent, copies }
     }
 
