@@ -20,6 +20,9 @@ use crate::object::{ADDED, Kind, Object, RANGE, THIS_AND_FUTURE};
 use crate::patch::NOT_OVERRIDDEN;
 use crate::zone::Zone;
 
+/// The members of an event with all the common properties.
+const USUAL_MEMBERS_MAX: usize = 24;
+
 /// One converted component, without the overrides from other components.
 pub(super) struct Read {
     pub(super) object: Object,
@@ -185,7 +188,8 @@ fn component(
 ) -> Result<Read, Problem> {
     let kind = Kind::of_component(&component.name).unwrap_or(Kind::Event);
     let is_task = kind == Kind::Task;
-    let mut object = Object::new();
+    // Most lines become one member.
+    let mut object = Object::with_capacity(component.lines.len().min(USUAL_MEMBERS_MAX));
     object.insert("@type".into(), json!(kind.name()));
     let mut reasons = Vec::new();
     let clock = times(component, zones, kind, &mut object, &mut reasons)
@@ -353,10 +357,10 @@ fn recurrence_dates(
     problems: &mut Vec<String>,
 ) {
     let mut overrides = Map::new();
-    for (name, patch) in [("RDATE", json!({})), ("EXDATE", json!({"excluded": true}))] {
+    for name in ["RDATE", "EXDATE"] {
         for line in component.lines_of(name) {
             for part in line.value.split(',').filter(|part| !part.trim().is_empty()) {
-                let mut patch = patch.clone();
+                let mut patch = if name == "EXDATE" { json!({"excluded": true}) } else { json!({}) };
                 // A period, such as `20270607T090000Z/PT2H`, gives the occurrence its own duration.
                 let (start, end) = match part.split_once('/') {
                     Some((start, end)) => (start, Some(end)),

@@ -121,7 +121,9 @@ pub(crate) fn date(date: Date) -> String {
 }
 
 pub(crate) fn date_time(at: DateTime) -> String {
-    format!("{}T{:02}{:02}{:02}", date(at.date()), at.hour(), at.minute(), at.second())
+    let mut text = date(at.date());
+    let _ = write!(text, "T{:02}{:02}{:02}", at.hour(), at.minute(), at.second());
+    text
 }
 
 /// A LocalDateTime of RFC 8984.

@@ -162,7 +162,7 @@ fn attendee_params<'a>(participant: &Value, all: &'a Object) -> Vec<(&'a str, &'
 /// Converts `2027-06-07T09:00:00Z` to `20270607T090000Z`.
 pub(super) fn utc_time(text: &str) -> Option<String> {
     let at = values::parse_local(text.trim_end_matches('Z'))?;
-    Some(format!("{}Z", values::date_time(at)))
+    Some(values::date_time(at) + "Z")
 }
 
 /// The DTEND from which a reader would get exactly this duration, if there is one. For example, an end cannot
@@ -214,7 +214,7 @@ impl Writer<'_> {
             (false, true) => None,
             (false, false) => Some(("TZID", tzid)),
         };
-        let params: Vec<_> = param.into_iter().chain(clocks).collect();
+        let params = [param, clocks].map(Option::unwrap_or_default);
         self.line(name, &params, &clock.write(at));
     }
 

@@ -60,7 +60,8 @@ fn alert(alarm: &Component) -> Option<Value> {
         json!({"@type": "AbsoluteTrigger", "when": format!("{}Z", values::local(when.at))})
     };
 
-    let mut alert = json!({"@type": "Alert", "trigger": trigger});
+    let mut alert = json!({"@type": "Alert"});
+    alert["trigger"] = trigger;
     if alarm.line("ACTION").is_some_and(|line| line.value.trim().eq_ignore_ascii_case("EMAIL")) {
         alert["action"] = json!("email");
     }

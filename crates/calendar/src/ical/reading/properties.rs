@@ -54,7 +54,7 @@ pub(in crate::ical) const NUMBERS: [(&str, &str, i64); 3] = [
 pub(super) fn property(line: &Line, clock: &Clock, is_task: bool, object: &mut Object) {
     let value = line.value.trim();
     if let Some((_, member)) = TEXTS.iter().find(|(name, _)| *name == line.name) {
-        object.entry(*member).or_insert_with(|| json!(values::text(&line.value)));
+        object.entry(*member).or_insert_with(|| values::text(&line.value).into());
     } else if let Some((_, member, most)) = NUMBERS.iter().find(|(name, ..)| *name == line.name) {
         let number = value.parse::<i64>().ok().filter(|number| (0..=*most).contains(number));
         if let Some(number) = number {
@@ -296,10 +296,10 @@ pub(super) fn location(component: &Component, object: &mut Object) {
     let id = name.and_then(|line| line.param("JSID")).filter(|id| is_id(id)).unwrap_or(LOCATION_ID);
     let mut place = json!({"@type": "Location"});
     if let Some(line) = name {
-        place["name"] = json!(values::text(&line.value));
+        place["name"] = values::text(&line.value).into();
     }
     if let Some(geo) = geo {
         place["coordinates"] = json!(geo);
     }
-    object.insert("locations".into(), json!({id: place}));
+    object.insert("locations".into(), Value::from_iter([(id, place)]));
 }
