@@ -5,6 +5,7 @@
 
 use fasti_base::error::Object;
 use fasti_calendar::ADDED;
+use fasti_calendar::ical::KEPT;
 use serde_json::Value;
 
 use super::event::{self, Flat, Leaf};
@@ -64,6 +65,12 @@ impl Privacy {
     /// The strictest mark on any single occurrence.
     pub fn of_occurrences(fields: &Flat) -> Self {
         fields.iter().map(|(path, leaf)| Self::of_mark(path, leaf)).max().unwrap_or(Self::Public)
+    }
+
+    /// Like [`Self::of_occurrences`], for an event. It flattens only the members in which [`Self::of_mark`] looks.
+    pub fn of_occurrences_in(mut event: Object) -> Self {
+        event.retain(|name, _| name == OVERRIDES || name == KEPT);
+        event::flatten(&event).map_or(Self::Public, |fields| Self::of_occurrences(&fields))
     }
 
     /// The privacy that one field gives an occurrence. `Public` if the field is not such a mark.

@@ -360,7 +360,8 @@ fn recurrence_dates(
     for name in ["RDATE", "EXDATE"] {
         for line in component.lines_of(name) {
             for part in line.value.split(',').filter(|part| !part.trim().is_empty()) {
-                let mut patch = if name == "EXDATE" { json!({"excluded": true}) } else { json!({}) };
+                let mut patch =
+                    if name == "EXDATE" { json!({"excluded": true}) } else { json!({}) };
                 // A period, such as `20270607T090000Z/PT2H`, gives the occurrence its own duration.
                 let (start, end) = match part.split_once('/') {
                     Some((start, end)) => (start, Some(end)),

@@ -1,7 +1,6 @@
 //! Reads events for a file that may leave the office.
 
 use fasti_base::disk::DiskError;
-use fasti_events::event;
 use fasti_events::privacy::{Privacy, is_redacted};
 use fasti_model::{EventText, EventView};
 
@@ -19,19 +18,18 @@ impl Reader<'_> {
     /// # Errors
     /// [`DiskError`]
     pub fn has_private_text(&self, view: &EventView<EventText>) -> Result<bool, DiskError> {
-        let event = view.event.object();
         if self.has_private_details(&view.uid)? {
             return Ok(true);
         }
+        let event = view.event.object();
         if is_redacted(&event) {
             return Ok(false);
         }
 
+        if Privacy::of(&event) != Privacy::Public {
+            return Ok(true);
+        }
         // Release 0.1 replicated private occurrences.
-        let has_private_occurrence = || {
-            event::flatten(&event)
-                .is_ok_and(|fields| Privacy::of_occurrences(&fields) != Privacy::Public)
-        };
-        Ok(Privacy::of(&event) != Privacy::Public || has_private_occurrence())
+        Ok(Privacy::of_occurrences_in(event) != Privacy::Public)
     }
 }
