@@ -348,13 +348,6 @@ impl Pages {
         self.written.entry(table).or_default().insert(key.to_vec(), None);
     }
 
-    /// Drops a row's buffered write. For a row that was never committed, that deletes it without any work for the disk.
-    pub fn discard(&mut self, table: Table, key: &[u8]) {
-        if let Some(rows) = self.written.get_mut(&table) {
-            rows.remove(key);
-        }
-    }
-
     /// Buffers the deletion of all rows under a prefix.
     pub fn remove_all(&mut self, table: Table, prefix: &[u8]) {
         let keys = self.collect(table, prefix, |key, _| Some([prefix, key].concat()));

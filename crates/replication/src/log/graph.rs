@@ -69,8 +69,6 @@ pub struct Graph {
     /// The graph's tables.
     pages: Pages,
     length: Index,
-    /// The number of entries at the last [`Self::save`]. The disk has no rows of later ones.
-    saved_length: Index,
     /// The block of the last entry.
     last: Arc<Block>,
     /// Earlier blocks, by number.
@@ -135,7 +133,6 @@ impl Graph {
         Self {
             pages: Pages::new(disk),
             length: 0,
-            saved_length: 0,
             last: Arc::default(),
             cache: row_cache((cached_entries / BLOCK as usize).max(4)),
             borrowed: SharedBlocks::default(),

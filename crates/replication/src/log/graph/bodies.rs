@@ -209,11 +209,7 @@ impl Graph {
         }
 
         for at in entries() {
-            if at < self.saved_length {
-                self.pages.remove(Table::Young, &at.to_be_bytes());
-            } else {
-                self.pages.discard(Table::Young, &at.to_be_bytes());
-            }
+            self.pages.remove(Table::Young, &at.to_be_bytes());
         }
         self.pages.put(Table::Bodies, &number.to_be_bytes(), encode(&all));
     }

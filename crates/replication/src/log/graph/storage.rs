@@ -123,7 +123,6 @@ impl Graph {
         }
 
         self.length = length;
-        self.saved_length = length;
         self.heads = heads;
         self.tips = tips;
         self.rejected = rejected;
@@ -223,11 +222,10 @@ impl Graph {
             };
             self.pages.put_as(Table::Meta, GRAPH.as_bytes(), &stored);
         }
-        self.saved_length = self.length;
         self.pages.take()
     }
 
-    /// How many rows wait to be stored.
+    /// How many rows wait to be stored. Each new entry must add at least one, because this count bounds a step's memory.
     pub fn unstored(&self) -> usize {
         self.pages.len()
     }
