@@ -113,7 +113,7 @@ impl<'a> Current<'a> {
         Self::reusing(state, uid, finality, |_| None, Derived::default())
     }
 
-    /// Like [`Self::of`], for an event whose working copy is at hand. It must not be a policy's part.
+    /// Like [`Self::of`], for an event whose working copy is already loaded. It must not be a policy's part.
     pub(crate) fn of_copy(state: State<'a>, copy: WorkingCopy, finality: DeliveryState) -> Self {
         let uid = copy.uid.clone();
         let record = PolicyRecord::of_policy(state, &copy);

@@ -329,7 +329,9 @@ fn is_line(group: &str, line: &str) -> bool {
     let is_whole = !line.contains('\r') && !line.contains('\n');
     let name = parts.name();
     let is_boundary = name.eq_ignore_ascii_case("BEGIN") || name.eq_ignore_ascii_case("END");
-    is_whole && (!is_boundary || group.starts_with("BEGIN:"))
+    let is_nested_component = group.starts_with("BEGIN:");
+    let is_stray_boundary = is_boundary && !is_nested_component;
+    is_whole && !is_stray_boundary
 }
 
 /// The order of lines that people are used to; all others follow, by name.

@@ -30,6 +30,8 @@ impl EditedCopies {
 
     /// Takes out an event's copy. `None` if there is none, or if the event has changed again since it was stored.
     pub fn take(&mut self, state: State<'_>, uid: &str) -> Option<WorkingCopy> {
-        self.0.remove(uid).filter(|_| state.is_projected(uid))
+        let copy = self.0.remove(uid)?;
+        let is_current = state.is_projected(uid);
+        is_current.then_some(copy)
     }
 }

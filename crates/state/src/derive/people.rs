@@ -169,6 +169,10 @@ impl Creator {
     /// Its name, if it is a system that this office imports from.
     fn local_system(&self, log: &Replica) -> Option<Tag> {
         let is_local = log.origin_of(self.first_edit) == log.origin();
-        (is_local && self.name.starts_with(SYSTEM_PREFIX)).then(|| Tag::of(&self.name))
+        let is_system = self.name.starts_with(SYSTEM_PREFIX);
+        if !is_local || !is_system {
+            return None;
+        }
+        Some(Tag::of(&self.name))
     }
 }
