@@ -1,6 +1,5 @@
 //! Facts that a driver reads from the core directly, without a request.
 
-use fasti_base::disk::Pages;
 use fasti_base::error::CommandError;
 use fasti_base::ids::{Digest, EntryHash, OfficeId};
 use fasti_model::systems::Attempt;
@@ -85,11 +84,6 @@ impl Core {
     /// The digest of its frontier.
     pub fn frontier(&mut self) -> Digest {
         self.log.graph().digest()
-    }
-
-    /// The number of rows that wait for the next step. The caller decides how large a step may get.
-    pub fn unstored(&self) -> usize {
-        self.log.graph().unstored() + self.all_pages().map(Pages::len).sum::<usize>()
     }
 
     /// The bounded state that it keeps for its peers.

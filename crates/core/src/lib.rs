@@ -3,7 +3,7 @@
 //! It owns [`Core`], which joins the log, the calendars, the outbox and gossip, and passes each request to its handler.
 //! Production drives it over libp2p and redb, and the simulator drives a thousand under one seed. Such a *driver* repeats this:
 //!
-//! 1. Pass in one or more *inputs*, such as a request or a peer's frame, with [`Core::handle`].
+//! 1. Pass in one or more *inputs*, such as a request or a peer's frame, with [`Core::handle`]. Stop at [`Core::is_step_full`].
 //! 2. Take a [`Step`] with [`Core::step`]. It has the rows to write, and the effects: replies, frames and deliveries.
 //! 3. Commit the rows in one transaction with [`Step::persist`], which then returns the effects.
 //! 4. Wait for the next input, or pass in [`Input::Tick`] at [`Core::next_due`].
@@ -31,7 +31,7 @@
 //!
 //! | Job | Modules |
 //! |---|---|
-//! | Start and drive a core | `config`, `opening`, `step`, `deadlines`, `inspection` |
+//! | Start and drive a core | `config`, `opening`, `step`, `intake`, `deadlines`, `inspection` |
 //! | Run a request | `dispatch`, `idempotency`, `write_gate`, `loops`, `publishing` |
 //! | Write without a request | `own_entries`, `receipt_queue`, `revocations`, `activation`, `upkeep`, `following` |
 //! | Serve systems and operators | `deliveries`, `audit_queue` |
@@ -51,6 +51,7 @@ mod disputes;
 mod following;
 mod idempotency;
 mod inspection;
+mod intake;
 mod introductions;
 mod loops;
 mod office_zones;
@@ -92,6 +93,7 @@ use self::audit_queue::AuditQueue;
 pub use self::config::Config;
 use self::directory::DirectorySync;
 use self::dispatch::Dispatcher;
+use self::intake::Intake;
 use self::loops::Loops;
 use self::office_zones::OfficeZones;
 use self::receipt_queue::ReceiptQueue;
@@ -187,6 +189,8 @@ pub struct Core {
     responses: Vec<(RequestId, Reply)>,
     /// The alarms and audit records that the next step releases.
     notes: Notes,
+    /// The size of the inputs since the last step.
+    intake: Intake,
     /// Whether any input since the last step was more than evidence. See [`Self::may_delay_step`].
     has_urgent_input: bool,
     /// The value of `Gossip::news_version` at the last step. `None` before the first.
@@ -220,6 +224,13 @@ impl Core {
 
         self.run_due_work(now);
         self.note_urgency(first_new, urgency);
+        self.intake.entries += self.log.graph().len().saturating_sub(first_new);
+    }
+
+    /// Whether the driver must take a step before it passes in another input. That bounds a step's time and memory.
+    pub fn is_step_full(&self) -> bool {
+        let rows = self.log.graph().unstored() + self.all_pages().map(Pages::len).sum::<usize>();
+        self.intake.fills_step(rows)
     }
 
     /// Whether the next step can wait briefly for further inputs. That is so if the inputs since the last step were only
@@ -234,6 +245,7 @@ impl Core {
     /// The writes and effects of all inputs since the last step.
     pub fn step(&mut self, now: Now) -> Step {
         self.has_urgent_input = false;
+        self.intake = Intake::default();
         self.calendars.set_time(self.log.graph(), now.wall);
 
         // Sign the new entries, update what readers see, and send the entries to peers.
@@ -302,6 +314,8 @@ impl Core {
 
     /// Handles a peer's frame. A joining node may get a preview of events in it, which it shows until it has their entries.
     fn receive(&mut self, now: Now, peer: OfficeId, frame: &[u8]) {
+        self.intake.frame_bytes += frame.len();
+
         let Self { log, calendars, gossip, .. } = self;
         match Message::decode(frame) {
             Ok(message) => {

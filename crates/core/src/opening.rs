@@ -22,6 +22,7 @@ use crate::activation::Activation;
 use crate::announcer::Announcer;
 use crate::audit_queue::AuditQueue;
 use crate::directory::DirectorySync;
+use crate::intake::Intake;
 use crate::loops::Loops;
 use crate::office_zones::OfficeZones;
 use crate::receipt_queue::ReceiptQueue;
@@ -98,6 +99,7 @@ impl Core {
             parked: Vec::new(),
             responses: Vec::new(),
             notes: Notes::default(),
+            intake: Intake::default(),
             has_urgent_input: true,
             last_news_version: None,
             configured_name: name,

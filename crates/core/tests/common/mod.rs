@@ -642,6 +642,23 @@ impl World {
         self.reply(id, self.requests)
     }
 
+    /// Passes in a peer's frames until the step is full, as a busy node does, and then takes the step.
+    pub fn receive_in_one_step(
+        &mut self,
+        id: OfficeId,
+        from: OfficeId,
+        frames: &mut VecDeque<Vec<u8>>,
+    ) {
+        let now = self.now_at(id);
+        let core = &mut self.offices.get_mut(&id).unwrap().core;
+        while !core.is_step_full()
+            && let Some(frame) = frames.pop_front()
+        {
+            core.handle(now, Input::Received(from, frame));
+        }
+        self.step(id);
+    }
+
     fn reply(&mut self, id: OfficeId, request: u64) -> Reply {
         // A write may wait until it is known which log to write it to.
         while !self.replies.contains_key(&request) {

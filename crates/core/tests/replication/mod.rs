@@ -1,6 +1,7 @@
 //! The log between offices: orders of arrival, topologies, invalid input and the wire format.
 
 mod any_order;
+mod bursts;
 mod contacts;
 mod garbage;
 mod hostile;

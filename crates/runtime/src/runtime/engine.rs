@@ -36,10 +36,6 @@ use crate::folder::host;
 /// The most inputs that share a step. This bounds how long the first of them waits for its response.
 const INPUTS_PER_STEP: usize = 2048;
 
-/// A step takes no further input once it has written this many rows, three for each edit. This bounds its memory, and a
-/// larger transaction would save little disk time per edit.
-const WRITES_PER_STEP: usize = 3000;
-
 /// How long *evidence*, the results of deliveries and offices' receipts, waits for another input whose commit it can share. No
 /// caller waits for evidence. See [`Core::may_delay_step`].
 const EVIDENCE_DELAY: Duration = Duration::from_millis(50);
@@ -237,7 +233,7 @@ impl Engine {
     fn delays_step(&mut self) -> bool {
         let now = tokio::time::Instant::now();
         self.core.may_delay_step(self.io.clock.now())
-            && self.core.unstored() < WRITES_PER_STEP
+            && !self.core.is_step_full()
             && now < *self.evidence_due.get_or_insert(now + EVIDENCE_DELAY)
     }
 
@@ -247,7 +243,7 @@ impl Engine {
         let mut inputs = 1;
         while self.is_running
             && inputs < INPUTS_PER_STEP
-            && self.core.unstored() < WRITES_PER_STEP
+            && !self.core.is_step_full()
             && let Some(wakeup) = self.try_next()
         {
             self.take(wakeup);

@@ -225,7 +225,7 @@ impl Graph {
         self.pages.take()
     }
 
-    /// How many rows wait to be stored. Each new entry must add at least one, because this count bounds a step's memory.
+    /// How many rows wait to be stored.
     pub fn unstored(&self) -> usize {
         self.pages.len()
     }
