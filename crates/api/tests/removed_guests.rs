@@ -128,49 +128,6 @@ fn a_change_that_leaves_no_guest_expecting_a_meeting_names_none() {
 }
 
 #[test]
-fn a_guest_of_one_occurrence_reads_a_private_series_only_after_a_confirmation() {
-    let node = TestNode::start();
-    let ann = organizer(&node);
-    let mut series = meeting();
-    let bob = series["participants"].as_object_mut().unwrap().shift_remove("bob");
-    let invitation = json!({ "recurrenceOverrides": { THIRD_DAY: { "participants/bob": bob } } });
-    ann.ok("PUT /v1/events/open", series.clone());
-    series["privacy"] = json!("private");
-    ann.ok("PUT /v1/events/closed", series);
-
-    ann.ok("PATCH /v1/events/open", invitation.clone());
-    let refused = ann.send("PATCH /v1/events/closed", invitation.clone());
-    assert_eq!(refused.json()["warning_codes"], json!(["disclosed"]), "{}", refused.text);
-    assert_eq!(ann.get("/v1/events/closed")["recurrenceOverrides"], Value::Null);
-
-    ann.ok("PATCH /v1/events/closed?confirm=true", invitation);
-    // Later edits disclose nothing more.
-    ann.ok("PATCH /v1/events/closed", json!({ "title": "Walk" }));
-}
-
-#[test]
-fn an_app_cannot_disclose_a_private_series_to_the_guest_of_one_occurrence() {
-    let node = TestNode::start();
-    let ann = organizer(&node);
-    let series = "CLASS:PRIVATE\nRRULE:FREQ=DAILY;COUNT=5\n";
-    let third_day_with = |guest: &str| {
-        format!(
-            "{series}END:VEVENT\nBEGIN:VEVENT\nUID:talk\nRECURRENCE-ID:20900104T090000Z\n\
-             DTSTART:20900104T090000Z\nDURATION:PT1H\nSUMMARY:Talk\nCLASS:PRIVATE\n\
-             ORGANIZER:mailto:{ANN}\nATTENDEE:mailto:{guest}\n"
-        )
-    };
-    save(&ann, "talk", "20900102", series);
-
-    assert_eq!(try_save(&ann, "talk", "20900102", &third_day_with(BOB)), 403);
-    assert!(!copy(&ann, "talk").contains(BOB));
-
-    // An outsider cannot read the node's events.
-    save(&ann, "talk", "20900102", &third_day_with(EVE));
-    assert!(copy(&ann, "talk").contains(EVE));
-}
-
-#[test]
 fn an_app_that_continues_a_series_without_a_guest_gets_a_note() {
     let node = TestNode::start();
     let ann = organizer(&node);
@@ -204,18 +161,13 @@ fn only_the_organizers_app_gets_a_note() {
 /// Saves Ann's meeting as a calendar app does.
 #[track_caller]
 fn save(user: &User<'_>, uid: &str, day: &str, lines: &str) {
-    let status = try_save(user, uid, day, lines);
-    assert!(status < 300, "{status}");
-}
-
-/// Returns the HTTP status.
-fn try_save(user: &User<'_>, uid: &str, day: &str, lines: &str) -> u16 {
     let text = format!(
         "BEGIN:VCALENDAR\nVERSION:2.0\nBEGIN:VEVENT\nUID:{uid}\nDTSTART:{day}T090000Z\nDURATION:PT1H\n\
          SUMMARY:Talk\nORGANIZER:mailto:{ANN}\n{lines}END:VEVENT\nEND:VCALENDAR\n"
     );
     let request = format!("PUT /dav/calendars/default/{uid}.ics");
-    user.request(&request, &[("content-type", "text/calendar")], &text).status
+    let saved = user.request(&request, &[("content-type", "text/calendar")], &text);
+    assert!(saved.status < 300, "{}", saved.text);
 }
 
 /// The event as a user's app gets it, with its lines unfolded.

@@ -268,7 +268,7 @@ kinds! {
     DocumentMissing = "document_missing", Warn;
     /// One private occurrence would hide a whole series that others see.
     SeriesHidden = "series_hidden", Confirm;
-    /// An import that overwrites later edits would disclose a private event, or an invitation to one occurrence its whole series.
+    /// An import that overwrites later edits would disclose a private event.
     Disclosed = "disclosed", Confirm;
     /// The event is stored, and is more private than its author may expect. That discloses nothing.
     StaysPrivate = "stays_private", Warn;

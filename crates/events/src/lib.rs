@@ -30,6 +30,7 @@
 //! | [`responses`] | Attendees' responses, and their reset when a meeting moves |
 //! | [`origin`] | Marks of meetings that another calendar system organizes |
 //! | [`personal`], [`privacy`] | One user's own fields, and the fields that other offices see |
+//! | [`guest_part`] | The occurrences of a series to which one guest is invited |
 //! | [`people`] | Finds and removes a person, for erasure |
 //! | [`place`], [`collection`], [`calendar_object`], [`scheduling`] | CalDAV's names, request bodies and scheduling |
 //! | [`attachments`], [`edit_note`], [`room_label`] | Notes and labels that calendar apps show in place of warnings |
@@ -78,6 +79,7 @@ pub mod collection;
 pub mod document;
 pub mod edit_note;
 pub mod event;
+pub mod guest_part;
 pub mod meeting;
 pub mod merge;
 pub mod origin;

@@ -75,7 +75,7 @@ fn as_colleague(state: State<'_>, actor: &Actor, uid: &str) -> Option<UserInput>
         return None;
     }
     let access = meetings::people_if_restricted(state, uid)?.access(&User::public());
-    Some(UserInput { access, personal: Default::default(), addresses: Vec::new() })
+    Some(UserInput::anonymous(access))
 }
 
 /// A room's owner books the meetings of other offices under their base UID, which need not be that of one of its own series.

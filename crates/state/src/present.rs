@@ -9,6 +9,7 @@ mod rooms;
 use fasti_base::error::Object;
 use fasti_base::ids::OfficeId;
 use fasti_events::event;
+use fasti_events::guest_part::GuestPart;
 use fasti_events::overrides::OVERRIDES;
 use fasti_events::personal::Personal;
 use fasti_events::place::content;
@@ -94,6 +95,15 @@ pub struct UserInput {
     pub personal: Personal,
     /// The addresses by which the user can be a participant.
     pub addresses: Vec<String>,
+    /// If the user is a guest of a private event, they see only the occurrences that invite one of these addresses.
+    pub guest_addresses: Option<Vec<String>>,
+}
+
+impl UserInput {
+    /// For a viewer who takes part in no event, and has no personal data.
+    pub fn anonymous(access: Access) -> Self {
+        Self { access, personal: Personal::default(), addresses: Vec::new(), guest_addresses: None }
+    }
 }
 
 /// How much of an event one user or subscription of this office sees.
@@ -119,7 +129,10 @@ pub(crate) enum Shown {
 }
 
 /// One version, ready for output.
-pub struct Presented(EventView<Content>);
+pub struct Presented {
+    view: EventView<Content>,
+    is_partial: bool,
+}
 
 /// Stored events stay unparsed where possible, which takes a tenth of the memory.
 #[derive(Clone)]
@@ -132,7 +145,7 @@ pub enum Content {
 
 /// The version that an outlet sees, or `None` if it must not learn of the event.
 pub fn present(versions: Versions, outlet: Outlet) -> Option<Presented> {
-    let Versions { working_copy, local_privacy, effective, approved, user, rooms } = versions;
+    let Versions { working_copy, local_privacy, effective, approved, user, mut rooms } = versions;
     if outlet == Outlet::NewOffice && !can_be_previewed(&working_copy, effective.as_ref()?) {
         return None;
     }
@@ -151,12 +164,29 @@ pub fn present(versions: Versions, outlet: Outlet) -> Option<Presented> {
         }
     };
 
+    // Redacting can remove the participants, so a guest's part is found first.
+    let mut part = None;
+    if let Some(addresses) = user.as_ref().and_then(|user| user.guest_addresses.as_deref()) {
+        let event = view.event.into_object();
+        part = GuestPart::of(&event, addresses);
+        view.event = Content::Parsed(event);
+    }
+    if part.is_some() {
+        // A label can name the dates of other occurrences.
+        rooms = rooms.without_label();
+    }
+
     view.event = redact(view.event, outlet, local_privacy)?;
     view.event = rooms.shown_to(outlet, view.event);
     if let Some(user) = user {
         view = personalize(view, &user, outlet)?;
     }
-    Some(Presented(view))
+
+    // This comes last, so that no step can add another occurrence. The part keeps the event's ETag, which a response names.
+    if let Some(part) = &part {
+        view.event = Content::Parsed(part.reduce(view.event.into_object())?);
+    }
+    Some(Presented { view, is_partial: part.is_some() })
 }
 
 /// A preview has only one version, and no audience or parts, until the log arrives.
@@ -198,7 +228,7 @@ fn personalize(
     user: &UserInput,
     outlet: Outlet,
 ) -> Option<EventView<Content>> {
-    let UserInput { access, personal, addresses } = user;
+    let UserInput { access, personal, addresses, .. } = user;
     match access {
         Access::None => None,
         Access::Busy => {
@@ -260,11 +290,7 @@ impl Versions {
 
     /// Limits what a subscription sees.
     pub fn with_access(self, access: Access) -> Self {
-        self.with_user(Some(UserInput {
-            access,
-            personal: Personal::default(),
-            addresses: Vec::new(),
-        }))
+        self.with_user(Some(UserInput::anonymous(access)))
     }
 
     /// Without this, outlets of the effective version see nothing.
@@ -288,23 +314,28 @@ impl Versions {
 impl Presented {
     /// The ETag of the version that the outlet sees.
     pub fn etag(&self) -> &str {
-        &self.0.etag
+        &self.view.etag
+    }
+
+    /// Whether it is a guest's part of a private series.
+    pub fn is_partial(&self) -> bool {
+        self.is_partial
     }
 
     /// Only the content, parsed.
     pub fn into_object(self) -> Object {
-        self.0.event.into_object()
+        self.view.event.into_object()
     }
 
     /// The response, with parsed content.
     pub fn into_view(self) -> EventView {
-        let EventView { uid, etag, office, approval, labels, event } = self.0;
+        let EventView { uid, etag, office, approval, labels, event } = self.view;
         EventView { uid, etag, office, approval, labels, event: event.into_object() }
     }
 
     /// The response, with its content as JSON text. A stored row is not parsed for this.
     pub fn into_text_view(self) -> EventView<EventText> {
-        let EventView { uid, etag, office, approval, labels, event } = self.0;
+        let EventView { uid, etag, office, approval, labels, event } = self.view;
         let json = match event {
             Content::Json(json) => json,
             Content::Parsed(object) => serde_json::to_string(&object).unwrap_or_default(),

@@ -401,7 +401,7 @@ fn check_visible(
         matches!(change, Change::Replace(_) | Change::Upload { .. } | Change::Calendar(_));
 
     staff::check_possible_draft(state, actor, staff::RequestedEvent { uid, exists, may_create })?;
-    meetings::check_visible(state, actor, uid)
+    meetings::check_answerable(state, actor, uid)
         .map_err(|error| if may_create { meetings::private_to_another_user(uid) } else { error })
 }
 

@@ -229,15 +229,16 @@ impl Reader<'_> {
     /// An item of a list as the viewer sees it. Reads the event only if that differs from the office's view, because its ETag
     /// then differs too.
     fn visible_head(&self, calendar: &str, head: ItemHead) -> Result<Option<ItemHead>, DiskError> {
-        let Some(UserInput { access, personal, .. }) =
+        let Some(UserInput { access, personal, guest_addresses, .. }) =
             self.user_input(&head.uid, Some(calendar))?
         else {
             return Ok(Some(head));
         };
 
+        let is_office_view = personal == Personal::default() && guest_addresses.is_none();
         match access {
             Access::None => Ok(None),
-            Access::Full if personal == Personal::default() => Ok(Some(head)),
+            Access::Full if is_office_view => Ok(Some(head)),
             Access::Full | Access::Busy => {
                 let item = self.item_of(&head.uid)?;
                 Ok(item.map(|item| ItemHead { etag: item.etag, ..head }))
@@ -261,6 +262,11 @@ impl Reader<'_> {
         let Some(presented) = self.presented(uid, stored, effective, outlet)? else {
             return Ok(None);
         };
+
+        if presented.is_partial() {
+            // A resource's reason can name the dates of other occurrences.
+            rsvps.retain(|response| response.reason.is_empty());
+        }
 
         // An item's ETag is the event's, and then a suffix for the resources' responses. The viewer's version has its own
         // ETag, which extends the event's unless it is a stand-in.

@@ -162,7 +162,9 @@ impl<'a> Reader<'a> {
         uid: &str,
         calendar: Option<&str>,
     ) -> Result<Option<UserInput>, DiskError> {
-        let Some(Viewer { user, .. }) = self.viewer else { return self.office_input(uid) };
+        let Some(Viewer { user, hides_private, .. }) = self.viewer else {
+            return self.office_input(uid);
+        };
         let tag = Tag::of(uid);
         let people = read_people(self.disk, tag)?;
 
@@ -173,7 +175,8 @@ impl<'a> Reader<'a> {
         // Personal data applies only to an event that the user sees in full.
         let row = if access == Access::Full { read_personal(self.disk, uid, user)? } else { None };
         let personal = row.map(|(_, personal)| personal).unwrap_or_default();
-        Ok(Some(UserInput { access, personal, addresses: user.addresses.clone() }))
+        let guest_addresses = if *hides_private { people.guest_addresses(user) } else { None };
+        Ok(Some(UserInput { access, personal, addresses: user.addresses.clone(), guest_addresses }))
     }
 
     /// Hides a user's private event from the whole office, unless the office asks for it.
@@ -187,7 +190,7 @@ impl<'a> Reader<'a> {
         }
 
         let access = people.access(&User::public());
-        Ok(Some(UserInput { access, personal: Default::default(), addresses: Vec::new() }))
+        Ok(Some(UserInput::anonymous(access)))
     }
 
     /// The number of the last change to the user's personal data about an event, or 0.

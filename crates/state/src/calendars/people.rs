@@ -220,7 +220,7 @@ impl PeopleIndex {
 }
 
 impl EventPeople {
-    /// How much of the event a user sees, if private events are per user.
+    /// How much of the event a user sees, if private events are per user. [`Self::guest_addresses`] narrows a guest's access.
     pub fn access(&self, user: &User) -> Access {
         match self.restriction_for(user) {
             _ if self.concerns(user) => Access::Full,
@@ -228,6 +228,14 @@ impl EventPeople {
             Privacy::Private => Access::Busy,
             Privacy::Secret => Access::None,
         }
+    }
+
+    /// The addresses that identify a user who has access only as a guest. A guest sees the occurrences that invite these
+    /// addresses. `None` if the user is no guest, or sees the event for another reason.
+    pub fn guest_addresses(&self, user: &User) -> Option<Vec<String>> {
+        let is_guest = self.is_restricted() && self.concerns(user) && !self.belongs_to(user);
+        let identifies = |address: &&String| user.shared_tag != Some(Tag::of(address));
+        is_guest.then(|| user.addresses.iter().filter(identifies).cloned().collect())
     }
 
     /// The privacy that applies to a viewer whom the event does not concern. Sharing it among the office's users does not share it

@@ -19,8 +19,9 @@ use fasti_replication::replica::Replica;
 
 pub use self::stand_ins::{is_edit_of_stand_in, shares_with};
 pub use self::visibility::{
-    access, check_editable, check_visible, find_policy, is_limited, is_node_token,
-    people_if_private, people_if_restricted, private_to_another_user, user_input, viewer,
+    access, check_answerable, check_editable, check_visible, find_policy, is_limited,
+    is_node_token, people_if_private, people_if_restricted, private_to_another_user, user_input,
+    viewer,
 };
 use crate::State;
 

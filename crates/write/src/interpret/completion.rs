@@ -86,9 +86,6 @@ pub(super) fn of_current_version(
         is_secret = overlay.is_secret();
         if matches!(request.channel, Channel::Api) {
             ownership::check_new_invitees(state, &target, &after)?;
-            warnings.extend(ownership::confirm_occurrence_guests(state, &target, &after));
-        } else if request.channel.is_app() {
-            ownership::refuse_occurrence_guests(request, &target, &after)?;
         }
         warnings.extend(ownership::warn_of_remote_invitees(state, &after, is_secret));
     }

@@ -12,11 +12,9 @@ use fasti_events::address;
 use fasti_events::event::{self, FieldEdits, Leaf};
 use fasti_events::meeting::Meeting;
 use fasti_events::origin::{INVITE, is_invited_elsewhere};
-use fasti_events::participant::Participant;
 use fasti_events::place::{CALENDAR, CALENDAR_UIDS, KNOWN_AS, Place, is_calendar};
 use fasti_events::privacy::Privacy;
 use fasti_events::status::Status;
-use fasti_model::PrivateVisibility;
 use fasti_state::State;
 use fasti_state::rules::meetings::{self, Role};
 use fasti_state::rules::{history, privacy};
@@ -159,66 +157,6 @@ pub(super) fn check_new_invitees(
         listed(&added)
     );
     Err(invalid("participants", problem))
-}
-
-/// Asks for a confirmation if an edit invites a user to only some occurrences of a private series. Every guest can read all of it.
-pub(super) fn confirm_occurrence_guests(
-    state: State<'_>,
-    target: &EditTarget<'_>,
-    after: &Object,
-) -> Option<Warning> {
-    let text = disclosure(&new_occurrence_guests(state, target, after))?;
-    Some(Warning::new(WarningKind::Disclosed, text))
-}
-
-/// Refuses such an edit from a calendar app, which cannot ask for a confirmation.
-pub(super) fn refuse_occurrence_guests(
-    request: Request<'_>,
-    target: &EditTarget<'_>,
-    after: &Object,
-) -> Result<(), CommandError> {
-    let Request { state, user, .. } = request;
-    if state.calendars.people().visibility() == PrivateVisibility::Office {
-        return Ok(());
-    }
-
-    // The details do not reach other offices, and the app's own user already has them.
-    let mut readers = &new_occurrence_guests(state, target, after) - &remote_invitees(state, after);
-    readers.retain(|address| user.is_none_or(|user| !user.has_address(address)));
-    match disclosure(&readers) {
-        Some(text) => Err(CommandError::NotAllowed(text)),
-        None => Ok(()),
-    }
-}
-
-/// The addresses of the users whom an edit adds to some occurrences, and not to the series.
-fn new_occurrence_guests(
-    state: State<'_>,
-    target: &EditTarget<'_>,
-    after: &Object,
-) -> BTreeSet<String> {
-    let meeting = Meeting::of(after);
-    let before = target.current().map(|copy| Meeting::of(copy.event.object()));
-    let of_series = Participant::all(after);
-
-    let mut readers: BTreeSet<&str> = of_series.iter().filter_map(Participant::address).collect();
-    readers.extend(meeting.organizer());
-    readers.extend(before.iter().flat_map(Meeting::attendees));
-
-    let is_new_reader =
-        |address: &&str| !readers.contains(address) && meetings::is_user(state, address);
-    meeting.attendees().filter(is_new_reader).map(str::to_owned).collect()
-}
-
-/// Says what these guests of single occurrences can read. `None` if there are none.
-fn disclosure(guests: &BTreeSet<String>) -> Option<String> {
-    if guests.is_empty() {
-        return None;
-    }
-    Some(format!(
-        "the guest of one occurrence can read the whole private series: {}; to avoid that, add a separate event",
-        listed(guests)
-    ))
 }
 
 /// Tells the organizer of a private meeting which invitees will not see its details.

@@ -4,7 +4,7 @@ use fasti_tests::mocks::{SmtpSink, WebhookSink};
 use fasti_tests::wait_for;
 use serde_json::{Value, json};
 
-use super::network::{BOB, CY, Network, User, answered, case, with};
+use super::network::{ANN, BOB, CY, Network, User, answered, case, with};
 
 const WORD: &str = "Dismissal";
 
@@ -217,4 +217,88 @@ fn only_the_owner_hides_an_appointment_that_is_synced() {
     server.edit("alone.ics", |text| Some(hide(&text.replace('\r', "")))).unwrap();
     fasti_tests::wait_for("the restored copy", || Ok(!has("CLASS:PRIVATE"))).unwrap();
     assert_eq!(network.edits("alone"), 1);
+}
+
+/// A weekly series with a revealing title, whose only guest has this address. `occurrences` has further components.
+fn weekly(class: &str, guest: &str, occurrences: &str) -> String {
+    let series = hidden("series", "private", class).replace(BOB, guest);
+    with(&series, &format!("X-NOTE:{WORD}"))
+        .replace("END:VCALENDAR", &format!("{occurrences}END:VCALENDAR"))
+}
+
+/// An occurrence of [`weekly`] that has moved to 18:00, and has its own title and guests.
+fn occurrence(day: &str, title: &str, guests: &[&str]) -> String {
+    let guests: Vec<String> =
+        guests.iter().map(|guest| format!("ATTENDEE:mailto:{guest}")).collect();
+    format!(
+        "BEGIN:VEVENT\nUID:private\nRECURRENCE-ID:{day}T160000Z\nDTSTART:{day}T180000Z\nDURATION:PT1H\n\
+         SUMMARY:{title}\nX-NOTE:{title}\nORGANIZER:mailto:{ANN}\n{}\nEND:VEVENT\n",
+        guests.join("\n")
+    )
+}
+
+/// The recurrence IDs in a user's agenda, up to April 8.
+fn recurrence_ids(user: &User) -> Vec<Value> {
+    let agenda = user.read("/v1/events?expand=true&from=2036-03-01&to=2036-04-08&zone=UTC");
+    let occurrences = agenda["occurrences"].as_array().unwrap();
+    occurrences.iter().map(|occurrence| occurrence["recurrence_id"].clone()).collect()
+}
+
+#[test]
+fn a_guest_of_single_occurrences_sees_and_answers_only_those() {
+    const KIM: &str = "kim@partner.example";
+    let occurrences = [
+        occurrence("20360317", WORD, &[KIM]),
+        occurrence("20360324", "Lunch", &[CY, BOB]),
+        occurrence("20360407", "Walk", &[CY]),
+    ]
+    .concat();
+
+    for classes in [&["PRIVATE"][..], &["CONFIDENTIAL"], &["PUBLIC", "PRIVATE"]] {
+        let network = Network::start();
+        let Network { ann, bob, cy, .. } = &network;
+        for class in classes {
+            ann.save("private", &weekly(class, KIM, &occurrences));
+        }
+        network.sync();
+
+        let seen = all_outputs(cy);
+        assert!(seen.contains("Lunch") && seen.contains("Walk"), "{classes:?}: {seen}");
+        assert!(!seen.contains(WORD) && !seen.contains(KIM), "{classes:?}: {seen}");
+        assert_eq!(recurrence_ids(cy), ["2036-03-24T16:00:00", "2036-04-07T16:00:00"]);
+
+        // RFC 6638, section 3.2.6: the copy has the two components, and no series.
+        let copy = cy.text("private");
+        assert_eq!(copy.matches("BEGIN:VEVENT").count(), 2, "{copy}");
+        assert_eq!(copy.matches("RECURRENCE-ID").count(), 2, "{copy}");
+        assert!(!copy.contains("RRULE"), "{copy}");
+
+        // No details reach a guest at another office.
+        let remote = bob.get("private").unwrap_or_default();
+        assert!(!remote.contains(WORD) && !remote.contains("Lunch"), "{classes:?}: {remote}");
+
+        cy.edit("private", |text| answered(text, CY, "ACCEPTED"));
+        let decline = json!({ "response": "declined", "recurrence_id": "2036-04-07T16:00:00" });
+        assert_eq!(cy.api("POST /v1/events/private/rsvp", &decline).0, 200);
+        assert_eq!(ann.responses("private", CY), ["ACCEPTED", "DECLINED"]);
+
+        assert_eq!(cy.api("PATCH /v1/events/private", &json!({ "title": "Mine" })).0, 403);
+        assert!(ann.text("private").contains("RRULE"));
+    }
+}
+
+#[test]
+fn a_guest_of_a_private_series_does_not_see_an_occurrence_that_omits_them() {
+    let network = Network::start();
+    let Network { ann, cy, .. } = &network;
+    let without_cy = occurrence("20360317", "Salaries", &["kim@partner.example"]);
+    ann.save("private", &weekly("PRIVATE", CY, &without_cy));
+
+    let seen = all_outputs(cy);
+    assert!(seen.contains(WORD) && !seen.contains("Salaries"), "{seen}");
+    assert!(cy.text("private").contains("EXDATE:20360317T160000Z"));
+
+    cy.edit("private", |text| answered(text, CY, "ACCEPTED"));
+    assert_eq!(ann.responses("private", CY), ["ACCEPTED"]);
+    assert!(ann.text("private").contains("SUMMARY:Salaries"));
 }

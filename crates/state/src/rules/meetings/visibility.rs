@@ -4,11 +4,15 @@
 //! its time only ("Busy"), or to nothing. An office can share its private events among all its users. With
 //! [`PrivateVisibility::User`], each is *restricted* to its own people instead, whom [`EventPeople`] lists.
 //!
+//! A guest of a restricted series sees only the occurrences that invite them. [`user_input`] has what it takes to show that part,
+//! and [`check_answerable`] lets them respond. For every other purpose, such a guest has the [`access`] of an outsider.
+//!
 //! A calendar's properties are stored like an event, so the same rules cover private calendars.
 
 use fasti_base::actor::Actor;
 use fasti_base::error::CommandError;
 use fasti_base::person::{PUBLIC, User};
+use fasti_events::guest_part::GuestPart;
 use fasti_events::meeting::Meeting;
 use fasti_events::place::CALENDAR_UIDS;
 use fasti_events::privacy::Privacy;
@@ -35,8 +39,24 @@ pub fn people_if_restricted(state: State<'_>, uid: &str) -> Option<EventPeople> 
     people_if_private(state, uid).filter(EventPeople::is_restricted)
 }
 
-/// How much of an event or a calendar an actor sees.
+/// How much of a whole event or calendar an actor sees. The guest of only a part of a series counts as an outsider.
 pub fn access(state: State<'_>, actor: &Actor, uid: &str) -> Access {
+    if let Some(addresses) = guest_addresses(state, actor, uid)
+        && let Some(copy) = state.event(uid)
+        && GuestPart::of(copy.event.object(), &addresses).is_some()
+    {
+        return state.calendars.people().of(uid).access(&User::public());
+    }
+    access_to_own_part(state, actor, uid)
+}
+
+/// See [`EventPeople::guest_addresses`].
+fn guest_addresses(state: State<'_>, actor: &Actor, uid: &str) -> Option<Vec<String>> {
+    people_if_private(state, uid)?.guest_addresses(&viewer(state.log, actor)?)
+}
+
+/// Like [`access`], but a guest has full access to the occurrences that invite them.
+fn access_to_own_part(state: State<'_>, actor: &Actor, uid: &str) -> Access {
     if policies::hides_draft(state, actor, uid) {
         return Access::None;
     }
@@ -74,15 +94,25 @@ pub fn viewer(log: &Replica, actor: &Actor) -> Option<User> {
 pub fn user_input(state: State<'_>, actor: &Actor, uid: &str) -> Option<UserInput> {
     let user = viewer(state.log, actor)?;
     Some(UserInput {
-        access: access(state, actor, uid),
+        access: access_to_own_part(state, actor, uid),
         personal: state.calendars.people().personal(uid, &user),
         addresses: user.addresses,
+        guest_addresses: guest_addresses(state, actor, uid),
     })
 }
 
 /// Refuses any request about an event whose details the actor must not see.
 pub fn check_visible(state: State<'_>, actor: &Actor, uid: &str) -> Result<(), CommandError> {
-    match access(state, actor, uid) {
+    require_full(access(state, actor, uid), uid)
+}
+
+/// Like [`check_visible`], but admits the guest of a part of a series, who can respond and keep personal data.
+pub fn check_answerable(state: State<'_>, actor: &Actor, uid: &str) -> Result<(), CommandError> {
+    require_full(access_to_own_part(state, actor, uid), uid)
+}
+
+fn require_full(access: Access, uid: &str) -> Result<(), CommandError> {
+    match access {
         Access::Full => Ok(()),
         Access::Busy => Err(private_to_another_user(uid)),
         Access::None => Err(CommandError::UnknownEvent(uid.to_owned())),
@@ -105,7 +135,7 @@ pub fn check_editable(state: State<'_>, actor: &Actor, uid: &str) -> Result<(), 
         return Ok(());
     }
     let Some(user) = user(state.log, actor) else { return Ok(()) };
-    check_visible(state, actor, uid)?;
+    check_answerable(state, actor, uid)?;
 
     let Some(copy) = state.event(uid) else { return Ok(()) };
     let is_foreign = match people_if_restricted(state, uid) {

@@ -64,10 +64,15 @@ pub(super) fn uid_conflict(Place { calendar, name }: Place) -> CommandError {
 /// Apps see the booked room as the location. That is not an edit, so a tag from before the booking matches too.
 fn has_schedule_tag(tx: &Transaction<'_>, view: &EventView, expected: &str) -> bool {
     let mut with_room = view.event.clone();
+    // The guest of a part of a private series sees the room, but no label about it.
+    let mut without_label = view.event.clone();
     if let Some(event) = effective::scheduled(tx.state(), &view.uid) {
-        room_status::notes(tx.state(), &view.uid, &event, None).apply(&mut with_room);
+        let notes = room_status::notes(tx.state(), &view.uid, &event, None);
+        notes.apply(&mut with_room);
+        notes.without_label().apply(&mut without_label);
     }
-    [&with_room, &view.event].iter().any(|event| schedule_tag(event).as_deref() == Some(expected))
+    let versions = [&with_room, &without_label, &view.event];
+    versions.iter().any(|event| schedule_tag(event).as_deref() == Some(expected))
 }
 
 /// The ETag that calendar apps see: the event's own, and after a hyphen one for the responses of its resources.
