@@ -198,39 +198,72 @@ fn event_in(calendar: &str, uid: &str) -> Value {
 }
 
 fn add_other_events(office: &User<'_>) {
-    let others = (0..MANY).map(|number| event_in("other", &format!("other-{number}")));
-    office.ok("POST /v1/events", others.collect());
+    add_events(office, "other", 0..MANY);
+}
+
+fn add_events(office: &User<'_>, calendar: &str, numbers: Range<usize>) {
+    let events = numbers.map(|number| event_in(calendar, &format!("{calendar}-{number}")));
+    office.ok("POST /v1/events", events.collect());
+}
+
+/// The request for the changes in the calendar `team`, with its body.
+fn sync(token: &str) -> (String, String) {
+    let content = format!("<d:sync-token>{token}</d:sync-token><d:prop><d:getetag/></d:prop>");
+    let body = format!("<d:sync-collection {NAMESPACES}>{content}</d:sync-collection>");
+    ("REPORT /dav/calendars/team/".to_owned(), body)
+}
+
+fn answer(user: &User<'_>, (request, body): &(String, String)) -> String {
+    user.request(request, &[("content-type", "application/xml")], body).text
+}
+
+fn current_sync_token(user: &User<'_>) -> String {
+    let listed = answer(user, &sync(""));
+    let (_, rest) = listed.split_once("<d:sync-token>").unwrap();
+    let (token, _) = rest.split_once('<').unwrap();
+    token.to_owned()
 }
 
 #[test]
 fn a_calendars_sync_does_not_read_the_changes_of_others() {
     let node = TestNode::start();
     let office = User::office(&node);
-    let sync = |token: &str| {
-        let content = format!("<d:sync-token>{token}</d:sync-token><d:prop><d:getetag/></d:prop>");
-        let body = format!("<d:sync-collection {NAMESPACES}>{content}</d:sync-collection>");
-        ("REPORT /dav/calendars/team/".to_owned(), body)
-    };
-    let answer = |(request, body): &(String, String)| {
-        office.request(request, &[("content-type", "application/xml")], body).text
-    };
     let events = ["edited", "moved", "same"].map(|uid| event_in("team", uid));
     office.ok("POST /v1/events", json!(events));
-    let first = answer(&sync(""));
-    let (_, rest) = first.split_once("<d:sync-token>").unwrap();
-    let (token, _) = rest.split_once('<').unwrap();
+    let token = current_sync_token(&office);
 
     add_other_events(&office);
     office.ok("PATCH /v1/events/edited", json!({ "title": "Edited" }));
     office.ok("PATCH /v1/events/moved", json!({ "fasti:calendar": "other" }));
 
-    let rows = rows_read(&office, &sync(token));
+    let rows = rows_read(&office, &sync(&token));
     let of_first = rows_read(&office, &sync(""));
     assert!(rows < of_first + MANY as u64 / 2, "{rows} rows, and {of_first} for the first sync");
-    let news = answer(&sync(token));
+    let news = answer(&office, &sync(&token));
     assert_eq!(news.matches(".ics<").count(), 2, "{news}");
     assert!(news.contains("edited.ics</d:href><d:propstat>"), "{news}");
     assert!(news.contains("moved.ics</d:href><d:status>HTTP/1.1 404"), "{news}");
+}
+
+#[test]
+fn a_large_calendars_sync_reads_neither_all_its_events_nor_the_changes_of_others() {
+    const EVENTS: usize = 1000;
+    let node = TestNode::start();
+    let office = User::office(&node);
+    add_events(&office, "team", 0..EVENTS);
+    let token = current_sync_token(&office);
+
+    add_events(&office, "other", 0..EVENTS);
+    office.ok("PATCH /v1/events/team-1", json!({ "title": "Edited" }));
+    let rows = rows_read(&office, &sync(&token));
+    assert!(rows < EVENTS as u64, "{rows} rows");
+
+    add_events(&office, "other", EVENTS..EVENTS + 200);
+    office.ok("PATCH /v1/events/team-2", json!({ "fasti:calendar": "other" }));
+    let news = answer(&office, &sync(&token));
+    assert_eq!(news.matches(".ics<").count(), 2, "{news}");
+    assert!(news.contains("team-1.ics</d:href><d:propstat>"), "{news}");
+    assert!(news.contains("team-2.ics</d:href><d:status>HTTP/1.1 404"), "{news}");
 }
 
 #[test]

@@ -13,6 +13,7 @@
 //! | `Views` | UID | `Stored` |
 //! | `Meta` | `effective_key` | `EffectiveRow` |
 //! | `Meta` | `last_in` | The number of a calendar's last change |
+//! | `Meta` | `blocks_of`, then a `block_start` | Empty |
 //! | `Places` | `place_key` | `Placed` |
 //! | `Places` | `uid_key` | The event's resource name |
 //! | `Times` | `time_key` | Empty, or `EFFECTIVE_SPAN` |
@@ -413,12 +414,21 @@ pub(super) fn relist(pages: &mut Pages, uid: &str, number: u64) {
     }
 }
 
-/// Raises the number of a calendar's last change, which advances its sync token. A lower number is ignored.
+/// Records a change in a calendar. If it is the last one so far, this advances the calendar's sync token.
 pub(super) fn note_last(pages: &mut Pages, calendar: &str, number: u64) {
     let key = last_in(calendar);
     let last: u64 = pages.read_as(Table::Meta, &key).unwrap_or_default();
     if number > last {
         pages.put_as(Table::Meta, &key, &number);
+    }
+
+    // The block of `last` is not listed yet if the calendar has had no other, or if release 0.8 or earlier stored that change.
+    let blocks = [last, number].map(block_start);
+    if blocks[0] != blocks[1] {
+        for start in blocks {
+            let key = [&blocks_of(calendar)[..], &start.to_be_bytes()].concat();
+            pages.put(Table::Meta, &key, Vec::new());
+        }
     }
 }
 
@@ -507,6 +517,18 @@ pub(super) fn span(event: &Event) -> StoredSpan {
 /// The key in [`Table::Meta`] of the number of a calendar's last change.
 pub fn last_in(calendar: &str) -> Vec<u8> {
     [LAST_NUMBER.as_bytes(), b" in ", calendar.as_bytes()].concat()
+}
+
+/// The prefix of the keys in [`Table::Meta`] that list the *blocks* with a calendar's changes. A block is a row of
+/// [`Table::Changes`]. The list is complete from its first block on, and says nothing about earlier ones.
+pub fn blocks_of(calendar: &str) -> Vec<u8> {
+    [b"change blocks/", calendar.as_bytes(), &[0]].concat()
+}
+
+/// The first number in the block of a change. The number 0, which precedes all changes, belongs to the first block.
+pub fn block_start(number: u64) -> u64 {
+    let size = CHANGES as u64;
+    number.saturating_sub(1) / size * size + 1
 }
 
 /// The number of this node's last change. This and the following strings are keys in [`Table::Meta`].

@@ -5,9 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use fasti_base::disk::{DiskError, Table, key_text};
+use fasti_base::disk::{DiskError, Table, key_text, scan};
 use fasti_base::person::Tag;
-use fasti_state::calendars::rows::departure_key;
+use fasti_state::calendars::rows::{CHANGES, block_start, blocks_of, departure_key};
 
 use super::ItemHead;
 use crate::reader::Reader;
@@ -26,6 +26,36 @@ struct ChangedEvents {
     uids: BTreeSet<String>,
     /// The number up to which all changes were examined.
     end: u64,
+}
+
+/// The parts of the change feed that may have one calendar's changes.
+struct Stretches {
+    /// In order.
+    parts: Vec<Stretch>,
+    /// How many numbers the parts cover.
+    length: u64,
+    /// The number up to which the parts are complete.
+    end: u64,
+}
+
+/// The change numbers in `after + 1..=until`.
+struct Stretch {
+    after: u64,
+    until: u64,
+}
+
+impl Stretches {
+    /// Appends a part, unless it is empty.
+    fn push(&mut self, part: Stretch) {
+        if part.until <= part.after {
+            return;
+        }
+        self.length += part.until - part.after;
+        match self.parts.last_mut() {
+            Some(last) if last.until == part.after => last.until = part.until,
+            _ => self.parts.push(part),
+        }
+    }
 }
 
 /// The last time that an event left a name.
@@ -73,7 +103,7 @@ impl Reader<'_> {
         Ok((news, end))
     }
 
-    /// Takes the shorter of two lists: the calendar's events, or the changes, which all calendars share.
+    /// Takes the shorter of two lists: the calendar's events, or the changes in its blocks, which other calendars share.
     fn candidates(
         &self,
         calendar: &str,
@@ -81,9 +111,10 @@ impl Reader<'_> {
         until: u64,
         limit: usize,
     ) -> Result<ChangedEvents, DiskError> {
-        let changes = until.saturating_sub(after).min(limit as u64) as usize;
+        let stretches = self.stretches(calendar, after, until, limit)?;
+        let changes = stretches.length.min(limit as u64) as usize;
         let Some(uids) = self.uids_in(calendar, changes)? else {
-            return self.changed_events(after, until, limit);
+            return self.changed_events(stretches, limit);
         };
 
         // Even a small calendar can have had any number of departures.
@@ -99,28 +130,79 @@ impl Reader<'_> {
         Ok(ChangedEvents { uids, end })
     }
 
-    /// Examines the changes in `after + 1..=until`, but at most `limit` of them.
-    fn changed_events(
+    /// The parts of `after + 1..=until` that may have a calendar's changes. Stops once they cover `limit` numbers.
+    fn stretches(
         &self,
+        calendar: &str,
         after: u64,
         until: u64,
+        limit: usize,
+    ) -> Result<Stretches, DiskError> {
+        let mut stretches = Stretches { parts: Vec::new(), length: 0, end: until };
+
+        // Any block before the first listed one may have changes.
+        let mut unlisted_until = until;
+        self.each_block(calendar, 0, |block| {
+            unlisted_until = block.after.min(until);
+            false
+        })?;
+        stretches.push(Stretch { after, until: unlisted_until });
+
+        self.each_block(calendar, after, |block| {
+            if block.after >= until {
+                return false;
+            }
+            if stretches.length >= limit as u64 {
+                stretches.end = block.after;
+                return false;
+            }
+            stretches
+                .push(Stretch { after: block.after.max(after), until: block.until.min(until) });
+            true
+        })?;
+        Ok(stretches)
+    }
+
+    /// Visits a calendar's listed blocks that reach beyond the number `after`, until `visit` returns false.
+    fn each_block(
+        &self,
+        calendar: &str,
+        after: u64,
+        mut visit: impl FnMut(Stretch) -> bool,
+    ) -> Result<(), DiskError> {
+        let from = block_start(after.saturating_add(1)).to_be_bytes();
+        scan(self.disk, Table::Meta, &blocks_of(calendar), &from, |key, _| {
+            let start = key.try_into().map_err(|_| DiskError::damaged(Table::Meta))?;
+            let after = u64::from_be_bytes(start).saturating_sub(1);
+            Ok(visit(Stretch { after, until: after.saturating_add(CHANGES as u64) }))
+        })
+    }
+
+    /// Examines the changes in these stretches, but at most `limit` of them.
+    fn changed_events(
+        &self,
+        stretches: Stretches,
         limit: usize,
     ) -> Result<ChangedEvents, DiskError> {
         let mut uids = BTreeSet::new();
         let mut examined = 0;
-        let mut end = until;
-        self.each_change(after, |change| {
-            if change.number > until {
-                return false;
-            }
-            uids.extend(change.uids);
-            examined += 1;
+        let mut end = stretches.end;
+        for Stretch { after, until } in stretches.parts {
+            self.each_change(after, |change| {
+                if change.number > until {
+                    return false;
+                }
+                uids.extend(change.uids);
+                examined += 1;
+                if examined >= limit {
+                    end = change.number;
+                }
+                examined < limit
+            })?;
             if examined >= limit {
-                end = change.number;
-                return false;
+                break;
             }
-            true
-        })?;
+        }
         Ok(ChangedEvents { uids, end })
     }
 
