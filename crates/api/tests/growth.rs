@@ -325,6 +325,30 @@ fn the_inbox_reads_one_index_row_for_each_meeting_of_others() {
     assert_eq!(listed.matches(".ics<").count(), 1, "{listed}");
 }
 
+#[test]
+fn an_import_of_policies_does_not_read_a_large_event_for_each_row() {
+    const LARGE: usize = 50_000;
+    let rows: String = (0..MANY).map(|row| format!("\nROW{row},2090-01-01")).collect();
+    let file = format!("ID,Start{rows}");
+
+    let [beside_small, beside_large] = [1, LARGE].map(|length| {
+        let node = TestNode::start();
+        // Its UID sorts right after those of the policies.
+        let mut event = event_in("default", "series");
+        event["description"] = json!("x".repeat(length));
+        User::office(&node).ok("POST /v1/events", event);
+
+        node.take_bytes_read();
+        let report = crate::import::upload(&node, "policies", file.as_bytes()).json();
+        assert_eq!(report["created"], MANY, "{report}");
+        node.take_bytes_read()
+    });
+    assert!(
+        beside_large < beside_small + (LARGE * MANY / 2) as u64,
+        "{beside_small} bytes, and then {beside_large}"
+    );
+}
+
 /// Yesterday's policies, and a webhook with default settings that has confirmed none of them.
 fn with_newer_webhook(policies: usize) -> TestNode {
     let node = TestNode::start_yesterday();

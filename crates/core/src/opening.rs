@@ -127,6 +127,7 @@ fn load_calendars(
     log.load(calendars, now.wall).map_err(OpenError::Damaged)?;
     calendars.set_time(log.graph(), now.wall);
     calendars.projection_mut().begin_following_creators(log.graph().len());
+    calendars.projection_mut().complete_spellings();
 
     // A joining node is new, like a founder's, so it starts with private events limited to their users. A node under repair
     // can also lack entries, but it has salvaged private events, and keeps its setting.

@@ -36,6 +36,7 @@ pub(crate) mod required;
 pub mod rows;
 pub mod seen_addresses;
 pub mod sent;
+mod spellings;
 pub(crate) mod state;
 pub mod undoable;
 pub mod unpaired_saves;

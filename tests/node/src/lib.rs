@@ -84,17 +84,22 @@ struct CountingDisk {
     rows: AtomicU64,
     /// See [`TestNode::take_rows_read`]. The core's disk and all snapshots share it.
     total: Arc<AtomicU64>,
+    /// See [`TestNode::take_bytes_read`].
+    bytes: AtomicU64,
 }
 
 impl Disk for CountingDisk {
     fn get(&self, table: Table, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
         self.rows.fetch_add(1, Ordering::Relaxed);
         self.total.fetch_add(1, Ordering::Relaxed);
-        self.disk.get(table, key)
+        let row = self.disk.get(table, key)?;
+        self.bytes.fetch_add(row.as_ref().map_or(0, Vec::len) as u64, Ordering::Relaxed);
+        Ok(row)
     }
 
     fn range(&self, table: Table, from: &[u8], each: &mut Each<'_>) -> Result<(), DiskError> {
         self.disk.range(table, from, &mut |key, value| {
+            self.bytes.fetch_add(value.len() as u64, Ordering::Relaxed);
             self.rows.fetch_add(1, Ordering::Relaxed);
             self.total.fetch_add(u64::from(table != Table::Times), Ordering::Relaxed);
             each(key, value)
@@ -267,6 +272,11 @@ impl TestNode {
         self.state.counted.total.swap(0, Ordering::Relaxed)
     }
 
+    /// The bytes in the rows that the core has read since the last call.
+    pub fn take_bytes_read(&self) -> u64 {
+        self.state.counted.bytes.swap(0, Ordering::Relaxed)
+    }
+
     /// Pauses the next request that reads an entry with this text from a snapshot.
     pub fn pause_read_of(&self, text: &str) -> PausedRead {
         self.state.pause.set(text)
@@ -368,6 +378,7 @@ impl State {
             disk: disk.clone(),
             rows: AtomicU64::new(0),
             total: Arc::default(),
+            bytes: AtomicU64::new(0),
         });
         let core = open(network, DENVER, zone, counted.clone(), now);
         let state = Self {
@@ -500,7 +511,12 @@ impl Storage for State {
         let snapshot = snapshot.get_or_insert_with(|| Arc::new(Memory::clone(&self.disk))).clone();
         let disk = Arc::new(PausingDisk { snapshot, pause: self.pause.clone() });
         let total = Arc::clone(&self.counted.total);
-        Ok(Arc::new(CountingDisk { disk, rows: AtomicU64::new(0), total }))
+        Ok(Arc::new(CountingDisk {
+            disk,
+            rows: AtomicU64::new(0),
+            total,
+            bytes: AtomicU64::new(0),
+        }))
     }
 
     fn last_change(&self) -> u64 {

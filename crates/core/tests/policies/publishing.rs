@@ -31,6 +31,21 @@ fn null_and_placeholder_end_dates_remove_the_end() {
 }
 
 #[test]
+fn a_policy_that_release_0_8_stored_gets_no_second_spelling_unconfirmed() {
+    let (mut world, denver) = World::new();
+    world.publish(denver, "HR-1", "2030-04-01");
+    world.settle();
+    for row in ["policies/spellings", "policies/spellings/HR-1"] {
+        world.offices[&denver].disk.forget(row);
+    }
+    world.restart(denver);
+    world.settle();
+
+    let refusal = world.ask(denver, start(&json!({"policy_id": "hr-1"})).unwrap());
+    assert!(matches!(refusal, Err(CommandError::NeedsConfirmation(_))), "{refusal:?}");
+}
+
+#[test]
 fn a_missing_first_day_names_its_misspelling() {
     let payload = json!({"policy_id": "YSP", "startDate": "2030-04-01"});
     let error = PolicyEvent::from_json(json!({"type": "policy_start", "payload": payload}));

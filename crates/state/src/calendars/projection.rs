@@ -30,6 +30,7 @@ use super::rows::{
     self, EVENT_COUNT, Effective, EffectiveRow, HAS_EFFECTIVE_ROWS, Placed, Stored, StoredSpan,
     place_key, uid_key,
 };
+use super::spellings;
 use super::working_copy::WorkingCopy;
 
 /// In [`Table::Meta`]: the release that last checked all effective versions, and for which office. The key changes when a
@@ -37,8 +38,6 @@ use super::working_copy::WorkingCopy;
 const EFFECTIVE_CHECKED: &[u8] = b"labeled effective versions checked";
 /// In [`Table::Meta`]: see [`Projection::follows_creators_from`].
 const FOLLOWS_CREATORS: &[u8] = b"bookings follow creators from";
-/// The most spellings of one prefix that the case-insensitive search in `policy_spellings` follows.
-const SPELLINGS_MAX: usize = 8;
 
 /// The stored working copies and effective versions, with their indexes. Readers use these rows.
 #[derive(Clone)]
@@ -313,29 +312,19 @@ impl Projection {
     }
 
     /// The UIDs that have this policy ID in any letter case, including those that this step added.
-    ///
-    /// It extends the ID one letter at a time, and keeps only the prefixes that are stored, so it never scans all policies. For
-    /// `hr-1`, it tries `h` and `H`. If only `H` begins a stored ID, it goes on with `Hr` and `HR`.
-    pub fn policy_spellings(&self, id: &str) -> Vec<String> {
-        let is_stored = |prefix: &String| {
-            let mut is_found = false;
-            self.each_uid(prefix, |uid| {
-                is_found = uid.starts_with(prefix.as_str());
-                false
-            });
-            let next_added = self.moves.range(prefix.clone()..).next();
-            is_found || next_added.is_some_and(|(uid, _)| uid.starts_with(prefix.as_str()))
-        };
+    pub fn policy_spellings(&self, id: &str) -> BTreeSet<String> {
+        spellings::of(&self.pages, id)
+    }
 
-        let mut uids = vec![policy::uid("")];
-        for part in id.split_inclusive(char::is_alphabetic) {
-            let cases = BTreeSet::from([part.to_lowercase(), part.to_uppercase()]);
-            let longer =
-                uids.iter().flat_map(|uid| cases.iter().map(move |case| format!("{uid}{case}")));
-            uids = longer.filter(is_stored).take(SPELLINGS_MAX).collect();
+    /// Adds the policies that an earlier release stored to [`Self::policy_spellings`]. Call at each start.
+    pub fn complete_spellings(&mut self) {
+        if self.pages.read(Table::Meta, spellings::COMPLETE).is_some() {
+            return;
         }
-        uids.retain(|uid| self.moves.contains_key(uid) || self.row(uid).is_some());
-        uids
+        for uid in self.policy_uids() {
+            spellings::add(&mut self.pages, &uid);
+        }
+        self.pages.put(Table::Meta, spellings::COMPLETE, Vec::new());
     }
 
     /// A page of the UIDs of events.
@@ -429,6 +418,8 @@ impl Projection {
     pub fn note_move(&mut self, uid: &str, had_address: bool, address: Option<Address>) {
         if had_address {
             self.vacated.insert(uid.to_owned());
+        } else {
+            spellings::add(&mut self.pages, uid);
         }
         self.moves.insert(uid.to_owned(), address);
     }
@@ -467,8 +458,10 @@ impl Projection {
             let tag = Tag::of(uid);
             if exists {
                 dated::clear_gone(&mut self.pages, tag);
+                spellings::add(&mut self.pages, uid);
             } else {
                 dated::mark_gone(&mut self.pages, tag, existed);
+                spellings::remove(&mut self.pages, uid);
             }
             dated::set_draft(&mut self.pages, tag, is_draft);
         }
