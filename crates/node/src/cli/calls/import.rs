@@ -17,6 +17,7 @@ use fasti_import::{Item, Mapping, Message, Options, Report, Subject, Summary};
 use fasti_model::command::{PolicySettingsView, ReasonOutcome};
 use serde::Deserialize;
 use serde_json::json;
+use serde_json::value::{RawValue, to_raw_value};
 
 use crate::args::{FileFormatArgs, ImportArgs, PolicyImportArgs, SourceArgs};
 use crate::cli::client::{Client, Problem, Refused, read};
@@ -57,6 +58,26 @@ struct Stop {
 impl Stop {
     fn into_error(self) -> anyhow::Error {
         Refused::new(self.problem.status.unwrap_or(500), self.problem).into()
+    }
+}
+
+/// An item as it waits for its request. One text takes a fraction of the memory of the item's many values, and is cheaper for
+/// another thread to read and free.
+struct EncodedItem {
+    json: Box<RawValue>,
+    line: usize,
+    source: Option<String>,
+    group_key: String,
+}
+
+impl EncodedItem {
+    fn new(item: Item, subject: Subject) -> serde_json::Result<Self> {
+        Ok(Self {
+            json: to_raw_value(&item)?,
+            group_key: item.group_key(subject),
+            line: item.line,
+            source: item.source,
+        })
     }
 }
 
@@ -284,7 +305,11 @@ impl Job<'_> {
             let reading = scope.spawn(|| {
                 // The thread owns the sender, so the channel closes when the file ends.
                 let sender = sender;
-                let send = |group| sender.send(group).is_ok();
+                let send = |group: Vec<Item>| {
+                    let encode = |item| EncodedItem::new(item, self.options.subject);
+                    let group: serde_json::Result<Vec<_>> = group.into_iter().map(encode).collect();
+                    sender.send(group).is_ok()
+                };
                 fasti_import::read_file(bytes, &self.options, groups_by_uid, send)
             });
             match node {
@@ -385,7 +410,7 @@ impl Job<'_> {
     fn send_all(
         &self,
         client: &Client,
-        groups: mpsc::Receiver<Vec<Item>>,
+        groups: mpsc::Receiver<serde_json::Result<Vec<EncodedItem>>>,
         report: &mut Report,
     ) -> anyhow::Result<()> {
         let mut groups = groups.into_iter().peekable();
@@ -395,7 +420,7 @@ impl Job<'_> {
             let mut batch = Vec::new();
             // A group is never split here, so the last one can take a batch beyond its size.
             while let Some(group) = groups.next_if(|_| batch.len() < BATCH) {
-                batch.extend(group);
+                batch.extend(group?);
             }
             self.send(client, &batch, report).map_err(|Interruption { line, error }| {
                 let name = self.file.display();
@@ -413,12 +438,13 @@ impl Job<'_> {
     fn send(
         &self,
         client: &Client,
-        batch: &[Item],
+        batch: &[EncodedItem],
         report: &mut Report,
     ) -> Result<(), Interruption> {
         let path = self.write_path("items");
         let first = &batch[0];
-        let response = match client.scan("POST", &path, &batch) {
+        let body: Vec<&RawValue> = batch.iter().map(|item| &*item.json).collect();
+        let response = match client.scan("POST", &path, &body) {
             Ok(response) => response,
             Err(error) if Refused::status_of(&error) != Some(413) => {
                 return Err(Interruption { line: first.line, error });
@@ -438,7 +464,7 @@ impl Job<'_> {
                 return Ok(());
             }
             Err(_) => {
-                let (front, back) = batch.split_at(self.middle(batch));
+                let (front, back) = batch.split_at(middle(batch));
                 return self
                     .send(client, front, report)
                     .and_then(|()| self.send(client, back, report));
@@ -454,14 +480,6 @@ impl Job<'_> {
         }
     }
 
-    /// Where to split a batch of several items, if possible without separating those about one UID.
-    fn middle(&self, batch: &[Item]) -> usize {
-        let half = batch.len() / 2;
-        let key = |at: usize| batch[at].group_key(self.options.subject);
-        let boundaries = (1..batch.len()).filter(|at| key(at - 1) != key(*at));
-        boundaries.min_by_key(|at| at.abs_diff(half)).unwrap_or(half)
-    }
-
     fn counted(&self, count: usize) -> String {
         let noun = match (self.options.subject, count) {
             (Subject::Events, 1) => "event",
@@ -471,6 +489,13 @@ impl Job<'_> {
         };
         format!("{count} {noun}")
     }
+}
+
+/// Where to split a batch of several items, if possible without separating those about one UID.
+fn middle(batch: &[EncodedItem]) -> usize {
+    let half = batch.len() / 2;
+    let boundaries = (1..batch.len()).filter(|at| batch[at - 1].group_key != batch[*at].group_key);
+    boundaries.min_by_key(|at| at.abs_diff(half)).unwrap_or(half)
 }
 
 /// A running count on a terminal.
