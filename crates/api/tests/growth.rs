@@ -267,6 +267,24 @@ fn a_large_calendars_sync_reads_neither_all_its_events_nor_the_changes_of_others
 }
 
 #[test]
+fn a_search_reads_few_events_that_lack_its_word() {
+    const SEARCH: &str = "/v1/search?words=zoo";
+    const OTHERS: u64 = 1000;
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let event = |title: String| json!({ "title": title, "start": "2036-04-01T09:00:00" });
+    office.ok("POST /v1/events", event("Visit to the zoo".into()));
+    let alone = rows_of_get(&office, SEARCH);
+
+    let others = (0..OTHERS).map(|number| event(format!("Quarterly budget review {number:06}")));
+    office.ok("POST /v1/events", others.collect());
+    let among_others = rows_of_get(&office, SEARCH);
+    // An event that passes the index by chance costs two rows.
+    assert!(among_others < alone + OTHERS / 5, "{alone} rows, and then {among_others}");
+    assert_eq!(office.get(SEARCH)["events"].as_array().unwrap().len(), 1);
+}
+
+#[test]
 fn a_calendars_working_copies_are_listed_without_reading_other_events() {
     const LIST: &str = "/v1/events?calendar=team&version=working";
     let node = TestNode::start();

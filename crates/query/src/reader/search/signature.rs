@@ -2,8 +2,9 @@
 
 use super::text::{Searchable, plain};
 
-/// About a fifth of the bits are set, so a word of six letters passes by chance for 0.2% of events.
-const BITS_PER_TRIGRAM: usize = 4;
+/// About a fifth of the bits are set, so a trigram passes by chance for 5% of events. A word may have only one rare trigram, as
+/// `INV000007` has among similar numbers.
+const BITS_PER_TRIGRAM: usize = 8;
 /// Longer texts make the filter less selective instead of larger.
 const BYTES_MAX: usize = 512;
 const BYTES_MIN: usize = 16;
@@ -32,8 +33,9 @@ impl Signature {
         let length = (all.len() * BITS_PER_TRIGRAM / 8).clamp(BYTES_MIN, BYTES_MAX);
         let mut signature = Self { bits: vec![0; length].into(), salt };
         for trigram in all {
-            let bit = signature.position(trigram);
-            signature.bits[bit / 8] |= 1 << (bit % 8);
+            for bit in signature.positions(trigram) {
+                signature.bits[bit / 8] |= 1 << (bit % 8);
+            }
         }
         signature
     }
@@ -47,15 +49,16 @@ impl Signature {
     }
 
     fn has(&self, trigram: u32) -> bool {
-        let bit = self.position(trigram);
-        self.bits[bit / 8] & 1 << (bit % 8) != 0
+        self.positions(trigram).iter().all(|bit| self.bits[bit / 8] & 1 << (bit % 8) != 0)
     }
 
-    fn position(&self, trigram: u32) -> usize {
+    /// The two bits that a trigram sets.
+    fn positions(&self, trigram: u32) -> [usize; 2] {
         const GOLDEN_RATIO: u64 = 0x9e37_79b9_7f4a_7c15;
         let mixed = (u64::from(self.salt) << 32 | u64::from(trigram)).wrapping_mul(GOLDEN_RATIO);
-        let hash = (mixed ^ mixed >> 32).wrapping_mul(GOLDEN_RATIO) >> 32;
-        ((hash * (self.bits.len() as u64 * 8)) >> 32) as usize
+        let hash = (mixed ^ mixed >> 32).wrapping_mul(GOLDEN_RATIO);
+        let halves = [hash >> 32, hash & u64::from(u32::MAX)];
+        halves.map(|half| ((half * (self.bits.len() as u64 * 8)) >> 32) as usize)
     }
 }
 
