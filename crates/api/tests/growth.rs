@@ -285,6 +285,32 @@ fn a_search_reads_few_events_that_lack_its_word() {
 }
 
 #[test]
+fn a_large_calendars_week_loads_no_event_of_others() {
+    let node = TestNode::start();
+    let office = User::office(&node);
+    let past = (0..2 * MANY).map(|number| {
+        json!({ "uid": format!("past-{number}"), "start": "2030-01-01T09:00:00", "fasti:calendar": "team" })
+    });
+    office.ok("POST /v1/events", past.collect());
+    office.ok("POST /v1/events", event_in("team", "own"));
+    let filter = format!(
+        r#"<c:filter><c:comp-filter name="VCALENDAR"><c:comp-filter name="VEVENT">{RANGE}</c:comp-filter></c:comp-filter></c:filter>"#
+    );
+    let week = (
+        "REPORT /dav/calendars/team/".to_owned(),
+        format!("<c:calendar-query {NAMESPACES}><d:prop><d:getetag/></d:prop>{filter}</c:calendar-query>"),
+    );
+    let alone = rows_read(&office, &week);
+
+    add_other_events(&office);
+    let among_others = rows_read(&office, &week);
+    // Each costs two index rows, and the row with its place.
+    assert!(among_others < alone + 4 * MANY as u64, "{alone} rows, and then {among_others}");
+    let found = office.request(&week.0, &[("depth", "1")], &week.1).text;
+    assert_eq!(found.matches(".ics<").count(), 1, "{found}");
+}
+
+#[test]
 fn a_calendars_working_copies_are_listed_without_reading_other_events() {
     const LIST: &str = "/v1/events?calendar=team&version=working";
     let node = TestNode::start();

@@ -126,12 +126,18 @@ impl Reader<'_> {
         Ok(Page::cut(found, limit, |last| last.name.clone()))
     }
 
-    /// Narrows a list of UIDs down to a calendar, at a cost that grows with neither the other calendars nor this one's past.
-    ///
-    /// It changes nothing if the calendar has more events than the list, so the caller must still check each event's place.
+    /// Narrows a list of UIDs down to a calendar. It parses no event, and reads the shorter of the calendar and the list.
     pub fn narrow_to(&self, calendar: &str, uids: &mut Vec<String>) -> Result<(), DiskError> {
         if let Some(own) = self.uids_in(calendar, uids.len())? {
             uids.retain(|uid| own.contains(uid));
+            return Ok(());
+        }
+
+        for uid in std::mem::take(uids) {
+            let place = self.stored(&uid)?.and_then(|stored| stored.place);
+            if place.is_some_and(|(its_calendar, _)| its_calendar == calendar) {
+                uids.push(uid);
+            }
         }
         Ok(())
     }
