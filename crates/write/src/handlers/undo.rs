@@ -187,7 +187,8 @@ impl Selection<'_> {
 
 /// Whether an entry was written under one of these author names.
 fn is_by_any(log: &Replica, at: Index, authors: &[String]) -> bool {
-    authors.iter().any(|name| is_author(&log.person_of(at).unwrap_or_default(), name))
+    let author = log.person_of(at).unwrap_or_default();
+    authors.iter().any(|name| is_author(&author, name))
 }
 
 /// The name of an entry's kind, if an undo cannot reverse it.
