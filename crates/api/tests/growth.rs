@@ -214,7 +214,7 @@ fn sync(token: &str) -> (String, String) {
 }
 
 fn answer(user: &User<'_>, (request, body): &(String, String)) -> String {
-    user.request(request, &[("content-type", "application/xml")], body).text
+    user.request(request, &[("depth", "1"), ("content-type", "application/xml")], body).text
 }
 
 fn current_sync_token(user: &User<'_>) -> String {
@@ -306,7 +306,7 @@ fn a_large_calendars_week_loads_no_event_of_others() {
     let among_others = rows_read(&office, &week);
     // Each costs two index rows, and the row with its place.
     assert!(among_others < alone + 4 * MANY as u64, "{alone} rows, and then {among_others}");
-    let found = office.request(&week.0, &[("depth", "1")], &week.1).text;
+    let found = answer(&office, &week);
     assert_eq!(found.matches(".ics<").count(), 1, "{found}");
 }
 
