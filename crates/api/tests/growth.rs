@@ -298,7 +298,9 @@ fn a_large_calendars_week_loads_no_event_of_others() {
     );
     let week = (
         "REPORT /dav/calendars/team/".to_owned(),
-        format!("<c:calendar-query {NAMESPACES}><d:prop><d:getetag/></d:prop>{filter}</c:calendar-query>"),
+        format!(
+            "<c:calendar-query {NAMESPACES}><d:prop><d:getetag/></d:prop>{filter}</c:calendar-query>"
+        ),
     );
     let alone = rows_read(&office, &week);
 
