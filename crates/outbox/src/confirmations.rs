@@ -82,6 +82,12 @@ pub fn take(outbox: &mut Outbox, state: State<'_>, recent: &mut RecentPolicies) 
             let policy = recent.read(state, uid, DeliveryState::Settled);
             confirmed.periods.extend(held_periods::claims(outbox, &policy));
             recent.keep(policy);
+
+            // In a backlog, the delivered policies would otherwise evict those in flight, whose confirmations come next.
+            let is_delivered = copies.iter().all(|copy| !copy.is_outstanding);
+            if is_delivered && !outbox.watch.contains(uid) {
+                recent.demote(uid);
+            }
         }
     }
     confirmed

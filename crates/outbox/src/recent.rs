@@ -41,6 +41,12 @@ impl RecentPolicies {
         }
     }
 
+    /// See [`PolicyCache::demote`].
+    pub(crate) fn demote(&mut self, uid: &str) {
+        self.records.demote(uid);
+        self.derived.demote(uid);
+    }
+
     /// Call for each event that a step has stored, because its record may be a new one.
     pub(crate) fn note_change(&mut self, uid: &str) {
         self.derived.forget(uid);

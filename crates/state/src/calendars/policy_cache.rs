@@ -21,7 +21,7 @@ const POLICIES_MAX: usize = 64;
 /// A policy with a larger stored event is derived for each use, which bounds the cache's memory.
 const ROW_BYTES_MAX: usize = 32 << 10;
 
-/// Values by the UID of their policy. The one that was put back first is evicted first.
+/// Values by the UID of their policy. The one that was put back first is evicted first, unless another was demoted.
 pub struct PolicyCache<T> {
     values: VecDeque<Cached<T>>,
 }
@@ -62,6 +62,13 @@ impl<T> PolicyCache<T> {
         }
         let premises = calendars.premises(log);
         self.values.push_back(Cached { uid: uid.to_owned(), premises, stamp, value });
+    }
+
+    /// Makes a policy's value the next to be evicted.
+    pub fn demote(&mut self, uid: &str) {
+        if let Some(cached) = self.remove(uid) {
+            self.values.push_front(cached);
+        }
     }
 
     /// Drops the value for a policy's UID.

@@ -64,6 +64,11 @@ impl RecentRecords {
         Some(result)
     }
 
+    /// See [`PolicyCache::demote`].
+    pub fn demote(&mut self, uid: &str) {
+        self.0.demote(uid);
+    }
+
     pub(crate) fn forget(&mut self, uid: &str) {
         self.0.forget(uid);
     }
