@@ -96,16 +96,18 @@ fn requests_for_one() -> Vec<(String, String)> {
 }
 
 /// The rows that a request reads when it is repeated. The first time also finishes the work of earlier writes.
+///
+/// The count includes the node's periodic tasks. One of them can coincide with a repetition, so this takes the lower of two.
 fn rows_read(user: &User<'_>, (request, body): &(String, String)) -> u64 {
     let node = user.node;
-    let [_, rows] = [(); 2].map(|()| {
+    let [_, second, third] = [(); 3].map(|()| {
         node.take_rows_read();
         let headers = [("depth", "1"), ("content-type", "application/xml")];
         let got = user.request(request, &headers, body);
         assert!(got.status < 300, "{request}: {}", got.text);
         node.take_rows_read()
     });
-    rows
+    second.min(third)
 }
 
 #[test]
